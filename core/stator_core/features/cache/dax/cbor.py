@@ -117,6 +117,17 @@ def argument(data: bytes | bytearray, first: int, at: int) -> tuple[int, int]:
     return int.from_bytes(data[at:end]), end
 
 
+def short_string(data: bytes, at: int, major: int) -> tuple[bytes, int] | None:
+    """A fast path: the content and the end, if a whole string of under 256 bytes begins there."""
+    if at >= len(data) or not 0 <= (size := data[at] - major) <= 24:
+        return None
+    if size == 24:
+        at += 1
+        size = data[at] if at < len(data) else 0
+    end = at + 1 + size
+    return (data[at + 1 : end], end) if end <= len(data) else None
+
+
 def checked(value: Any, kind: type) -> Any:
     if type(value) is not kind:
         raise Malformed(f"Expected a value of type {kind.__name__}, not {type(value).__name__}")

@@ -35,12 +35,13 @@ def read_key(schema: KeySchema, data: Any) -> Item:
         if not schema.range:
             value = _cbor(Reader().one(data), "N") if first.type == "N" else _bare(data, first.type)
             return {first.name: value}
-        partition_key, end = Reader().first(data)
+        if first.type == "S" and (short := cbor.short_string(data, 0, cbor.TEXT)) is not None:
+            value, end = {"S": short[0].decode()}, short[1]
+        else:
+            partition_key, end = Reader().first(data)
+            value = _cbor(partition_key, first.type)
         last = schema.range[0]
-        return {
-            first.name: _cbor(partition_key, first.type),
-            last.name: _bare(data[end:], last.type),
-        }
+        return {first.name: value, last.name: _bare(data[end:], last.type)}
     except (Malformed, ValueError):
         raise ValidationException(MISMATCH) from None
 
@@ -94,6 +95,8 @@ def read_sort_number(data: bytes) -> str:
         group = bits >> left & 1023
         if group < 3 and digits and left < 8:
             digits = digits[: len(digits) - 2 + group]
+            if len(digits) == exponent:  # A plain integer is checked much sooner.
+                return sign + digits
             return f"{sign}{digits}E{exponent - len(digits)}"
         if not 0 <= group - _GROUP_BIAS <= 999:
             break

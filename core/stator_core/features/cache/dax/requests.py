@@ -30,7 +30,10 @@ _EXPRESSIONS: Final = {4: "ConditionExpression", 8: "UpdateExpression", 10: "Fil
 _ACTIONS: Final = {2: "Put", 7: "Delete", 9: "Update", 12: "ConditionCheck"}
 _ALL_OLD: Final = 2
 _GET_ITEM: Final = cbor.integer(SERVICE) + cbor.integer(Method.GetItem)
-_PLAIN_ENDS: Final = frozenset((cbor.NULL, b"\xbf\xff", b"\xa0", b"\xbf\x02\xf4\xff"))
+# Options that say nothing, as clients write them: perhaps not consistent, and perhaps no units.
+_PLAIN_ENDS: Final = frozenset(
+    map(bytes.fromhex, ["f6", "bfff", "bf02f4ff", "bf0300ff", "bf02f40300ff"])
+)
 
 
 def _choice(first: int, *words: str) -> Callable[[Any], str]:
@@ -109,21 +112,11 @@ def plain_get(data: bytes) -> tuple[str, bytes] | None:
     """The table and key, if these bytes are one GetItem of the usual form and nothing else."""
     if not data.startswith(_GET_ITEM):
         return None
-    try:
-        start, size = len(_GET_ITEM) + 1, data[len(_GET_ITEM)] - cbor.BYTES
-        if size == 24:
-            start, size = start + 1, data[start]
-        elif not 0 <= size < 24:
-            return None
-        table = data[start : start + size].decode()
-        start, size = start + size + 1, data[start + size] - cbor.BYTES
-        if size == 24:
-            start, size = start + 1, data[start]
-        elif not 0 <= size < 24:
-            return None
-    except (IndexError, UnicodeDecodeError):
-        return None
-    return (table, data[start : start + size]) if data[start + size :] in _PLAIN_ENDS else None
+    table = cbor.short_string(data, len(_GET_ITEM), cbor.BYTES)
+    key = table and cbor.short_string(data, table[1], cbor.BYTES)
+    if table and key and data[key[1] :] in _PLAIN_ENDS and table[0].isascii():
+        return table[0].decode(), key[0]
+    return None
 
 
 def translate(request: Request, dialect: Dialect, schema_of: SchemaOf, lists: Lookup) -> Call:

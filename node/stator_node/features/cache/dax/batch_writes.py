@@ -37,13 +37,13 @@ async def finished(
         await asyncio.sleep(pause)
         pause = min(2 * pause, PAUSE_SECONDS_MAX)
         try:
-            later = orjson.loads(await wait(as_pending(execute(body | {"RequestItems": left}))))
+            later: bytes = await wait(as_pending(execute(body | {"RequestItems": left})))
         except _PASSING as error:
             cause = error
         except DynamoDBError as error:
             raise MayBeWritten(error, IN_PART) from None
         else:
-            _add(answer, later)
+            _add(answer, orjson.loads(later))
     return answer
 
 

@@ -24,6 +24,7 @@ from stator_core.features.cache.dax.stream import (
     read_greeting,
     read_request,
 )
+from stator_node.api.http.read_batch import ANSWER_BYTES_MAX, ReadBatch
 from stator_node.api.origins import USER_AGENT_CHARACTERS_MAX, Peer
 from stator_node.api.sigv4 import SignatureVerifier
 from stator_node.api.sigv4_claim import Headers
@@ -45,6 +46,8 @@ class ConnectionOwner(Protocol):
     limits: DaxLimits
     methods: Methods
     counters: Counters
+    batch: ReadBatch
+    last_answered: int  # at once: the `id` of that connection
     verifier: SignatureVerifier
     strangers: UnauthenticatedLimit
     turned_away: RefusalCallback
@@ -69,6 +72,7 @@ class DaxConnection(asyncio.Protocol):
         self._refusal: DynamoDBError | None = None  # of the last that was not
         self._verified = -1  # in this generation of the server's
         self._under_way = 0  # the bytes of the request that is being answered
+        self._batched = b""  # what waits for its batch, and counts as under way
         self._is_read_paused = self._is_write_paused = self._is_closing = False
         self._is_lingering = False  # refused, and not closed until the client has read why
         self._since = self._unsigned_since = server.tick  # `_since`: the last step forward
@@ -103,6 +107,10 @@ class DaxConnection(asyncio.Protocol):
             return
         if not (buffer or self._under_way or self._is_write_paused):
             self._since = server.tick
+            if (batch := server.batch.received) is not None:
+                self._batched, self._under_way = data, len(data)
+                batch.append(self)
+                return
             if self._verified == server.generation and self._is_usual(data):
                 return
         buffer += data
@@ -119,6 +127,22 @@ class DaxConnection(asyncio.Protocol):
     def resume_writing(self) -> None:
         self._is_write_paused, self._since = False, self._server.tick
         asyncio.get_running_loop().call_soon(self._work)
+
+    # ---------------------------------------------------------------------- called by a batch
+
+    def parse_received(self) -> None:
+        data, self._batched, self._under_way = self._batched, b"", 0
+        buffer = self._stream.buffer
+        if not self._is_closing:
+            if not buffer and self._verified == self._server.generation and self._is_usual(data):
+                return
+            buffer[:0] = data
+        self._work()
+
+    def send(self, answer: bytes) -> None:
+        self._under_way = 0
+        self._write(answer)
+        self._go_on()
 
     # ------------------------------------------------------------------------------ answering
 
@@ -176,11 +200,18 @@ class DaxConnection(asyncio.Protocol):
             self._fail(error)
 
     def _answer(self, answer: Answer, request_bytes: int) -> None:
-        if not isinstance(answer, Pending):
+        batch = self._server.batch
+        if isinstance(answer, Pending):
+            self._under_way = request_bytes
+            answer.listen(self._settle)
+        elif batch.answers is None or len(answer) > ANSWER_BYTES_MAX:
             self._write(answer)
-            return
-        self._under_way = request_bytes
-        answer.listen(self._settle)
+            if self._server.last_answered != id(self):  # A lone client is spared the turn.
+                self._server.last_answered = id(self)
+                batch.open()
+        else:
+            self._under_way = request_bytes
+            batch.answers.append((self, answer))
 
     def _settle(self, done: Pending[bytes]) -> None:
         self._under_way = 0
@@ -188,6 +219,9 @@ class DaxConnection(asyncio.Protocol):
             self._write(done.result())
         else:
             self._fail(done.error)
+        self._go_on()
+
+    def _go_on(self) -> None:
         if self._stream.buffer or self.held_bytes or self._is_closing:
             asyncio.get_running_loop().call_soon(self._work)
 

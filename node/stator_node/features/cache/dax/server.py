@@ -11,6 +11,7 @@ from contextlib import suppress
 from functools import partial
 
 from stator_node import open_files
+from stator_node.api.http.read_batch import ReadBatch
 from stator_node.api.http.server import BACKLOG
 from stator_node.api.sigv4 import SignatureVerifier
 from stator_node.api.unauthenticated_limit import UnauthenticatedLimit
@@ -33,12 +34,13 @@ class DaxServer:
         self.limits = limits or DaxLimits()
         self.methods = Methods(context, self.limits)
         self.counters = context.counters
+        self.batch = ReadBatch()
         self.verifier = SignatureVerifier(
             context.keys, role.clock, account=account, service=SERVICE
         )
         self.strangers = UnauthenticatedLimit(role.clock.monotonic)
         self.turned_away = role.turned_away
-        self.held_bytes = self.generation = 0
+        self.held_bytes = self.generation = self.last_answered = 0
         self.tick = role.clock.monotonic()
         self.port = 0  # that is listened on, once started
         self._clock = role.clock

@@ -94,6 +94,12 @@ def test_what_no_client_sends_is_malformed(sent):
         body(*sent)
 
 
+@pytest.mark.parametrize("options", ["f6", "bfff", "bf02f4ff", "bf0300ff", "bf02f40300ff"])
+def test_the_plain_get_of_each_client_takes_the_fast_path(options):
+    sent = request(Method.GetItem, b"t", b"k") + bytes.fromhex(options)
+    assert requests.plain_get(sent) == ("t", b"k")
+
+
 @pytest.mark.parametrize("size", [1, 23, 24, 255])
 def test_only_a_whole_plain_get_is_taken_for_one(size):
     table, key = b"t" * size, b"k" * size

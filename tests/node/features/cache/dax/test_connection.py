@@ -7,7 +7,7 @@ import pytest
 from stator_core.features.cache.dax.stream import Method
 from stator_node.pending import Pending
 from support.dax_gateway import Connection
-from support.dax_wire import FILTER, greeting, joined, request, split
+from support.dax_wire import FILTER, STRONG, greeting, joined, request, split
 
 TABLE = b"Simple"
 GET = request(Method.GetItem, TABLE, b"absent", None)
@@ -118,6 +118,29 @@ def test_answers_keep_their_order_behind_one_that_waits(gateway):
     gateway.do(waiting.resolve, b'{"Count":4,"ScannedCount":4}')
 
     assert connection.exchange(b"") == [[], {8: 4, 10: 4}, [], {}]
+
+
+def test_reads_of_one_turn_are_served_together_and_each_connection_keeps_its_order(gateway):
+    first, twice, parted, stopped, gone = all_of_them = [gateway.connect() for _ in range(5)]
+    strong = request(Method.GetItem, TABLE, b"k", {STRONG: True})
+    twice.put(TABLE, b"k", a=1)
+    found = twice.send(strong)
+
+    def one_turn():
+        for connection, data in (
+            *((first, GET), (twice, strong), (twice, GET), (parted, GET[:3]), (parted, GET[3:])),
+            *((stopped, GET), (gone, GET)),
+        ):
+            connection.protocol.data_received(data)
+        assert [each.unread for each in all_of_them] == [NOTHING, b"", b"", b"", b""]
+        stopped.protocol.stop()
+        gone.protocol.abort()
+
+    gateway.do(one_turn)
+
+    assert [each.send(b"") for each in all_of_them] == [NOTHING, found + NOTHING, NOTHING, b"", b""]
+    assert [each.is_open and each.is_reading for each in all_of_them] == [True] * 3 + [False] * 2
+    assert gateway.server.held_bytes == 0
 
 
 def test_a_stop_answers_the_request_under_way_and_no_other(gateway):
