@@ -201,6 +201,8 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "node/features/backups/jobs/service.py": "wiring; every test of its package asks it",
     "node/features/backups/jobs/task_requests.py": "asked over the wire: test_workers",
     "node/features/backups/jobs/transfers.py": "test_exports, test_imports",
+    "node/features/cache/dax/context.py": "a dataclass alone; every test of its package",
+    "node/features/cache/dax/limits.py": "likewise; test_connection meets each",
     "node/features/encryption/": "one store: test_store, test_key_manager, test_data_keys",
     "node/features/encryption/opening.py": "wiring: node/sealing/test_folder",
     "node/features/global_tables/links/callers.py": "access/test_guard",
