@@ -51,11 +51,6 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--cached", action="store_true", help="ask it at its cache's HTTP port")
 
 
-def pytest_configure(config: pytest.Config) -> None:
-    meaning = "left out by THOROUGH=0, as in CI: a dear variant of what another test proves"
-    config.addinivalue_line("markers", f"thorough: {meaning}")
-
-
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """The longest single tests are those of releases. Begun last, they would run alone."""
     items.sort(key=lambda item: item.path.parent.name != "released")

@@ -251,6 +251,7 @@ def test_sharded_keys_are_read_back_from_every_shard(make: Any) -> None:
     assert sorted(found) == [f"FOLLOWER#{number:02d}" for number in range(30)]
 
 
+@pytest.mark.long
 def test_a_session_ends_by_itself_and_a_filter_hides_it_until_then(client: Any, make: Any) -> None:
     sessions = make("EndedSessions", "PK", "SK")
     now = int(time.time())
