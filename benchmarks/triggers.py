@@ -2,25 +2,28 @@
 
     python benchmarks/triggers.py [--quick]
 
-The function is `HANDLER`, in a child process of the server. Prints as it goes and, unless
---quick, writes docs/performance.md.
+The function is `HANDLER`, in child processes of the server. They compete for the cores with the
+server and the clients, so the processor time of each is given beside the rates. Prints as it goes
+and, unless --quick, writes docs/performance.md.
 """
 
 from __future__ import annotations
 
 import argparse
+import contextlib
 import os
 import statistics
 import tempfile
 import time
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 import boto3
 
 from backups import CLIENTS, Rewriting, call, until
 from clusters import stator_single, stator_zones
 from performance_page import Section, table
+from processor_time import children_of, given_to
 from run import ROUNDS
 from servers import ACCESS_KEY, SECRET, Server
 from workloads import item
@@ -34,10 +37,19 @@ def handler(event, _context):
     with open(os.environ["{CALLS}"], "a") as calls:
         print(time.time(), len(event["Records"]), file=calls)
 """
-COLUMNS = (
-    *("", "call after the answer, p50 ms", "p99 ms"),
-    *("puts a second, streamed", "with a trigger", "ratio", "behind at the end, s"),
-)
+CALM_SECONDS = 1.0
+LATENCY_COLUMNS = "", "p50 ms", "p99 ms"
+RATE_COLUMNS = "", "puts a second, streamed", "with a trigger", "ratio", "behind at the end, s"
+COST_COLUMNS = "", "Stator, streamed", "with a trigger", "ratio", "the handler"
+
+
+class Turn(NamedTuple):
+    """Costs are microseconds of processor for a put, until the handler has had all of them."""
+
+    rate: float
+    server_cost: float
+    handler_cost: float
+    seconds_behind: float
 
 
 def main() -> None:
@@ -54,21 +66,31 @@ def main() -> None:
             server.words = [*server.words, "--function=counting=counting.handler"]
             try:
                 server.start(Path(parent))
-                rows.append([name, *measure(server, calls, seconds)])
+                rows.append([[name, *each] for each in measure(server, calls, seconds)])
             finally:
                 server.stop()
-        print(*rows[-1], sep=" | ", flush=True)
+        print(f"{name} is measured", flush=True)
+    latencies, rates, costs = zip(*rows, strict=True)
     lines = [
-        "A Python handler counts the records, in a child process on the same cores. The latency is",
-        f"of {WRITES_A_SECOND} writes a second (aims: 10 and 50 ms). Then {CLIENTS} clients put",
-        f"1 KB items, with both images in the stream and batches of {BATCH_SIZE:,} (aim: 0.9).",
-        *table(COLUMNS, rows),
+        "A Python handler counts the records, in a child process on the same cores. From a",
+        f"write's answer to the call, at {WRITES_A_SECOND} writes a second (aims: 10 and 50 ms).",
+        "Below zero, the handler was called before the client had read its answer.",
+        *table(LATENCY_COLUMNS, latencies),
+        f"{CLIENTS} clients put 1 KB items, with both images in the stream and batches of up to",
+        f"{BATCH_SIZE:,}. The aim is a ratio of 0.9. Shown is the middle of {ROUNDS} rounds.",
+        *table(RATE_COLUMNS, rates),
+        "Microseconds of processor for a put, of all of Stator's processes and of the handler's.",
+        "This ratio is what delivery costs Stator, wherever the handler runs. Where that of the",
+        "rates is lower, the handler has taken a core from the server or the clients.",
+        *table(COST_COLUMNS, costs),
     ]
+    print(*lines, sep="\n")
     if not is_quick:
         section.write(lines)
 
 
-def measure(server: Server, calls: Path, seconds: float) -> list[str]:
+def measure(server: Server, calls: Path, seconds: float) -> list[list[str]]:
+    """A row of each table."""
     streamed, triggered = (Rewriting(server, name) for name in ("streamed", "triggered"))
     *_, arn = (with_stream(server, name) for name in ("streamed", "triggered"))
     keys = {"aws_access_key_id": ACCESS_KEY, "aws_secret_access_key": SECRET}
@@ -77,17 +99,42 @@ def measure(server: Server, calls: Path, seconds: float) -> list[str]:
         EventSourceArn=arn, FunctionName="counting", StartingPosition="LATEST", BatchSize=BATCH_SIZE
     )
     latencies = latencies_of(server, calls, round(2 * seconds * WRITES_A_SECOND))
-    rates, behind = [], []
-    for _ in range(ROUNDS):
-        without = streamed.turn(seconds).operations_per_second
-        rates.append((without, triggered.turn(seconds).operations_per_second))
-        behind.append(seconds_until_calm(calls))
-    assert len(arrivals(calls)) >= 0.99 * triggered.written, "the handler lacks changes"
-    without, within = sorted(rates, key=lambda each: each[1] / each[0])[ROUNDS // 2]
-    return [
-        *(f"{1000 * latencies[each]:.1f}" for each in (49, 98)),
-        *(f"{without:,.0f}", f"{within:,.0f}", f"{within / without:.2f}", f"{max(behind):.2f}"),
+    pairs = [
+        (turn(server, streamed, calls, seconds), turn(server, triggered, calls, seconds))
+        for _ in range(ROUNDS)
     ]
+    assert len(arrivals(calls)) >= 0.99 * triggered.written, "the handler lacks changes"
+    behind = max(each.seconds_behind for _, each in pairs)
+    off, on = sorted(pairs, key=lambda it: it[1].rate / it[0].rate)[ROUNDS // 2]
+    rates = [f"{off.rate:,.0f}", f"{on.rate:,.0f}", f"{on.rate / off.rate:.2f}", f"{behind:.2f}"]
+    off, on = sorted(pairs, key=lambda it: it[0].server_cost / it[1].server_cost)[ROUNDS // 2]
+    costs = [f"{off.server_cost:,.0f}", f"{on.server_cost:,.0f}"]
+    costs += [f"{off.server_cost / on.server_cost:.2f}", f"{on.handler_cost:,.0f}"]
+    return [[f"{1000 * latencies[each]:.1f}" for each in (49, 98)], rates, costs]
+
+
+def turn(server: Server, written: Rewriting, calls: Path, seconds: float) -> Turn:
+    """Both kinds wait for calm, so both include as much of what the server does at rest."""
+    before, outcome = nanoseconds_given(server), written.turn(seconds)
+    behind, puts = seconds_until_calm(calls), len(outcome.latencies)
+    own, handlers = (
+        (late - early) / puts / 1000
+        for early, late in zip(before, nanoseconds_given(server), strict=True)
+    )
+    return Turn(outcome.operations_per_second, own, handlers, behind)
+
+
+def nanoseconds_given(server: Server) -> tuple[int, int]:
+    """To the server with its storage processes, and to the handlers."""
+    assert server.process is not None
+    own, handlers = given_to(server.process.pid), 0
+    for child in children_of(server.process.pid):
+        with contextlib.suppress(OSError):  # It has ended meanwhile.
+            if b"counting.handler" in Path(f"/proc/{child}/cmdline").read_bytes().split(b"\0"):
+                handlers += given_to(child)
+            else:
+                own += given_to(child)
+    return own, handlers
 
 
 def with_stream(server: Server, name: str) -> str:
@@ -119,7 +166,7 @@ def seconds_until_calm(calls: Path) -> float:
     """From now to the handler's last call."""
     began, size = time.time(), -1
     while size != (size := calls.stat().st_size):
-        time.sleep(1.0)
+        time.sleep(CALM_SECONDS)
     return max(0.0, arrivals(calls)[-1] - began)
 
 
