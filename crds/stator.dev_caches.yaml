@@ -184,7 +184,8 @@ spec:
                     minLength: 1
                     maxLength: 253
                     pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
-                default: {}
+                default:
+                  enabled: false
                 x-kubernetes-validations:
                 - rule: self.enabled == oldSelf.enabled
                   message: TLS cannot be changed

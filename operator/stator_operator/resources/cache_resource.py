@@ -39,7 +39,7 @@ _TLS = Structure(
         Rule("self.enabled == oldSelf.enabled", "TLS cannot be changed", at=".enabled"),
         Rule("self.enabled || !has(self.secretName)", "it needs enabled: true", at=".secretName"),
     ),
-    default={},
+    default={"enabled": False},
 )
 
 _SPEC = Structure(
