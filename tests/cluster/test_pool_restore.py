@@ -14,6 +14,7 @@ import pytest
 from botocore.exceptions import ClientError
 
 from cluster.archived import Archived
+from cluster.zoned_pool import PROTOCOLS
 from cluster.zones import Zones
 from support.blackbox import Connection, Stator, boto3_client, boto3_streams, wait_until_active
 from support.service_clients import client_of
@@ -26,6 +27,7 @@ TARGET = {
     "ResourceId": "table/Idle",
     "ScalableDimension": "dynamodb:table:ReadCapacityUnits",
 }
+REFUSING = "handler = lambda *_: {'errorType': 'E', 'errorMessage': ''}"  # with no traceback
 
 
 def policy(**statement):
@@ -36,7 +38,9 @@ class Pool(Archived):
     def __init__(self, stack, kind, folder, archive, key):
         folder.mkdir()
         (folder / "keys").write_text(key)
-        server = kind(folder, "--archive", archive.as_uri(), "--archive-keys", f"{folder}/keys")
+        flags = "--archive", archive.as_uri(), "--archive-keys", f"{folder}/keys"
+        (folder / "app.py").write_text(REFUSING)
+        server = kind(folder, *flags, "--function=refusing=app.handler")
         self.kill = server.end if kind is Zones else server.kill
         stack.callback(self.kill)
         super().__init__(server.start(), None)
@@ -44,8 +48,7 @@ class Pool(Archived):
     def client(self, service="dynamodb", **credentials):
         if service == "dynamodb" and not credentials:
             return boto3_client(self.server.url, tries=4)
-        protocol = "query" if service in ("iam", "sts") else "json"
-        return client_of(service, self.server.url, protocol, **credentials)
+        return client_of(service, self.server.url, PROTOCOLS.get(service, "json"), **credentials)
 
     def restore(self, *more):
         return self.command("archive", "restore", "--all", *more)
@@ -90,8 +93,11 @@ def make_tables(pool):
         "Tags": [{"Key": "team", "Value": "ledger"}],
     }
     plain["ProvisionedThroughput"] = {"ReadCapacityUnits": 7, "WriteCapacityUnits": 7}
+    own = {"Cache": {"StreamSpecification": bank["StreamSpecification"]}}
     for name in TABLES:
-        client.create_table(TableName=name, **(bank if name in BANKS else plain))
+        client.create_table(
+            TableName=name, **(bank if name in BANKS else plain), **own.get(name, {})
+        )
     for name in TABLES:
         wait_until_active(client, name)
         item = lambda number: {"pk": {"S": f"{number}"}, "balance": {"N": f"{BALANCE}"}}
@@ -130,6 +136,28 @@ def make_records(pool):
     session = pool.client("sts", **user).get_session_token()["Credentials"]
     named = {"key": "AccessKeyId", "secret": "SecretAccessKey", "token": "SessionToken"}
     return user, {name: session[member] for name, member in named.items()}
+
+
+def give_up_a_record(pool, uuid=None):
+    """Returns the mapping's UUID. With one, that mapping is enabled."""
+    mappings = pool.client("lambda")
+    if uuid is None:
+        stream = pool.call("DescribeTable", TableName="Cache")["Table"]["LatestStreamArn"]
+        named = {"EventSourceArn": stream, "FunctionName": "refusing", "StartingPosition": "LATEST"}
+        uuid = mappings.create_event_source_mapping(**named, MaximumRetryAttempts=0)["UUID"]
+    pool.call("PutItem", TableName="Cache", Item={"pk": {"S": "refused"}})
+    mappings.update_event_source_mapping(UUID=uuid, Enabled=True)
+    letters = lambda: pool.call("StatorListDeadLetters", UUID=uuid)["DeadLetters"] or None
+    pool.until(letters, "a dead letter")
+    return uuid
+
+
+def check_mapping(pool, uuid):
+    """It is disabled, and the restored table of dead letters is its own."""
+    listed = lambda: pool.client("lambda").list_event_source_mappings()["EventSourceMappings"]
+    states = lambda: {each["UUID"]: each["State"] for each in listed()}
+    pool.until(lambda: states() == {uuid: "Disabled"} or None, "the mapping")
+    give_up_a_record(pool, uuid)
 
 
 def transfer_until_killed(url, seed, answered):
@@ -194,7 +222,7 @@ def test_a_pool_that_is_lost_under_load_comes_back_whole(tmp_path, lost, new):
             for name in (BANKS[0], "Idle"):
                 old.server.ask("split", name)
         user, session = make_records(old)
-        settings = old.settings()
+        mapping, settings = give_up_a_record(old), old.settings()
         pool = Pool(stack, new, tmp_path / "new", archive, key)
         pool.client("iam").create_group(GroupName="made-before-the-restore")
         began, answered = lose_under_load(old, pool)
@@ -229,6 +257,7 @@ def test_a_pool_that_is_lost_under_load_comes_back_whole(tmp_path, lost, new):
             with pytest.raises(ClientError, match="user/teller is not authorized"):
                 client.list_tables()
         check_stream_and_expiry(pool)
+        check_mapping(pool, mapping)
 
         table_id = lambda: pool.call("DescribeTable", TableName="Idle")["Table"]["TableId"]
         before = table_id()
