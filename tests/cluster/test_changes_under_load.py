@@ -11,17 +11,17 @@ from cluster.load import under_load, write_much
 from cluster.zones import TABLE, ZONES, Zones
 from stator_node.cli.cluster import NotDone
 from support.blackbox import boto3_client, wait_for
+from support.stalls import Stalls, stalls_of
 
 ERRORS_MAX = 6  # of thousands: requests that were under way when leaders changed
+AGAIN_SECONDS = 5.0
 
 
 def test_leaders_are_handed_over(zones: Zones, tmp_path: Path) -> None:
-    with under_load(zones, tmp_path, seed=50) as load:
+    with stalls_of(str(zones.data)) as stalls, under_load(zones, tmp_path, seed=50) as load:
         began = time.monotonic()
         for zone in (*ZONES, *ZONES):
-            partition = zones.partitions()[0]
-            zones.ask("transfer", f"{partition['partition_id']}", zone)
-            wait_for(lambda zone=zone: zones.leader_zone() == zone or None, f"{zone} leads")
+            hand_over(zones, zone, stalls)
         print(f"six transfers: {load.longest_pause(began):.2f} s without a write at most")
     assert load.outcomes["not_done"] + load.outcomes["unknown"] <= ERRORS_MAX, load.errors
 
@@ -84,6 +84,24 @@ def test_a_drained_node_leads_nothing(zones: Zones, tmp_path: Path) -> None:
         wait_for(lambda: zones.leads(zone) == 0 or None, "a node without leaders", 40)
         zones.ask("drain", zone, "--cancel")
         zones.wait_until_whole()
+
+
+def hand_over(zones: Zones, zone: str, stalls: Stalls) -> None:
+    """A leader gives a transfer up after an election timeout: asked again only after a stall."""
+    partition_id = f"{zones.partitions()[0]['partition_id']}"
+    asked = time.monotonic()
+    zones.ask("transfer", partition_id, zone)
+
+    def leads() -> bool | None:
+        nonlocal asked
+        if zones.leader_zone() == zone:
+            return True
+        if (now := time.monotonic()) > asked + AGAIN_SECONDS and stalls.explain(asked, now):
+            asked = now
+            zones.ask("transfer", partition_id, zone)
+        return None
+
+    wait_for(leads, f"{zone} leads")
 
 
 def split_begun(zones: Zones, count: int) -> bool | None:
