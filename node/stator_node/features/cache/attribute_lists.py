@@ -41,7 +41,7 @@ DEFINE: Final = "DefineAttributeLists"  # from gateways to their supervisor; cli
 KIND: Final = "attribute-list"
 # Owners beside users and roles. What is only read takes no room from any writer.
 ADMINISTRATORS, ANSWERS = "administrators", "answers"
-# A gateway's, of stored lists and of the others. An answer of 16 MB could have more of the latter.
+# What a gateway keeps of stored lists, and of those that only it can tell a client.
 REMEMBERED_MAX: Final = Amount(20_000, 4 * 2**20)
 UNSTORED_MAX: Final = Amount(50_000, 8 * 2**20)
 ANSWER_SECONDS_MAX: Final = 0.5  # that an answer waits for the control role

@@ -104,7 +104,7 @@ class Stream:
         self._awaited = [GREETING_VALUES]  # values, at each depth; negative: until a BREAK
         self._has_method = True
 
-    def take(self, bytes_max: int) -> bytes | None:
+    def take(self, bytes_max: int, values_max: int = VALUES_MAX) -> bytes | None:
         """The greeting, then each request; None while it is not whole.
 
         Raises DynamoDBError, after which nothing that follows can be understood.
@@ -112,11 +112,11 @@ class Stream:
         buffer = self.buffer
         if not self._is_greeted and not MAGIC.startswith(buffer[: len(MAGIC)]):
             raise Malformed("This port speaks DAX's protocol")
-        if not self._walk(bytes_max):
+        if not self._walk(bytes_max, values_max):
             return None
         if not self._has_method:
             self._awaited, self._has_method = [self._arguments()], True
-            if not self._walk(bytes_max):
+            if not self._walk(bytes_max, values_max):
                 return None
         with memoryview(buffer) as view:
             whole = bytes(view[: self._at])
@@ -131,7 +131,7 @@ class Stream:
             raise UnknownOperationException("DAX has no such method")
         return ARGUMENTS[method]
 
-    def _walk(self, bytes_max: int) -> bool:
+    def _walk(self, bytes_max: int, values_max: int) -> bool:
         """Whether all values that are awaited have come."""
         buffer, awaited, at = self.buffer, self._awaited, self._at
         while awaited:
@@ -154,7 +154,7 @@ class Stream:
             self._values += 1
             if at > bytes_max:
                 raise RequestEntityTooLargeException(f"The request is over {bytes_max} bytes")
-            if self._values > VALUES_MAX or len(awaited) > DEPTH_MAX:
+            if self._values > values_max or len(awaited) > DEPTH_MAX:
                 raise Malformed("The request has too many values, or nests them too deeply")
         self._at = at
         return not awaited and at <= len(buffer)

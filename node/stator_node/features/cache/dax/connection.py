@@ -163,10 +163,12 @@ class DaxConnection(asyncio.Protocol):
         for _ in range(limits.requests_per_turn_max):
             if self._under_way or self._is_write_paused or self._is_closing:
                 break
-            is_signed = self._signature is not None
-            bytes_max = limits.request_bytes_max if is_signed else limits.unsigned_bytes_max
             try:
-                if (data := self._stream.take(bytes_max)) is None:
+                if self._signature is None:
+                    data = self._stream.take(limits.unsigned_bytes_max, limits.unsigned_values_max)
+                else:
+                    data = self._stream.take(limits.request_bytes_max)
+                if data is None:
                     break
                 request = read_request(data) if self._is_greeted else self._greet(data)
             except DynamoDBError as error:

@@ -11,6 +11,7 @@ from stator_core import limits
 class DaxLimits:
     request_bytes_max: int = limits.REQUEST_BYTES_MAX
     unsigned_bytes_max: int = 64 * 1024  # of a request, until a signature was accepted
+    unsigned_values_max: int = 256  # likewise: each costs a microsecond or two
     connections_max: int = 10_000
     # Over all connections: requests that have come in part or are under way, and unread answers.
     held_bytes_max: int = 256 * 2**20

@@ -11,7 +11,7 @@ from collections import OrderedDict
 from typing import Final
 
 from stator_core.errors import ResourceNotFoundException, ValidationException
-from stator_core.model.tables.table import KeySchema
+from stator_core.model.tables.table import KeySchema, Table
 from stator_node.roles.gateway import KnownTables
 
 TOLD_MAX: Final = 65_536  # pairs of a client and a table
@@ -24,25 +24,30 @@ class Schemas:
 
     def tell(self, client: int, name: str) -> KeySchema:
         """Raises DynamoDBError."""
-        self._told.pop((client, name), None)
-        schema = self._told[client, name] = self.of(client, name)
+        table = self._table(name)
+        self._told[client, table.name] = table.key_schema
+        self._told.move_to_end((client, table.name))
         if len(self._told) > TOLD_MAX:
             self._told.popitem(last=False)
-        return schema
+        return table.key_schema
 
     def of(self, client: int, name: str) -> KeySchema:
-        """`name` may be an ARN, which the request's own checks judge. Raises DynamoDBError."""
-        tables = self._known.tables
-        if (table := tables.get(name) or tables.get(name.partition(":table/")[2])) is None:
-            self._known.check_informed()
-            raise ResourceNotFoundException("Requested resource not found")
+        """Raises DynamoDBError."""
+        table = self._known.tables.get(name) or self._table(name)
         schema = table.key_schema
-        told = self._told.get((client, name), schema)
+        told = self._told.get((client, table.name), schema)
         if told is not schema:
             if told != schema:
                 raise ValidationException(
                     f"The table {table.name} was made anew with other keys, and this client knows "
                     "the old ones: make a new client."
                 )
-            self._told[client, name] = schema
+            self._told[client, table.name] = schema
         return schema
+
+    def _table(self, name: str) -> Table:
+        """`name` may be an ARN, which the request's own checks judge."""
+        if (table := self._known.tables.get(name.rpartition(":table/")[2])) is None:
+            self._known.check_informed()
+            raise ResourceNotFoundException("Requested resource not found")
+        return table

@@ -81,6 +81,7 @@ def test_a_client_without_a_signature_has_little_time_and_few_bytes(gateway):
 def test_nor_can_it_keep_the_parser_busy(gateway):
     stranger, known = gateway.connect(key=None), gateway.connect()
 
+    assert "too many values" in gateway.connect(key=None).exchange(SCAN + b"\x9f" + bytes(300))[1]
     assert len(stranger.exchange(GET * 1_000)) < 3 * 250
     assert (stranger.has_ended, known.send(GET)) == (True, NOTHING)
 
