@@ -20,6 +20,7 @@ from botocore.exceptions import ClientError
 
 from cluster.separate import CLUSTER_ID, ZONES, Process
 from cluster.zones import LAG_MAX
+from stator_core.engine.throttling.refusals import ON_DEMAND_INDEX
 from stator_node.cli import cluster as cluster_command
 from stator_node.cli import commands
 from support.blackbox import ACCESS_KEY, REGION, SECRET, free_port, wait_for
@@ -84,7 +85,8 @@ class Api:
             try:
                 return self.once(operation, key, **request)
             except ClientError as error:
-                is_safe = code_of(error) in NOT_BEGUN or (is_read and status_of(error) >= 500)
+                is_not_begun = code_of(error) in NOT_BEGUN or ON_DEMAND_INDEX in str(error)
+                is_safe = is_not_begun or (is_read and status_of(error) >= 500)
                 if not is_safe or time.monotonic() > deadline:
                     raise
             time.sleep(0.1)
