@@ -2,7 +2,7 @@
 
     python benchmarks/cache.py [--quick]
 
-Prints as it goes and, unless --quick, writes docs/performance.md.
+Prints and, unless --quick, writes docs/performance.md.
 """
 
 from __future__ import annotations
@@ -67,15 +67,11 @@ def main() -> None:
         valkey = stack.enter_context(running_valkey(parent, ports.valkey))
         stack.callback(server.stop)
         server.start(parent)
-        lines = []
-        for measure in (
-            lambda: hits(server, ports, valkey, seconds),
-            lambda: freshness(server, ports, round(200 * seconds)),
-            lambda: one_read(ports),
-            lambda: writes(server, ports, 2 * seconds),
-        ):
-            lines += (measured := measure())
-            print(*measured, sep="\n", flush=True)
+        lines = hits(server, ports, valkey, seconds)
+        lines += freshness(server, ports, round(200 * seconds))
+        lines += one_read(ports)
+        lines += writes(server, ports, 2 * seconds)
+    print(*lines, sep="\n")
     if not is_quick:
         section.write(lines)
 
@@ -165,7 +161,8 @@ def middle_turns(loads: Sequence[Load], seconds: float) -> list[Turn]:
 def freshness(server: Server, ports: Ports, count: int) -> list[str]:
     create_table(server.port, SIGNER, "fresh")
     named, key = {"TableName": "fresh"}, {"id": key_of(0)}
-    reads = {"GetItem": named | {"Key": key}, "Query": query(0)[1] | named, "Scan": named}
+    reads: dict[str, dict[str, Any]] = {"GetItem": {**named, "Key": key}, "Scan": named}
+    reads["Query"] = query(0)[1] | named
     rows = []
     for operation, body in reads.items():
         delays = []
