@@ -11,6 +11,7 @@ import pytest
 import yaml
 
 from real_supervisor import NAMESPACE, NOON, play
+from sample_cache import cache_body
 from sample_trigger import DEFAULTS as TRIGGER_DEFAULTS
 from scaling_world import DEFAULTS
 from stator_operator.backups.outcome import status_of
@@ -157,6 +158,14 @@ def test_the_server_takes_the_trigger_with_its_handler_and_a_status(kubectl, nam
         "15",
         "3",
     ]
+
+
+def test_the_server_takes_the_cache_and_fills_it_in(kubectl, namespace):
+    how = ("--dry-run=server", "--validate=strict", "--output=json", f"--namespace={namespace}")
+
+    made = json.loads(kubectl("apply", *how, f"--filename={EXAMPLES / 'cache'}"))
+
+    assert made["spec"] == cache_body(queryTtlMillis=60_000)["spec"]
 
 
 @pytest.mark.parametrize("file", ["global-table.yaml", "strong-table.yaml"])

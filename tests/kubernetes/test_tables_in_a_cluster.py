@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 
+from cache_under_load import a_cache_node_is_killed, ask_for_a_cache
 from cluster_pages import run_page
 from declared_access import access_is_declared
 from docs.pages import ROOT
@@ -122,8 +123,10 @@ def test_tables_of_kubectl_and_of_boto3_are_the_same(
         partitions_are_shown(place)
         a_clients_table_is_an_object(place, client)
         an_object_changes_its_table(place, client)
+        ask_for_a_cache(place)
         nobody_is_needed_for_items(place, operator, client)
         orders_call_the_handler(place, client)
+        a_cache_node_is_killed(place, client, "Films", tmp_path)
         what_cannot_be_is_told(place)
         scaling_changes_an_object(place, client)
         tables_go_both_ways(place, client)

@@ -232,7 +232,7 @@ NEW = (
     Case("a Secret without TLS", cache, _set("tls", {"secretName": "own"}), "needs enabled: true"),
     Case("a tiny cache", cache, _set("memory", "1k"), "between 1Mi and 1Ti"),
     Case("a cache of no size", cache, _set("memory", "much"), "must be a quantity"),
-    Case("a cache's odd name", lambda: cache("a--b"), lambda made: None, "single hyphens"),
+    Case("a cache's odd name", cache, lambda it: it.update(cache("a--b")), "single hyphens"),
     Case("a trigger of two members", trigger, _set("service", {"name": "handler"})),
     Case("a host for a Service", trigger, _set("service.name", "a.example"), "should match"),
     Case("a host in a path", trigger, _set("service.path", "@a.example/"), "should match"),

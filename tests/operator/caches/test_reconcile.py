@@ -20,6 +20,7 @@ from stator_node.memory import MemoryItemStore
 from stator_operator.backups.outcome import condition_of
 from stator_operator.caches.cluster_sync import DELETION_COST, UNKNOWN_SECONDS, ClusterSync
 from stator_operator.caches.reconcile import CacheReconcile, its_cache
+from stator_operator.certificates.access_key_propagation import AccessKeyPropagator
 from stator_operator.certificates.x509 import names_of
 from stator_operator.kubernetes.work_queue import Key
 from stator_operator.pools.supervisor_client import SupervisorRefused
@@ -238,3 +239,18 @@ async def test_a_client_hears_why_no_object_is_made(shop):
     assert await shop.rest() == "AllPodsServe"
     shop.pools.supervisor.clusters = None  # of an earlier release
     assert await shop.sync.once("music", "default") == UNKNOWN_SECONDS
+
+
+@in_a_shop
+async def test_a_restored_cluster_gets_its_object_and_its_nodes_hear_of_changed_keys(shop):
+    shop.dax("CreateCluster", **NEW)
+    offered, shop.store = shop.pools.supervisor.clusters.offer(), MemoryItemStore()
+    shop.begin()
+    assert shop.pools.supervisor.clusters.offer() == {}
+
+    shop.pools.supervisor.clusters.restore(offered)
+
+    assert await shop.rest() == "AllPodsServe"
+    assert shop.pools.supervisor.clusters.offer() == offered
+    await AccessKeyPropagator(shop.pools.api, shop.sync.metrics).once("music", "default")
+    assert shop.get("pods", "shop-cache-x0")["metadata"]["annotations"]
