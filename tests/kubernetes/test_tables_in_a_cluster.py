@@ -331,6 +331,7 @@ def retained_items_are_adopted(place: Place, client: Any) -> None:
     assert has(client, "Kept")
 
 
+@pytest.mark.thorough
 @pytest.mark.timeout(600, func_only=True)
 def test_two_namespaces_have_tables_of_one_name_one_of_them_with_storage_of_its_own(
     place: Place, tmp_path: Path
