@@ -77,6 +77,7 @@ class Pool(Archived):
         found["targets"] = scaling.describe_scalable_targets(ServiceNamespace="dynamodb")[
             "ScalableTargets"
         ]
+        found["cache groups"] = self.client("dax").describe_parameter_groups()["ParameterGroups"]
         found["users"] = self.client("iam").list_users()["Users"]
         return found
 
@@ -128,6 +129,7 @@ def make_records(pool):
         Threshold=1,
         ComparisonOperator="GreaterThanThreshold",
     )
+    pool.client("dax").create_parameter_group(ParameterGroupName="brief")
     iam, reading = pool.client("iam"), policy(Effect="Allow", Action="dynamodb:Scan", Resource="*")
     iam.create_user(UserName="teller")
     iam.put_user_policy(UserName="teller", PolicyName="reads", PolicyDocument=reading)

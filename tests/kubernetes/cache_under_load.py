@@ -139,9 +139,7 @@ def judge(load, fault):
             goes_on()
         finally:
             load.is_over.set()
-            print(
-                f"{len(load.read)} reads, {load.hits} hits, {len(load.errors)} errors {load.errors[:1]}"
-            )
+            print(f"{len(load.read)} reads, {load.hits} hits, {len(load.errors)} errors")
     for began, number in load.read:
         assert bisect_left(load.written, began - STALE_SECONDS_MAX) <= number <= len(load.written)
     assert load.hits > 0
