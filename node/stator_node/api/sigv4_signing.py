@@ -6,13 +6,27 @@ from hashlib import sha256
 
 from stator_node.api import sigv4
 from stator_node.api.access_key_forms import AccessKey
-from stator_node.api.sigv4_claim import ALGORITHM, Credential, basic_format
+from stator_node.api.sigv4_claim import (
+    ALGORITHM,
+    Credential,
+    basic_format,
+    query_pairs,
+    split_target,
+)
 
 
-def signed_post(
-    headers: dict[str, str], body: bytes, key: AccessKey, region: str, service: bytes, now: float
+def with_signature(
+    headers: dict[str, str],
+    body: bytes,
+    key: AccessKey,
+    region: str,
+    service: bytes,
+    now: float,
+    *,
+    method: str = "POST",
+    target: str = "/",
 ) -> dict[str, str]:
-    """The headers of a POST to a URL without a path, with date, session token and signature.
+    """A request's headers with date, session token and signature. `target` is path and query.
 
     Their names are in lower case, and "host" is among them.
     """
@@ -23,7 +37,9 @@ def signed_post(
     encoded = {name.encode(): value.encode() for name, value in headers.items()}
     names = b";".join(sorted(encoded))
     credential = Credential(key.access_key_id, date[:8], region.encode(), service, sigv4.TERMINATOR)
-    canonical = sha256(sigv4.canonical_request(b"POST", b"/", [], encoded, names, body))
+    path, query = split_target(target.encode())
+    asked = method.encode(), path, query_pairs(query)
+    canonical = sha256(sigv4.canonical_request(*asked, encoded, names, body))
     to_sign = b"\n".join((ALGORITHM, date, credential.scope, canonical.hexdigest().encode()))
     signature = sigv4.derive(key.secret_access_key, credential).sign(to_sign)
     parts = ALGORITHM, key.access_key_id.encode(), credential.scope, names, signature

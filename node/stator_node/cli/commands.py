@@ -12,7 +12,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
-from stator_node.cli import arguments
+from stator_node.cli import arguments, console_flags
 from stator_node.cli.abbreviations import Parser
 from stator_node.cli.access import arguments as access_arguments
 from stator_node.cli.backups import arguments as archive_arguments
@@ -32,6 +32,7 @@ from stator_node.cli.settings import (
 from stator_node.cli.triggers import arguments as triggers_arguments
 from stator_node.cli.usage import arguments as usage_arguments
 from stator_node.roles.settings import (
+    ConsoleSettings,
     GatewaySettings,
     LocalSettings,
     NodeSettings,
@@ -127,6 +128,12 @@ def _supervisor(settings: SupervisorSettings) -> int:
     return supervisor.run(settings)
 
 
+def _console(settings: ConsoleSettings) -> int:
+    from stator_node.processes import console
+
+    return console.run(settings)
+
+
 def _drain(settings: DrainSettings) -> int:
     from stator_node.cli import drain
 
@@ -199,6 +206,12 @@ COMMANDS = {
         arguments.add_supervisor,
         arguments.supervisor_settings,
         _supervisor,
+    ),
+    "console": Command(
+        "serve the console of an endpoint to a browser",
+        console_flags.add,
+        console_flags.settings,
+        _console,
     ),
     "drain": Command(
         "transfer this pod's leaderships before it stops",

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from pathlib import Path
 
-from stator_node.roles.settings import ServerSettings
+from stator_node.roles.settings import ConsoleSettings, ServerSettings
 
 
 @dataclass(frozen=True, slots=True)
@@ -121,6 +121,7 @@ class TriggersSettings:
 
 Settings = (
     ServerSettings
+    | ConsoleSettings
     | VerifySettings
     | DrainSettings
     | ClusterSettings

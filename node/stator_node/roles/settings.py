@@ -151,6 +151,17 @@ class GatewaySettings:
 
 
 @dataclass(frozen=True, slots=True)
+class ConsoleSettings:
+    """What `stator console` runs with."""
+
+    host: str
+    port: int
+    endpoint: str
+    region: str
+    allowed_hosts: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
 class SupervisorSettings:
     """What `stator supervisor` runs with."""
 

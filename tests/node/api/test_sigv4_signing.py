@@ -6,7 +6,7 @@ from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
 
 from stator_node.api.access_key_forms import AccessKey
-from stator_node.api.sigv4_signing import signed_post
+from stator_node.api.sigv4_signing import with_signature
 
 NOW, DATE = 1_700_000_000.0, "20231114T221320Z"
 HEADERS = {"host": "streams.example:4567", "x-amz-target": "Kinesis_20131202.PutRecords"}
@@ -16,7 +16,7 @@ HEADERS = {"host": "streams.example:4567", "x-amz-target": "Kinesis_20131202.Put
 def test_botocore_signs_the_same(token):
     key = AccessKey("id", "secret", token)
 
-    signed = signed_post(HEADERS, b"{}", key, "eu-west-1", b"kinesis", NOW)
+    signed = with_signature(HEADERS, b"{}", key, "eu-west-1", b"kinesis", NOW)
 
     sent = HEADERS | {"x-amz-date": DATE} | ({"x-amz-security-token": token} if token else {})
     request = AWSRequest("POST", "http://streams.example:4567/", sent, b"{}")

@@ -17,7 +17,7 @@ import orjson
 
 from stator_node.api import sigv4
 from stator_node.api.access_key_forms import AccessKey
-from stator_node.api.sigv4_signing import signed_post
+from stator_node.api.sigv4_signing import with_signature
 
 ANSWER_SECONDS_MAX = 60.0
 
@@ -86,5 +86,5 @@ class Endpoint:
             "host": self._parts.netloc,
             "x-amz-target": f"DynamoDB_20120810.{operation}",
         }
-        signed = signed_post(headers, body, key, region, sigv4.SERVICE, time.time())
+        signed = with_signature(headers, body, key, region, sigv4.SERVICE, time.time())
         return {name: value.encode() for name, value in signed.items()}

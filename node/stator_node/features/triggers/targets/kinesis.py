@@ -19,7 +19,7 @@ from stator_core.features.triggers.outcomes import Outcome
 from stator_core.features.triggers.trigger import Definition, Json, Target
 from stator_core.model.tables.arn import region_of
 from stator_node.api.access_key_forms import AccessKey
-from stator_node.api.sigv4_signing import signed_post
+from stator_node.api.sigv4_signing import with_signature
 from stator_node.features.triggers.targets.posts import Answer, NoAnswer, Post
 
 KEY_ID, SECRET, TOKEN = "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"
@@ -62,4 +62,4 @@ def signed_headers(
         "x-amz-target": f"Kinesis_20131202.{operation}",
     }
     key = AccessKey(keys[KEY_ID], keys[SECRET], session_token=keys.get(TOKEN))
-    return signed_post(headers, body, key, region, b"kinesis", now)
+    return with_signature(headers, body, key, region, b"kinesis", now)

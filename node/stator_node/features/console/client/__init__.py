@@ -1,0 +1,1 @@
+"""Asks a gateway as any client does, with the key of whoever uses the console."""

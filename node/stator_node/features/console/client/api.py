@@ -1,0 +1,96 @@
+"""Signs and sends one user's requests. Nothing is repeated: the user is told, and decides."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import AsyncIterator
+from dataclasses import dataclass
+from typing import Any, Final
+
+import aiohttp
+from yarl import URL
+
+from stator_node.api.access_key_forms import AccessKey
+from stator_node.api.sigv4_signing import with_signature
+from stator_node.features.console.client import protocols
+from stator_node.features.console.client.protocols import Json
+
+ANSWER_SECONDS_MAX: Final = 20.0
+USER_AGENT: Final = "stator-console"
+_BAD_KEY: Final = (
+    *("UnrecognizedClientException", "InvalidClientTokenId", "InvalidSignatureException"),
+    *("SignatureDoesNotMatch", "ExpiredTokenException", "ExpiredToken"),
+)
+
+
+class Problem(Exception):
+    """What a page shows in the place of a result. The text is for the person who asked."""
+
+    status = 400  # of that page
+
+
+class Refused(Problem):
+    """The API's error. `members` are all of its answer."""
+
+    def __init__(self, operation: str, code: str, message: str, members: Json, status: int) -> None:
+        super().__init__(message or code)
+        self.operation, self.code, self.members = operation, code, members
+        self.status = 502 if status >= 500 else 403 if self.is_denied else 400
+
+    @property
+    def is_denied(self) -> bool:
+        return self.code.startswith("AccessDenied")
+
+    @property
+    def is_bad_key(self) -> bool:
+        return self.code in _BAD_KEY
+
+
+class Away(Problem):
+    status = 502
+
+
+@dataclass(frozen=True, slots=True)
+class Api:
+    """`await api("DescribeTable", TableName=name)`, `await api("iam:ListUsers")`."""
+
+    http: aiohttp.ClientSession
+    endpoint: str
+    region: str
+    key: AccessKey
+
+    async def __call__(self, operation: str, /, **members: Any) -> Json:
+        """Members that are None are left out. Raises Refused, Away."""
+        given = {name: value for name, value in members.items() if value is not None}
+        service, method, target, headers, body = protocols.request_of(operation, given)
+        url = URL(self.endpoint.rstrip("/") + target, encoded=True)
+        headers |= {"host": url.raw_authority, "user-agent": USER_AGENT}
+        signer = self.key, self.region, service.encode(), time.time()
+        headers = with_signature(headers, body, *signer, method=method, target=target)
+        timeout = aiohttp.ClientTimeout(ANSWER_SECONDS_MAX)
+        try:
+            async with self.http.request(
+                method, url, data=body, headers=headers, timeout=timeout, allow_redirects=False
+            ) as response:
+                text = await response.read()
+        except aiohttp.ClientConnectorError as error:
+            raise Away(f"{self.endpoint} cannot be reached ({error.os_error}).") from None
+        except (aiohttp.ClientError, TimeoutError):
+            said = f"{self.endpoint} did not answer {operation}. A change may have been made."
+            raise Away(said) from None
+        try:
+            if response.status < 300:
+                return protocols.answer_of(text)
+            raise Refused(operation, *protocols.failure_of(response.headers, text), response.status)
+        except ValueError:
+            raise Away(f"{self.endpoint} answers {response.status}, not as Stator does.") from None
+
+    async def pages(
+        self, operation: str, last: str, start: str, /, **members: Any
+    ) -> AsyncIterator[Json]:
+        """Each answer's member `last` is the next request's `start`."""
+        while True:
+            yield (page := await self(operation, **members))
+            if not page.get(last):
+                return
+            members[start] = page[last]

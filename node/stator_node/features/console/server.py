@@ -1,0 +1,43 @@
+"""All pages on one port."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import ssl
+from collections.abc import AsyncIterator, Collection
+from functools import partial
+from typing import Final
+
+import aiohttp
+from aiohttp import web
+
+from stator_node.features.console.views import signing_in
+from stator_node.features.console.web.console import Console
+from stator_node.features.console.web.visit import Routes
+from stator_node.listening import Listener
+
+VIEWS: Final = (signing_in,)
+STOP_SECONDS: Final = 2.0
+
+
+@contextlib.asynccontextmanager
+async def serving(
+    host: str, port: int, endpoint: str, region: str, names: Collection[str], trust: ssl.SSLContext
+) -> AsyncIterator[int]:
+    """Gives the port. `trust` verifies the endpoint. Raises OSError."""
+    connector = aiohttp.TCPConnector(ssl=trust)
+    async with aiohttp.ClientSession(connector=connector) as http:
+        routes = Routes(route for module in VIEWS for route in module.routes)
+        application = Console(http, endpoint, region, names).application(routes)
+        # An access log would have keys of items, and a view ends with its browser's connection.
+        runner = web.AppRunner(
+            application, access_log=None, handler_cancellation=True, shutdown_timeout=STOP_SECONDS
+        )
+        await runner.setup()
+        try:
+            serve = partial(asyncio.get_running_loop().create_server, runner.server)
+            with contextlib.closing(await Listener.open(serve, host, port)) as listener:
+                yield listener.port
+        finally:
+            await runner.cleanup()

@@ -1,0 +1,42 @@
+"""A console before the tests' own server, and a tab of Debian's Chromium."""
+
+import shutil
+
+import pytest
+
+from support.console import ConsoleProcess, Tab
+
+
+@pytest.fixture(scope="session")
+def console(url, tmp_path_factory):
+    started = ConsoleProcess(tmp_path_factory.mktemp("console"), url).start()
+    yield started
+    assert started.stop() == 0
+    assert "Traceback" not in started.written
+
+
+@pytest.fixture(scope="module")
+def browser():
+    """For one module: while Playwright runs, its thread can have no other event loop."""
+    from playwright.sync_api import sync_playwright
+
+    program = shutil.which("chromium") or pytest.skip("it needs Chromium: apt install chromium")
+    with sync_playwright() as playwright:
+        flags = ["--disable-gpu", "--disable-quic", "--disable-background-networking"]
+        launched = playwright.chromium.launch(executable_path=program, args=flags)
+        yield launched
+        launched.close()
+
+
+@pytest.fixture
+def open_tab(browser):
+    """Takes the URL of a console."""
+    opened = []
+    yield lambda url: opened.append(Tab(browser, url)) or opened[-1]
+    for each in opened:
+        each.close()
+
+
+@pytest.fixture
+def tab(open_tab, console):
+    return open_tab(console.url)
