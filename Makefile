@@ -14,6 +14,8 @@ SWITCHES += $(if $(AUDIT),--audit "$(AUDIT)")
 GRPC_PORT ?= 8001
 # The ports of the cache, of a server whose other ports are so much higher.
 cache = $(if $(filter-out 0,$(DAX)),--dax-port $$(($(PORT) + 111 + $(1))) --cache-port $$(($(PORT) + 112 + $(1))))
+# Likewise the console's. PORT=0 takes any for it too.
+console = $(if $(filter 0,$(CONSOLE)),,--console-port $$(($(PORT) ? $(PORT) + 3 + $(1) : 0)))
 FUNCTIONS := $(foreach each,$(FUNCTION),'$(each)')
 # Peers that tests and benchmarks compare with are built once, outside the tree.
 export STATOR_CACHE ?= $(HOME)/.cache/stator
@@ -49,15 +51,15 @@ unexport PYTHONDONTWRITEBYTECODE
 help: ## list what can be made
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-19s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-run: .venv/installed $(if $(FUNCTION),.venv/installed-boto3) ## start `stator local` on 127.0.0.1:8000 (FOLDER=data PORT=8000 GRPC_PORT=8001 ZONES=1 REGIONS=1 STRICT=0 ENFORCE=0 DAX=0 ACCESS=FILE AUDIT=FILE ENCRYPTION_KEY=FILE FUNCTION="NAME=TARGET …")
+run: .venv/installed $(if $(FUNCTION),.venv/installed-boto3) ## start `stator local` on 127.0.0.1:8000, its console on 8003 (FOLDER=data PORT=8000 GRPC_PORT=8001 ZONES=1 REGIONS=1 STRICT=0 ENFORCE=0 DAX=0 CONSOLE=1 ACCESS=FILE AUDIT=FILE ENCRYPTION_KEY=FILE FUNCTION="NAME=TARGET …")
 ifeq ($(REGIONS),1)
-	exec $(BIN)/stator local --folder $(FOLDER) --port $(PORT) --grpc-port $(GRPC_PORT) --zones $(ZONES) $(SWITCHES) $(call cache,0) $(addprefix --function=,$(FUNCTIONS))
+	exec $(BIN)/stator local --folder $(FOLDER) --port $(PORT) --grpc-port $(GRPC_PORT) --zones $(ZONES) $(SWITCHES) $(call cache,0) $(call console,0) $(addprefix --function=,$(FUNCTIONS))
 else ifneq ($(filter 2 3,$(REGIONS)),)
 	@region() { \
 		set -f; functions=; for each in $(FUNCTIONS); do \
 			case $$each in *=runtime:[1-9]*) each=$${each%:*}:$$(($${each##*:} + $$2));; esac; \
 			functions="$$functions --function=$$each"; done; \
-		exec $(BIN)/stator local --region $$1 --folder $(FOLDER:/=)-$$1 --zones $(ZONES) $(SWITCHES) $(call cache,$$2) $$functions \
+		exec $(BIN)/stator local --region $$1 --folder $(FOLDER:/=)-$$1 --zones $(ZONES) $(SWITCHES) $(call cache,$$2) $(call console,$$2) $$functions \
 			$(if $(filter-out - table:%,$(AUDIT)),--audit "$(AUDIT)-$$1") \
 			--port $$(($(PORT) + $$2)) --grpc-port $$(($(GRPC_PORT) + $$2)) \
 			--regions eu-west-1=127.0.0.1:$$(($(PORT) + 2)),us-east-1=127.0.0.1:$$(($(PORT) + 12))$$more; }; \

@@ -117,8 +117,18 @@ pool:
     #   table: audit
     #   data: [writes, refusals]
 
+console:
+  # A console for the first pool, without TLS. `kubectl stator console` needs none.
+  enabled: false
+  # The DNS names by which browsers come, such as that of an Ingress.
+  allowedHosts: []
+  # Without any: 20m, 96Mi to 512Mi.
+  resources: {}
+  nodeSelector: {}
+  tolerations: []
+
 networkPolicy:
-  # The operator's own. Those of pools are the operator's work.
+  # The operator's own, and the console's. Those of pools are the operator's work.
   enabled: true
 
 podMonitor:

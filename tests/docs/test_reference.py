@@ -161,6 +161,7 @@ PLUGIN = {
     "replace": ["replace", "p"],
     "transfer": ["transfer", "1", "p"],
     "report": ["report"],
+    "console": ["console"],
 }
 
 

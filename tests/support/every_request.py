@@ -37,6 +37,7 @@ _OWN = {
     "StatorCancelExport": ("ExportArn",),
     "StatorCancelImport": ("ImportArn",),
     "StatorDescribeArchive": (),
+    "StatorDescribePool": (),
     **{f"Stator{verb}DeadLetters": ("UUID",) for verb in ("List", "Redrive", "Delete")},
     "StatorExplainAccess": ("UserName", "Action"),
 }

@@ -66,6 +66,9 @@ def add_local(parser: argparse.ArgumentParser) -> None:
         "--folder", type=Path, default=Path("data"), help="where the data is kept (./data)"
     )
     options.add_client_servers(parser)
+    options.add_port(
+        parser, topics.CLIENTS, "--console-port", "port of the console, for a browser (none)"
+    )
     group(parser, topics.ACCESS).add_argument(
         "--access",
         type=Path,

@@ -3,18 +3,91 @@
 from __future__ import annotations
 
 import argparse
+import os
+import re
+from pathlib import Path
+from typing import Final
 
+from stator_node.cli import options
 from stator_node.roles.settings import ConsoleSettings
+
+PORT: Final = 8003
+ENDPOINT: Final = "http://127.0.0.1:8000"
 
 
 def add(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("--endpoint", default="http://127.0.0.1:8000", metavar="URL")
-    parser.add_argument("--region", default="us-east-1")
-    parser.add_argument("--host", default="127.0.0.1")
-    parser.add_argument("--port", type=int, default=8003)
-    parser.add_argument("--allowed-host", action="append", default=[], metavar="NAME")
+    given = os.environ.get("AWS_ENDPOINT_URL_DYNAMODB") or os.environ.get("AWS_ENDPOINT_URL")
+    parser.add_argument(
+        "--endpoint",
+        "--endpoint-url",
+        type=options.endpoint_of,
+        default=given or ENDPOINT,
+        metavar="URL",
+        help=f"a gateway's HTTP port (AWS_ENDPOINT_URL_DYNAMODB, AWS_ENDPOINT_URL or {ENDPOINT})",
+    )
+    parser.add_argument(
+        "--endpoint-certificate",
+        type=Path,
+        metavar="FILE",
+        help="trust only this certificate, whatever names it has; a replaced file is reloaded "
+        "(the authorities of AWS_CA_BUNDLE, or the system's)",
+    )
+    parser.add_argument(
+        "--region",
+        type=_region,
+        default="us-east-1",
+        help="the Region that requests are signed for (us-east-1)",
+    )
+    parser.add_argument(
+        "--host",
+        type=lambda text: text.removeprefix("[").removesuffix("]"),
+        default="127.0.0.1",
+        help="address to listen on, without TLS (127.0.0.1)",
+    )
+    add_port(parser)
+    parser.add_argument(
+        "--allowed-host",
+        type=_name,
+        action="append",
+        default=[],
+        metavar="NAME",
+        help="a DNS name by which browsers come; may be repeated (localhost and any address)",
+    )
+    parser.add_argument(
+        "--with-parent",
+        action="store_true",
+        help="for `stator local --console-port`: stop when standard input ends",
+    )
 
 
-def settings(_: argparse.ArgumentParser, parsed: argparse.Namespace) -> ConsoleSettings:
-    names = tuple(each.lower() for each in parsed.allowed_host)
-    return ConsoleSettings(parsed.host, parsed.port, parsed.endpoint, parsed.region, names)
+def add_port(parser: argparse.ArgumentParser) -> None:
+    purpose = f"port for browsers, 0 for any ({PORT})"
+    parser.add_argument("--port", type=options.port_of, default=PORT, help=purpose)
+
+
+def settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> ConsoleSettings:
+    if parsed.endpoint_certificate and not parsed.endpoint.startswith("https:"):
+        parser.error("--endpoint-certificate needs an --endpoint that begins with https://")
+    return ConsoleSettings(
+        parsed.host,
+        parsed.port,
+        parsed.endpoint.rstrip("/"),
+        parsed.region,
+        tuple(parsed.allowed_host),
+        parsed.endpoint_certificate,
+        parsed.with_parent,
+    )
+
+
+def _region(text: str) -> str:
+    if not re.fullmatch(r"[\w.-]{1,63}", text, re.ASCII):
+        raise argparse.ArgumentTypeError(f"{text!r} is no Region: write one such as eu-west-1")
+    return text
+
+
+def _name(text: str) -> str:
+    if not re.fullmatch(r"[\w.-]{1,253}", text, re.ASCII):
+        raise argparse.ArgumentTypeError(
+            f"{text!r} is no DNS name: write it without scheme, port or wildcard"
+        )
+    return text.lower()

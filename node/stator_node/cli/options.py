@@ -174,7 +174,7 @@ def store_of(
 def add_kinesis(parser: argparse.ArgumentParser) -> None:
     group(parser, topics.TRIGGERS).add_argument(
         "--kinesis-endpoint",
-        type=_endpoint,
+        type=endpoint_of,
         metavar="URL",
         help="the Kinesis that tables' destinations send to (none)",
     )
@@ -323,7 +323,7 @@ def add_cluster_id(parser: argparse.ArgumentParser) -> None:
 def add_health_port(parser: argparse.ArgumentParser, *, required: bool) -> None:
     group(parser, topics.CLUSTER).add_argument(
         "--health-port",
-        type=_port,
+        type=port_of,
         required=required,
         help="HTTP port of /started, /alive and /ready, for a kubelet's probes, and of draining",
     )
@@ -353,7 +353,7 @@ def add_supervisor_address(parser: argparse.ArgumentParser) -> None:
 def add_port(
     parser: argparse.ArgumentParser, topic: str, flag: str, purpose: str, default: int | None = None
 ) -> None:
-    group(parser, topic).add_argument(flag, type=_port, default=default, help=purpose)
+    group(parser, topic).add_argument(flag, type=port_of, default=default, help=purpose)
 
 
 def seeds_of(text: str) -> tuple[Seed, ...]:
@@ -362,11 +362,11 @@ def seeds_of(text: str) -> tuple[Seed, ...]:
         host, colon, port = each.rpartition(":")
         if not colon or not host or not port.isdecimal():
             raise argparse.ArgumentTypeError(f"{each!r} is no HOST:PORT")
-        seeds.append((host.strip("[]"), _port(port)))
+        seeds.append((host.strip("[]"), port_of(port)))
     return tuple(seeds)
 
 
-def _endpoint(text: str) -> str:
+def endpoint_of(text: str) -> str:
     """A wrong one is not shown: it may have a password."""
     found = re.fullmatch(r"https?://(?:[\w.-]+|\[[\da-fA-F:.]+\])(?::(\d{1,5}))?/?", text, re.ASCII)
     if found is None or not 0 < int(found[1] or 1) <= 65535:
@@ -397,7 +397,7 @@ def size_of(text: str, bytes_min: int) -> int:
     return size
 
 
-def _port(text: str) -> int:
+def port_of(text: str) -> int:
     port = int(text)
     if not 0 <= port <= 65535:
         raise argparse.ArgumentTypeError(f"{text} is not a port: 0 to 65535")

@@ -4,12 +4,11 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import logging
-import os
-import ssl
+from collections.abc import Callable
 
 from stator_node.features.console import server
-from stator_node.printing import LOG_FORMAT, announce, host_and_port
+from stator_node.features.console.client.trust import Trust, TrustRefused
+from stator_node.printing import announce, host_and_port
 from stator_node.processes import process
 from stator_node.roles.role import CannotStart, cannot_listen
 from stator_node.roles.settings import ConsoleSettings
@@ -17,25 +16,33 @@ from stator_node.roles.settings import ConsoleSettings
 
 def run(settings: ConsoleSettings) -> int:
     """Returns the exit code."""
-    logging.basicConfig(level=logging.INFO, format=LOG_FORMAT)
-    return process.run(_serve(settings))
+    return process.run(serve(settings, asyncio.Event()))
 
 
-async def _serve(settings: ConsoleSettings) -> int:
-    process.stop_on_signals(stopped := asyncio.Event())
-    host, given = settings.host, (settings.endpoint, settings.region, settings.allowed_hosts)
+async def serve(
+    settings: ConsoleSettings, stopped: asyncio.Event, ready: Callable[[str], None] | None = None
+) -> int:
+    """Until the event is set, as signals do. `ready` is given the URL. Raises CannotStart."""
+    process.stop_on_signals(stopped)
+    if settings.with_parent:
+        process.stop_at_end_of_input(stopped)
+    try:
+        trust = Trust(settings.endpoint_certificate)
+    except TrustRefused as error:
+        raise CannotStart(str(error)) from None
+    host, flag = settings.host, "--console-port" if settings.with_parent else "--port"
+    names = host.lower(), *settings.allowed_hosts
+    given = settings.endpoint, settings.region, names, trust.context
     async with contextlib.AsyncExitStack() as stack:
-        serving = server.serving(host, settings.port, *given, _trust())
-        with cannot_listen(host, settings.port, "--port"):
-            port = await stack.enter_async_context(serving)
-        announce(f"The console is at http://{host_and_port(host, port)}")
+        with cannot_listen(host, settings.port, flag):
+            port = await stack.enter_async_context(server.serving(host, settings.port, *given))
+        stack.callback(asyncio.create_task(trust.run()).cancel)
+        # Browsers refuse to open 0.0.0.0.
+        url = (
+            f"http://{host_and_port('127.0.0.1' if host in ('', '0.0.0.0', '::') else host, port)}"
+        )
+        announce(f"The console is at {url}")
+        if ready is not None:
+            ready(url)
         await stopped.wait()
     return 0
-
-
-def _trust() -> ssl.SSLContext:
-    authorities = os.environ.get("AWS_CA_BUNDLE") or None
-    try:
-        return ssl.create_default_context(cafile=authorities)
-    except OSError as error:
-        raise CannotStart(f"AWS_CA_BUNDLE: {authorities} cannot be read: {error}") from None

@@ -87,6 +87,8 @@ def cluster_control(
     )
     # Counts are no record, and must not be sent twice.
     internal[PUSH_DELTAS] = role.internal[PUSH_DELTAS]
+    # Nor is the pool's state, which is wanted most while the control store is away.
+    of_clients["StatorDescribePool"] = role.operations["StatorDescribePool"]
     # Only gateways of other processes are told the account, with its secrets.
     operations = of_clients | internal if is_pod else of_clients
     account = role.requests.get(OperationCode.ACCOUNT) if is_pod else None

@@ -102,6 +102,10 @@ async def serve_locally(
                 await process.unless(stopped, loading)
             process.settle()
             servers.say_ready(f"data in {settings.folder}")
+            if settings.console_port is not None:
+                from stator_node.processes import console_child
+
+                await console_child.keep(settings, servers.own_url, stopped)
             await stopped.wait()
 
 

@@ -95,6 +95,7 @@ class LocalSettings:
     kinesis_endpoint: str | None = None
     kinesis_credentials: Path | None = None  # None: the environment has them
     cache: CacheSettings | None = None
+    console_port: int | None = None  # None: there is no console
 
 
 @dataclass(frozen=True, slots=True)
@@ -159,6 +160,8 @@ class ConsoleSettings:
     endpoint: str
     region: str
     allowed_hosts: tuple[str, ...] = ()
+    endpoint_certificate: Path | None = None  # None: authorities verify the endpoint
+    with_parent: bool = False
 
 
 @dataclass(frozen=True, slots=True)

@@ -28,3 +28,18 @@ def test_botocore_signs_the_same(token):
         f"SignedHeaders={';'.join(sorted(sent))}, Signature={peer.signature(to_sign, request)}"
     )
     assert signed == sent | {"authorization": authorization}
+
+
+@pytest.mark.parametrize("target", ["/a/b/", "/tags/arn%3Aaws%3Aa%2Fb?z=1&a=%20%2F&a=%C3%A9&e="])
+def test_and_so_with_a_path_and_a_query(target):
+    key, host = AccessKey("id", "secret"), {"host": HEADERS["host"]}
+
+    signed = with_signature(
+        host, b"", key, "eu-west-1", b"lambda", NOW, method="GET", target=target
+    )
+
+    request = AWSRequest("GET", f"http://{host['host']}{target}", host | {"x-amz-date": DATE})
+    request.context["timestamp"] = DATE
+    peer = SigV4Auth(Credentials("id", "secret"), "lambda", "eu-west-1")
+    to_sign = peer.string_to_sign(request, peer.canonical_request(request))
+    assert signed["authorization"].endswith(peer.signature(to_sign, request))

@@ -15,9 +15,9 @@ _OWN: Final = """
     StatorCancelExport StatorCancelImport StatorCancelRehearsal
     StatorCancelRestore StatorCreateBackup StatorDescribeArchive StatorDescribeReplication
     StatorDeleteDeadLetters StatorEstimateCost StatorListDeadLetters StatorListTriggers
-    StatorRedriveDeadLetters
+    StatorDescribePool StatorRedriveDeadLetters
     StatorExplainAccess StatorListArchive StatorListConflicts StatorListHotKeys StatorRehearse
-    StatorRestore StatorRestoreAll StatorUpdateReplication
+    StatorRestore StatorRestoreAll StatorUpdateReplication StatorDescribeOwners
 """
 _ACTIONS: Final = {
     "dynamodb": """

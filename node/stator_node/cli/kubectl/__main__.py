@@ -45,6 +45,7 @@ def run(settings: PluginSettings, out: TextIO) -> int:
         "replace": _replace,
         "transfer": _transfer,
         "report": _report,
+        "console": _console,
     }[settings.action]
     try:
         act(kubectl, settings, out)
@@ -135,6 +136,13 @@ def _report(kubectl: Kubectl, settings: PluginSettings, out: TextIO) -> None:
     out.write(f"{file}: no Secrets are in it, but names of tables, pods and machines are.\n")
     for each in missing:
         out.write(f"not in it: {each}\n")
+
+
+def _console(kubectl: Kubectl, settings: PluginSettings, _: TextIO) -> None:
+    from stator_node.cli.kubectl import console
+
+    view = find_pool(kubectl, settings.pool)
+    console.serve(kubectl, view, settings.port, opens_browser=not settings.no_browser)
 
 
 if __name__ == "__main__":

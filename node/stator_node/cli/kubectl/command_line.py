@@ -10,6 +10,7 @@ import argparse
 from dataclasses import dataclass
 from pathlib import Path
 
+from stator_node.cli import console_flags
 from stator_node.cli.abbreviations import Parser
 from stator_node.cli.usage.arguments import HOT_PURPOSE, add_ranking
 
@@ -32,6 +33,8 @@ class PluginSettings:
     log_lines: int = LOG_LINES
     minutes: int | None = None
     top: int | None = None
+    port: int = console_flags.PORT
+    no_browser: bool = False
 
 
 def parse(words: list[str]) -> PluginSettings:
@@ -64,7 +67,10 @@ def parse(words: list[str]) -> PluginSettings:
         default=LOG_LINES,
         help="how many lines of each container's log (%(default)s)",
     )
-    for action in (status, partitions, backups, hot, drain, replace, transfer, report):
+    console = actions.add_parser("console", help="open the pool's console in a browser")
+    console_flags.add_port(console)
+    console.add_argument("--no-browser", action="store_true", help="only print its address")
+    for action in (status, partitions, backups, hot, drain, replace, transfer, report, console):
         _add_common(action)
     for action in (status, partitions, backups, hot):
         action.add_argument(

@@ -8,11 +8,14 @@ from __future__ import annotations
 
 import json
 import os
+import re
+import select
 import subprocess
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor, as_completed, wait
+from contextlib import contextmanager
 from subprocess import PIPE
-from typing import Any
+from typing import Any, NamedTuple
 
 COMMAND_SECONDS = 60.0
 SECOND_ANSWER_SECONDS = 1.0
@@ -22,6 +25,11 @@ _SECRETS = frozenset({"secret", "secrets", "all"})
 
 class KubectlFailed(Exception):
     """kubectl could not be run, or said no; the text is for the person who asked."""
+
+
+class Forward(NamedTuple):
+    port: int  # on 127.0.0.1
+    output: int  # a descriptor that must be read, and that ends with the forwarding
 
 
 class Kubectl:
@@ -35,10 +43,10 @@ class Kubectl:
         """What it prints. Raises KubectlFailed."""
         return _output(self._start(*words), words[0])
 
-    def _start(self, *words: str) -> subprocess.Popen[str]:
+    def _start(self, *words: str, stderr: int | None = PIPE) -> subprocess.Popen[str]:
         command = [self._program, *self._options, *words]
         try:
-            return subprocess.Popen(command, stdout=PIPE, stderr=PIPE, text=True)
+            return subprocess.Popen(command, stdout=PIPE, stderr=stderr, text=True)
         except OSError as error:
             raise KubectlFailed(f"{self._program} cannot be run: {error.strerror}") from None
 
@@ -75,6 +83,23 @@ class Kubectl:
                 "; ".join(f"{pod}: {it.exception()}" for it, pod in outputs.items())
             )
         return printed
+
+    @contextmanager
+    def forwarding(self, pod: str, port: int) -> Iterator[Forward]:
+        """kubectl complains on standard error. Raises KubectlFailed, also if it has broken off."""
+        words = "port-forward", f"pod/{pod}", f":{port}", "--address=127.0.0.1"
+        with self._start(*words, stderr=None) as process:
+            assert process.stdout is not None
+            try:
+                has_spoken = select.select([process.stdout], [], [], COMMAND_SECONDS)[0]
+                line = process.stdout.readline() if has_spoken else ""
+                if (found := re.search(r"127\.0\.0\.1:(\d+)", line)) is None:
+                    raise KubectlFailed(f"no port is forwarded to pod {pod}")
+                yield Forward(int(found[1]), process.stdout.fileno())
+            finally:
+                process.terminate()
+        if process.returncode > 0:
+            raise KubectlFailed(f"the connection to pod {pod} is lost: run this again")
 
     def namespace(self) -> str:
         """The namespace that is meant."""

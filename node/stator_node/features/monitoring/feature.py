@@ -33,7 +33,7 @@ INSIGHTS: Final = (
 
 
 class Monitoring(Feature):
-    operations = (*METRICS, *ALARMS, *INSIGHTS)
+    operations = (*METRICS, *ALARMS, *INSIGHTS, "StatorDescribePool")
     collector: Collector  # of the present control role, as is the next
     alarms: Alarms
 
@@ -56,6 +56,7 @@ class Monitoring(Feature):
         role.add_metrics(lambda: totals.families(tables, clock.monotonic()))
         self._add_cloudwatch(role)
         self._add_insights(role)
+        self._add_overview(role)
         if isinstance(role.data, LocalData):
             meters = role.data.meters
             role.sources.add_samples(
@@ -99,6 +100,16 @@ class Monitoring(Feature):
         role.sinks.add(key_counters.TOPIC, hot.take)
         role.run(hot.run)
         role.add_metrics(hot.families)
+
+    def _add_overview(self, role: ControlRole) -> None:
+        from stator_node.features.monitoring.pool_overview import PoolOverview, of_one_process
+        from stator_node.roles.control import LocalData
+
+        role.operations["StatorDescribePool"] = (
+            of_one_process
+            if isinstance(role.data, LocalData)
+            else PoolOverview(role.data.view, role.data.supervisor, role.clock).describe
+        )
 
     def gateway(self, role: GatewayRole) -> None:
         from stator_node.engine.usage import delivery

@@ -13,7 +13,7 @@ from typing import Any
 
 PROGRAM = """\
 #!{python}
-import json, sys, time
+import json, os, sys, time
 told = json.load(open({told!r}))
 words = sys.argv[1:]
 with open({calls!r}, "a") as calls:
@@ -23,6 +23,11 @@ for beginning, answer in told:
         if answer is None:
             time.sleep(600)
         sys.stdout.write(answer)
+        if "port-forward" in words:  # It goes on until `break_off`.
+            sys.stdout.flush()
+            while os.path.exists({told!r}):
+                time.sleep(0.05)
+            sys.exit(1)
         sys.exit(0)
 sys.stderr.write("refused: " + " ".join(words) + "\\n")
 sys.exit(1)
@@ -49,6 +54,9 @@ class ScriptedKubectl:
 
     def tell_items(self, kinds: str, *items: Any) -> None:
         self.tell(["get", kinds], json.dumps({"items": items}))
+
+    def break_off(self) -> None:
+        self._told.unlink()
 
     def calls(self) -> list[list[str]]:
         return [json.loads(line) for line in self._calls.read_text().splitlines()]

@@ -4,7 +4,9 @@ import shutil
 
 import pytest
 
+from support.closed_console import ClosedConsole
 from support.console import ConsoleProcess, Tab
+from support.console_visitor import Visitor
 
 
 @pytest.fixture(scope="session")
@@ -13,6 +15,13 @@ def console(url, tmp_path_factory):
     yield started
     assert started.stop() == 0
     assert "Traceback" not in started.written
+
+
+@pytest.fixture(scope="session")
+def closed(tmp_path_factory):
+    started = ClosedConsole(tmp_path_factory.mktemp("closed"))
+    yield started
+    started.close()
 
 
 @pytest.fixture(scope="module")
@@ -40,3 +49,8 @@ def open_tab(browser):
 @pytest.fixture
 def tab(open_tab, console):
     return open_tab(console.url)
+
+
+@pytest.fixture
+def visitor(console):
+    return Visitor(console.url)

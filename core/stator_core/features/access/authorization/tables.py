@@ -181,7 +181,9 @@ READERS: Final[dict[str, Reader]] = {
     "StatorEstimateCost": on_named_or_each(
         "StatorEstimateCost", lambda body: cost.parse(body).table_name
     ),
+    "StatorDescribePool": on_all("StatorDescribePool"),
     "StatorDescribeReplication": on_named_or_each("StatorDescribeReplication"),
     "StatorListConflicts": on_named_or_each("StatorListConflicts"),
     "StatorUpdateReplication": _steer,
+    "StatorDescribeOwners": on_named_or_each("StatorDescribeOwners"),
 }

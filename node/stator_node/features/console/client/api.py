@@ -1,4 +1,4 @@
-"""Signs and sends one user's requests. Nothing is repeated: the user is told, and decides."""
+"""Signs and sends one user's requests. No POST is repeated: the user is told, and decides."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 import aiohttp
+import orjson
 from yarl import URL
 
 from stator_node.api.access_key_forms import AccessKey
@@ -21,6 +22,8 @@ _BAD_KEY: Final = (
     *("UnrecognizedClientException", "InvalidClientTokenId", "InvalidSignatureException"),
     *("SignatureDoesNotMatch", "ExpiredTokenException", "ExpiredToken"),
 )
+# Signatures that fail for the console's clock or Region: no other key would do better.
+_NOT_THE_KEY: Final = ("Signature expired", "Signature not yet", "Credential should be scoped")
 
 
 class Problem(Exception):
@@ -43,7 +46,7 @@ class Refused(Problem):
 
     @property
     def is_bad_key(self) -> bool:
-        return self.code in _BAD_KEY
+        return self.code in _BAD_KEY and not str(self).startswith(_NOT_THE_KEY)
 
 
 class Away(Problem):
@@ -60,9 +63,12 @@ class Api:
     key: AccessKey
 
     async def __call__(self, operation: str, /, **members: Any) -> Json:
-        """Members that are None are left out. Raises Refused, Away."""
+        """Members that are None are left out. Raises Refused, Away, Problem."""
         given = {name: value for name, value in members.items() if value is not None}
-        service, method, target, headers, body = protocols.request_of(operation, given)
+        try:
+            service, method, target, headers, body = protocols.request_of(operation, given)
+        except (orjson.JSONEncodeError, UnicodeError) as error:
+            raise Problem(f"This cannot be sent: {error}.") from None
         url = URL(self.endpoint.rstrip("/") + target, encoded=True)
         headers |= {"host": url.raw_authority, "user-agent": USER_AGENT}
         signer = self.key, self.region, service.encode(), time.time()
@@ -73,6 +79,10 @@ class Api:
                 method, url, data=body, headers=headers, timeout=timeout, allow_redirects=False
             ) as response:
                 text = await response.read()
+        except aiohttp.ClientConnectorCertificateError as error:
+            why = getattr(error.certificate_error, "verify_message", "")
+            hint = "Start the console with AWS_CA_BUNDLE or --endpoint-certificate."
+            raise Away(f"{self.endpoint} is not trusted ({why}). {hint}") from None
         except aiohttp.ClientConnectorError as error:
             raise Away(f"{self.endpoint} cannot be reached ({error.os_error}).") from None
         except (aiohttp.ClientError, TimeoutError):
@@ -81,9 +91,12 @@ class Api:
         try:
             if response.status < 300:
                 return protocols.answer_of(text)
-            raise Refused(operation, *protocols.failure_of(response.headers, text), response.status)
+            code, message, told = protocols.failure_of(response.headers, text)
         except ValueError:
             raise Away(f"{self.endpoint} answers {response.status}, not as Stator does.") from None
+        if (token := self.key.session_token) and token in message:  # It quotes what was signed.
+            message, told = message.replace(token, "…"), {}
+        raise Refused(operation, code, message, told, response.status)
 
     async def pages(
         self, operation: str, last: str, start: str, /, **members: Any

@@ -90,18 +90,35 @@ document.addEventListener("click", (event) => {
   }
 });
 
+// The focus stays on the link or table that has it, so that a keyboard does not halt the page.
+function replace(part, fresh) {
+  const focused = part.contains(document.activeElement) && document.activeElement;
+  const like = (within) =>
+    [...within.querySelectorAll(focused.tagName)].filter((each) =>
+      ["href", "aria-label", "tabindex"].every(
+        (name) => each.getAttribute(name) === focused.getAttribute(name),
+      ),
+    );
+  const twin = focused && like(fresh)[like(part).indexOf(focused)];
+  const scrolled = [...part.querySelectorAll(".scrolls")].map((each) => each.scrollLeft);
+  part.replaceWith(fresh);
+  fresh.querySelectorAll(".scrolls").forEach((each, at) => (each.scrollLeft = scrolled[at] ?? 0));
+  if (twin) twin.focus({ preventScroll: true });
+}
+
 // A part that is being used is left alone, and one that cannot be fetched says so.
 async function refresh(id, seconds) {
   const part = () => document.getElementById(id);
   const isUsed = () =>
-    part().matches(":focus-within") || part().querySelector("details[open], form .problem");
+    part().querySelector("form:focus-within, details[open], form .problem, :active") ||
+    (!getSelection().isCollapsed && part().contains(getSelection().anchorNode));
   while (part()?.dataset.refresh) {
     await new Promise((resolve) => setTimeout(resolve, 1000 * seconds));
     if (document.hidden || isUsed()) continue;
     try {
       const fresh = parsed(await (await ask(location.href)).text()).getElementById(id);
       if (!fresh) return location.reload();
-      if (!isUsed() && fresh.outerHTML !== part().outerHTML) part().replaceWith(fresh);
+      if (!isUsed() && fresh.outerHTML !== part().outerHTML) replace(part(), fresh);
     } catch (problem) {
       part().querySelector(":scope > .problem")?.remove();
       part().prepend(problem instanceof Element ? problem : problemOf(AWAY));

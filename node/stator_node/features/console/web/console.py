@@ -25,9 +25,11 @@ logger = logging.getLogger(__name__)
 Handler = Callable[[web.Request], Awaitable[web.StreamResponse]]
 
 SIGN_IN: Final = "/sign-in"
+SIGN_OUT: Final = "/sign-out"
 ANY_KEY: Final = AccessKey("console", "any")  # An open server takes it.
 OPEN_SECONDS: Final = 60.0  # So long it is believed that the server is open, or is not.
 BODY_BYTES_MAX: Final = 64 * 2**20
+_AGAIN: Final = "Sign in again, in another tab. This one keeps your input."
 _STATIC: Final = Path(__file__).parents[1] / "static"
 
 
@@ -71,8 +73,9 @@ class Console:
         api = replace(self._anybody, key=key or ANY_KEY)
         visit = Visit(request, api, request.query, self._templates, self._sessions, key is not None)
         try:
-            if key is None and request.path != SIGN_IN and not await self._is_server_open():
-                raise SignInNeeded("Sign in again, in another tab. This one keeps your input.")
+            needs_key = key is None and request.path not in (SIGN_IN, SIGN_OUT)
+            if needs_key and not await self._is_server_open():
+                raise SignInNeeded(f"Your session has ended. {_AGAIN}")
             if request.method == "POST":
                 await _read_form(visit)
             return await view(visit)
@@ -89,9 +92,10 @@ class Console:
         if isinstance(problem, Refused) and problem.is_bad_key and request.path != SIGN_IN:
             self._sessions.end(request.cookies.get(cookie_of(request), ""))
             self._asked_at = -math.inf
-            problem = SignInNeeded(f"{problem} Sign in again, in another tab.")
+            problem = SignInNeeded(f"The server no longer takes your key. {_AGAIN}")
         if isinstance(problem, SignInNeeded) and not visit.is_by_script:
-            return visit.done(url("sign-in", next=request.raw_path))
+            wanted = request.raw_path if request.method == "GET" else None
+            return visit.done(url("sign-in", next=wanted))
         template = "problem.html" if visit.is_by_script else "problem_page.html"
         return visit.page(template, status=problem.status, problem=problem)
 

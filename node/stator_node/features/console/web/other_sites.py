@@ -37,7 +37,8 @@ def refusal(method: str, headers: Mapping[str, str], names: Collection[str]) -> 
 def _is_own(host: str, names: Collection[str]) -> bool:
     """Nobody can rebind an address, or `localhost`."""
     try:
-        name = urlsplit(f"//{host}").hostname or ""
+        parts = urlsplit(f"//{host}")
+        name, _ = parts.hostname or "", parts.port  # which must be a number
         return name == "localhost" or name in names or bool(ipaddress.ip_address(name))
     except ValueError:
         return False

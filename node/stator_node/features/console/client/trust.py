@@ -1,0 +1,62 @@
+"""What verifies an endpoint: authorities and its name, or else its own certificate alone.
+
+The latter is for a gateway that is reached by an address that its certificate does not name: on
+loopback, through a forwarded port, or at its Service.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import os
+import re
+import ssl
+from pathlib import Path
+from typing import Final
+
+LOOK_SECONDS: Final = 1.0
+_CERTIFICATE: Final = re.compile(r"-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----")
+
+
+class TrustRefused(Exception):
+    """The text says which file cannot be used."""
+
+
+class Trust:
+    def __init__(self, certificate: Path | None) -> None:
+        """Raises TrustRefused."""
+        self._certificate, self._loaded = certificate, ""
+        if certificate is None:
+            self.context = _of_authorities(os.environ.get("AWS_CA_BUNDLE") or None)
+            return
+        self.context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        self.context.check_hostname = False
+        self.context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
+        self.look()
+
+    async def run(self) -> None:
+        while self._certificate is not None:
+            await asyncio.sleep(LOOK_SECONDS)
+            with contextlib.suppress(TrustRefused):  # It is being replaced.
+                self.look()
+
+    def look(self) -> None:
+        """The earlier ones stay trusted: gateways change one by one. Raises TrustRefused."""
+        assert self._certificate is not None
+        try:
+            # The rest of a chain are authorities, which sign for others too.
+            first = _CERTIFICATE.search(self._certificate.read_text("ascii", "ignore"))
+            if first is None:
+                raise TrustRefused(f"{self._certificate} has no certificate in PEM")
+            if first[0] != self._loaded:
+                self.context.load_verify_locations(cadata=first[0])
+                self._loaded = first[0]
+        except OSError as error:
+            raise TrustRefused(f"{self._certificate} cannot be read: {error}") from None
+
+
+def _of_authorities(file: str | None) -> ssl.SSLContext:
+    try:
+        return ssl.create_default_context(cafile=file)
+    except OSError as error:
+        raise TrustRefused(f"AWS_CA_BUNDLE: {file} cannot be read: {error}") from None

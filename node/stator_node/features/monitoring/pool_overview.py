@@ -1,0 +1,247 @@
+"""Answers StatorDescribePool: what `stator cluster status` knows, summed up and in pages.
+
+Invariants: an answer's size does not grow with the pool. All who ask share one survey, which is
+made in slices, only on demand, and the more seldom the longer it takes.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import heapq
+import math
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Any, Final, NamedTuple
+
+import orjson
+
+from stator_core.engine.partitions.descriptor import Role
+from stator_core.engine.placement.types import NodeState
+from stator_core.engine.system.records import SYSTEM_PARTITION
+from stator_core.model.tables.status import DELETED, DELETED_MARK
+from stator_core.requests.members.constraints import Violations
+from stator_core.requests.members.shapes import INTEGER, STRING, Structure, check
+from stator_node.engine.cluster.reports import ReportedReplica
+from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.supervisor import status
+from stator_node.engine.supervisor.supervisor import Supervisor
+from stator_node.interfaces import Caller, Clock
+from stator_node.pending import Pending, Tasks
+
+Members = dict[str, Any]
+
+SHAPE: Final = Structure("StatorDescribePoolInput", {"TableName": STRING, "Offset": INTEGER})
+PAGE: Final = 50  # of tables, of a table's partitions, of troubled ones and of reasons
+HOTTEST: Final = 5
+NODES_MAX: Final = 300
+COPIES: Final = 3
+SLICE: Final = 250  # partitions in one turn of the loop
+REST_SECONDS_MIN: Final = 1.0
+REST_SECONDS_MAX: Final = 10.0
+RESTS: Final = 20  # times as long as a survey took
+STATES: Final = ("NO_LEADER", "LACKS_COPY", "MOVING", "WHOLE")  # the worst first
+NO_LEADER, LACKS_COPY, MOVING, WHOLE = STATES
+
+
+class Partition(NamedTuple):
+    """`newest` is the leader's report, if there is one. `heard` are those of nodes that answer."""
+
+    name: str  # of its table or global index; empty for the control store
+    state: str
+    newest: ReportedReplica
+    heard: list[ReportedReplica]
+    heat: float
+
+
+@dataclass(frozen=True, slots=True)
+class Survey:
+    summary: Members
+    tables: list[Members]
+    partitions: dict[str, list[Partition]]  # by table, with those of its global indexes
+    zones: dict[str, str]  # by node
+
+
+def of_one_process(body: Members, _: Caller) -> bytes:
+    _parse(body)
+    return b'{"Replicated":false}'
+
+
+def _parse(body: Members) -> tuple[str | None, int]:
+    check(body, SHAPE)
+    violations = Violations()
+    violations.range("offset", body.get("Offset"), 0, 2**31 - 1)
+    violations.raise_any()
+    return body.get("TableName"), body.get("Offset") or 0
+
+
+class PoolOverview:
+    def __init__(self, view: ClusterView, supervisor: Supervisor, clock: Clock) -> None:
+        self._view = view
+        self._supervisor = supervisor
+        self._clock = clock
+        self._tasks, self._turn = Tasks(), asyncio.Lock()
+        self._last: Survey | None = None
+        self._good_until = -math.inf
+
+    def describe(self, body: Members, _: Caller) -> Pending[bytes]:
+        return self._tasks.start(self._answer(*_parse(body)))
+
+    async def _answer(self, table: str | None, offset: int) -> bytes:
+        async with self._turn:
+            if self._last is None or self._clock.monotonic() >= self._good_until:
+                began = self._clock.monotonic()
+                self._last = await self._survey()
+                ended = self._clock.monotonic()
+                rest = max(REST_SECONDS_MIN, RESTS * (ended - began))
+                self._good_until = ended + min(rest, REST_SECONDS_MAX)
+            survey = self._last
+        if table is None:
+            count, page = len(survey.tables), {"Tables": survey.tables[offset : offset + PAGE]}
+        else:
+            found = survey.partitions.get(table, [])
+            count = len(found)
+            page = {"Partitions": _lines(found[offset : offset + PAGE], survey.zones)}
+        more = {"NextOffset": offset + PAGE} if offset + PAGE < count else {}
+        return orjson.dumps(survey.summary | page | {"Count": count} | more)
+
+    async def _survey(self) -> Survey:
+        view, supervisor, now = self._view, self._supervisor, self._clock.now()
+        # A broken link tells of a killed process before its silence does.
+        states = {
+            node: NodeState.SUSPECT if state is NodeState.ALIVE and is_cut else state
+            for node, state in supervisor.membership.states().items()
+            for is_cut in (not view.links.is_up(node),)
+        }
+        nodes = [_node(each) for each in status.nodes_of(view, states, self._clock.monotonic())]
+        zones = {each["NodeId"]: each["Zone"] for each in nodes}
+        partitions = await self._partitions({it["NodeId"] for it in nodes if it["Answers"]})
+        by_table: dict[str, list[Partition]] = {}
+        for each in partitions:
+            by_table.setdefault(each.name.partition("/")[0], []).append(each)
+        by_table.pop("", None)
+        tables = []
+        for name, own in sorted(by_table.items()):
+            own.sort(key=lambda each: (each.name, each.newest.descriptor.range.start))
+            tables.append({"TableName": name, **_sums(own)})
+            if len(own) > SLICE or len(tables) % SLICE == 0:
+                await asyncio.sleep(0)
+        troubled = [each for each in partitions if each.state != WHOLE]
+        worst = heapq.nsmallest(PAGE, troubled, key=lambda it: (STATES.index(it.state), it.name))
+        warm = (each for each in partitions if each.name and each.heat)
+        reasons = *supervisor.awaited_nodes(), *supervisor.reasons
+        summary = {
+            "Replicated": True,
+            "ObservedAt": now,
+            "TableCount": len(tables),
+            **{name: sum(each[name] for each in tables) for name in _sums(())},
+            "TroubledCount": len(troubled),  # with the control store's, as are the next
+            "States": {it: sum(each.state == it for each in troubled) for it in STATES[:-1]},
+            "NodeCount": len(nodes),
+            "Nodes": sorted(nodes, key=lambda each: each["State"] == "ALIVE")[:NODES_MAX],
+            "Troubled": _lines(worst, zones),
+            "Hottest": _lines(heapq.nlargest(HOTTEST, warm, key=lambda each: each.heat), zones),
+            "Reasons": [f"{each.subject}: {each.text}" for each in reasons[:PAGE]],
+        }
+        return Survey(summary, tables, by_table, zones)
+
+    async def _partitions(self, answering: set[str]) -> list[Partition]:
+        reports: dict[int, list[ReportedReplica]] = {}
+        for node in tuple(self._view.nodes.values()):
+            for partition_id, replica in node.replicas.items():
+                reports.setdefault(partition_id, []).append(replica)
+            await asyncio.sleep(0)
+        served, found = {"", *self._supervisor.served_names()}, []
+        for number, replicas in enumerate(reports.values(), 1):
+            partition = _partition(replicas, answering)
+            if partition.name not in served:  # Its replicas are being thrown away.
+                found.append(partition._replace(state=WHOLE))
+            elif partition.state == WHOLE or not self._is_merged_away(partition):
+                found.append(partition)
+            if number % SLICE == 0:
+                await asyncio.sleep(0)
+        return found
+
+    def _is_merged_away(self, partition: Partition) -> bool:
+        """A silent node's last report may have one that is no more."""
+        known = partition.newest.descriptor
+        holder = self._view.partition_of(known.table_identifier, known.range.start)
+        return not partition.heard and bool(holder and holder.partition_id != known.partition_id)
+
+
+def _partition(replicas: list[ReportedReplica], answering: set[str]) -> Partition:
+    heard = [each for each in replicas if each.node_id in answering]
+    leaders = [each for each in heard if each.said["leads"]]
+    newest = max(leaders or heard or replicas, key=lambda it: (it.said["term"], it.said["applied"]))
+    descriptor, there = newest.descriptor, {each.said["replica_id"] for each in heard}
+    if not leaders:
+        state = NO_LEADER
+    elif sum(each.replica_id in there for each in descriptor.voters) < COPIES:
+        state = LACKS_COPY
+    else:
+        state = MOVING if len(descriptor.replicas) > COPIES else WHOLE
+    name = "" if descriptor.partition_id == SYSTEM_PARTITION else descriptor.table_name
+    name += DELETED_MARK if newest.table.status == DELETED else ""
+    return Partition(name, state, newest, heard, sum(_heat(each) for each in heard))
+
+
+def _heat(replica: ReportedReplica) -> float:
+    """Every replica answers eventual reads."""
+    return float(replica.said["operations_per_second"])
+
+
+def _sums(partitions: Sequence[Partition]) -> Members:
+    return {
+        "PartitionCount": len(partitions),
+        "TroubledCount": sum(each.state != WHOLE for each in partitions),
+        "SizeBytes": sum(each.newest.said["size_bytes"] for each in partitions),
+        "OperationsPerSecond": round(sum(each.heat for each in partitions), 1),
+    }
+
+
+def _node(line: Members) -> Members:
+    answers = line["state"] in ("ALIVE", "DRAINING")
+    return {
+        "NodeId": line["node_id"],
+        "Zone": line["zone"],
+        "Pod": line["pod"],
+        "State": line["state"],
+        "Answers": answers,
+        "SilentSeconds": None if answers else line["silent_seconds"],
+        "Leads": line["leads"] if answers else 0,
+        "Replicas": line["replicas"],
+        "Rebuilding": line["rebuilding"],
+        "SizeBytes": line["size_bytes"],
+        "FreeBytes": line["free_bytes"],
+        "OperationsPerSecond": line["operations_per_second"] if answers else 0,
+    }
+
+
+def _lines(partitions: Sequence[Partition], zones: dict[str, str]) -> list[Members]:
+    return [_line(each, zones) for each in partitions]
+
+
+def _line(partition: Partition, zones: dict[str, str]) -> Members:
+    newest = partition.newest
+    applied = {each.said["replica_id"]: each.said["applied"] for each in partition.heard}
+    is_led = newest.said["leads"] and bool(partition.heard)
+    replicas = [
+        {
+            "NodeId": member.node_id,
+            "Zone": zones.get(member.node_id, ""),
+            "Leads": is_led and member.node_id == newest.node_id,
+            "Learns": member.role is Role.LEARNER,
+            "Lag": None if at is None else max(0, newest.said["last"] - at),
+        }
+        for member in newest.descriptor.replicas
+        for at in (applied.get(member.replica_id),)
+    ]
+    return {
+        "PartitionId": newest.descriptor.partition_id,
+        "Name": partition.name,
+        "State": partition.state,
+        "FromHash": f"{newest.descriptor.range.start:016x}",
+        "ItemCount": newest.said["item_count"],
+        "SizeBytes": newest.said["size_bytes"],
+        "OperationsPerSecond": round(partition.heat, 1),
+        "Replicas": sorted(replicas, key=lambda each: each["Zone"]),
+    }

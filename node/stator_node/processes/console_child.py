@@ -1,0 +1,51 @@
+"""The console of `stator local --console-port`: a process that ends with this one.
+
+It holds the other end of a pipe, and prints its own address. Invariant: clients are served whatever
+becomes of it.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import logging
+import sys
+
+from stator_node.roles.settings import LocalSettings
+
+logger = logging.getLogger(__name__)
+
+
+def words_of(settings: LocalSettings, endpoint: str) -> list[str]:
+    """The console has no TLS, so where clients must have it, keys are typed on loopback alone."""
+    flags = {
+        "endpoint": endpoint,
+        "region": settings.region,
+        "host": settings.host if settings.https is None else "127.0.0.1",
+        "port": settings.console_port,
+    }
+    if settings.https is not None:
+        flags["endpoint-certificate"] = str(settings.https.certificate)
+    return ["console", "--with-parent", *(f"--{name}={value}" for name, value in flags.items())]
+
+
+async def keep(settings: LocalSettings, endpoint: str, stopped: asyncio.Event) -> None:
+    """Returns when the event is set, and the process has ended."""
+    # In a session of its own, where Ctrl-C does not meet it in the middle of its imports.
+    child = await asyncio.create_subprocess_exec(
+        *(sys.executable, "-m", "stator_node", *words_of(settings, endpoint)),
+        stdin=asyncio.subprocess.PIPE,
+        start_new_session=True,
+    )
+    ending = asyncio.create_task(child.wait())
+    ending.add_done_callback(lambda _: stopped.is_set() or _warn(child.returncode))
+    try:
+        await stopped.wait()
+    finally:
+        with contextlib.suppress(ProcessLookupError):
+            child.kill()  # It has nothing to save.
+        await ending
+
+
+def _warn(code: int | None) -> None:
+    logger.warning("the console has ended (%s); clients are served without it", code)

@@ -1,0 +1,99 @@
+"""The pool's page: of one process, of a large pool, and while a storage process is killed."""
+
+import asyncio
+import re
+
+import aiohttp
+import pytest
+from aiohttp import test_utils, web
+
+from cluster.zones import Zones
+from stator_node.features.console.views import pool
+from stator_node.features.console.web.console import Console
+from support.closed_console import console_of
+from support.console_visitor import Shown
+from support.surveyed_pool import SurveyedPool
+
+WHOLE = "Every partition has a leader and three copies"
+
+
+def test_one_process_says_so(closed):
+    assert "This server is one process" in closed.administrator().get("/pool").text
+
+
+def shown_of(answer, path="/pool", headers=None):
+    """`answer` gives the response to a StatorDescribePool's members."""
+
+    async def gateway(request):
+        is_ours = "x-amz-target" in request.headers
+        return await answer(await request.json()) if is_ours else web.json_response({})
+
+    async def run():
+        async with test_utils.RawTestServer(gateway) as server, aiohttp.ClientSession() as http:
+            console = Console(http, f"http://127.0.0.1:{server.port}", "r", ())
+            site = test_utils.TestServer(console.application(pool.routes))
+            async with test_utils.TestClient(site) as client:
+                response = await client.get(path, headers=headers)
+                return Shown(response.status, response.headers, await response.text())
+
+    return asyncio.run(run())
+
+
+def test_a_large_pool_shows_the_worst_first_and_the_rest_in_pages():
+    large = SurveyedPool(tables=60, partitions=3, pods=8)
+    large.links.down.add("z2-7")
+
+    async def answer(members):
+        return web.Response(body=await large.answer(**members))
+
+    first = shown_of(answer)
+    second = shown_of(answer, first.link("Next").partition("#")[0])
+
+    assert "1 pod is silent." in first.text
+    assert "z2 pod-z2-7 silent" in first.text
+    assert ("pod-z1-7" in first.text, "All 8 pods" in first.text) == (False, True)
+    assert "51 to 60 of 60" in second.text
+    assert shown_of(answer, second.link("table-59")).text.count("table-59 ") == 2 + 3
+
+
+def test_a_supervisor_that_is_away_is_asked_again():
+    async def answer(_):
+        return web.json_response({"__type": "ServiceUnavailable", "message": "Away."}, status=503)
+
+    opened, refreshed = shown_of(answer), shown_of(answer, headers={"X-Console": "1"})
+
+    assert ("Away." in opened.text, "data-refresh" in opened.html) == (True, True)
+    assert (refreshed.status, refreshed.text) == (502, "ServiceUnavailable Away.")
+
+
+@pytest.fixture
+def zones(tmp_path):
+    started = Zones(tmp_path, "--console-port=0")
+    started.start()
+    yield started
+    started.end()
+
+
+@pytest.mark.long
+@pytest.mark.timeout(300)
+def test_the_page_shows_a_killed_process_and_that_it_heals(zones, open_tab):
+    zones.create_table("Music")
+    tab = open_tab(console_of(zones))
+    tab.page.goto("/pool")
+    tab.shows(WHOLE)
+    tab.page.get_by_role("link", name="Music").focus()
+
+    with zones.held_down("zone-2"):
+        tab.shows(re.compile(r"1 pod is silent\.\s+\d+ partitions lack a copy"))
+        tab.shows("zone-2 is silent")
+        tab.judge("pool-troubled")
+        with zones.held_down("zone-3"):
+            tab.shows("2 pods are silent")  # The control store is away too.
+
+    tab.shows(WHOLE)
+    assert tab.page.get_by_text("silent").count() == 0
+    tab.page.get_by_role("link", name="Music").last.focus()
+    tab.page.wait_for_function("it => !it.isConnected", arg=tab.page.query_selector("#pool"))
+    tab.page.keyboard.press("Enter")
+    tab.shows("Partitions, by index and hash")
+    tab.judge("pool-table")
