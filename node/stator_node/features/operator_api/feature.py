@@ -18,12 +18,15 @@ from stator_node.roles.settings import SupervisorSettings
 
 if TYPE_CHECKING:
     from stator_node.features.operator_api.backups import OperatorBackups
+    from stator_node.features.operator_api.owners import Owners
     from stator_node.features.operator_api.tables import OperatorTables
     from stator_node.roles.control import ClusterData, ControlRole
 
 
 class OperatorApi(Feature):
     """Custom resources say something of each of these features."""
+
+    operations = ("StatorDescribeOwners",)
 
     def __init__(
         self,
@@ -44,7 +47,10 @@ class OperatorApi(Feature):
         self._cache = cache
 
     def control(self, role: ControlRole) -> None:
-        settings, data = role.settings, role.data
+        from stator_node.features.operator_api.owners import Owners
+
+        settings, data, owners = role.settings, role.data, Owners()
+        role.operations["StatorDescribeOwners"] = owners.describe
         if not isinstance(settings, SupervisorSettings) or settings.operator_port is None:
             return
         from stator_node.engine.transport.tls_files import for_listening
@@ -59,7 +65,9 @@ class OperatorApi(Feature):
         address, regions = (settings.host, settings.operator_port), self._global_tables.service
         operations = self._backups.service.operations()
         backups = OperatorBackups(operations, self._backups.archive, role.caller)
-        tables = self._tables(role, data, backups) if settings.tables_by_operator else None
+        tables = self._tables(role, data, backups, owners) if settings.tables_by_operator else None
+        if regions is not None:
+            owners.has_global_table = regions.has_object
         requests = OperatorRequests(
             *(settings.cluster_id, data.view, data.supervisor, role.clock, tables, data.connected),
             *(backups, regions.want if regions else None, self._access.account),
@@ -81,7 +89,7 @@ class OperatorApi(Feature):
             role.run(Renewal(settings.tls, None, server).run)
 
     def _tables(
-        self, role: ControlRole, data: ClusterData, backups: OperatorBackups
+        self, role: ControlRole, data: ClusterData, backups: OperatorBackups, owners: Owners
     ) -> OperatorTables:
         """`Table` objects are the truth, so clients' changes of tables go through them."""
         from stator_node.features.operator_api.change_requests import ChangeRequests
@@ -92,6 +100,7 @@ class OperatorApi(Feature):
         parts = role.store, role.catalog, role.life, role.clock, role.caller
         specs = TableSpecs(*parts, changes, backups.operations)
         specs.scale_by(self._capacity.object_scaling)
+        owners.desired = specs.desired
         role.run(specs.run)
         role.operations |= changes.operations()
         role.operations["UpdateContinuousBackups"] = specs.update_continuous_backups

@@ -179,6 +179,9 @@ class TableSpecs:
         """The spec for this table, if an object has spoken of it."""
         return self._wanted.get(name)
 
+    def desired(self, name: str) -> DesiredTable | None:
+        return self._desired.get(name)
+
     def names(self) -> list[str]:
         """The tables that are wanted, those too that are not there yet."""
         return list(self._wanted)

@@ -78,6 +78,10 @@ class GlobalTables:
         """Tables are changed through these, in place of those of `TableLifecycle`."""
         self._context.operations = operations
 
+    def has_object(self, name: str) -> bool:
+        """Whether a `GlobalTable` object lists this table's Regions."""
+        return bool(self._specs.regions(name)) or name in self._strong.specs
+
     def operations(self) -> dict[str, StreamOperation]:
         """They replace others of the same names."""
         started = {name: partial(self._start, each) for name, each in self._operations.items()}

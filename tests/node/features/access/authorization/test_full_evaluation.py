@@ -230,7 +230,7 @@ ROWS = [
             *("DescribeTableReplicaAutoScaling", "UpdateTableReplicaAutoScaling"),
             *("DescribeContributorInsights", "StatorListHotKeys", "StatorEstimateCost"),
             *("StatorDescribeReplication", "StatorListConflicts", "StatorUpdateReplication"),
-            *("StatorRehearse", "StatorListArchive", "StatorListTriggers"),
+            *("StatorRehearse", "StatorListArchive", "StatorListTriggers", "StatorDescribeOwners"),
         )
     ),
     # Of a trigger that exists: triggers/test_api.py.

@@ -26,8 +26,10 @@ async def test_three_tables_are_merged_and_one_that_left_must_begin_anew(west, e
     for each in (west, east, south):
         await each.create()
         await each.put(each.name[0])
+    assert not west.tables.has_object("Music")
     await wanting(west, east, south)
     await together(west, east, south)
+    assert west.tables.has_object("Music")
     assert {await each.held() for each in (west, east, south)} == {"esw"}
     before = west.table
     assert want(west, west, south)["State"] == "ACTIVE"
