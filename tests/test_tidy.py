@@ -208,6 +208,7 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "node/features/global_tables/links/callers.py": "access/test_guard",
     "node/features/global_tables/links/link.py": "test_calls, test_port",
     "node/features/global_tables/links/listening.py": "tests/cluster/test_regions.py",
+    "node/features/console/tables/": "by the pages that use them: console/views",
     "node/features/global_tables/links/protocol.py": "test_calls, test_port",
     "node/features/global_tables/membership/context.py": "every test of its package",
     "node/features/global_tables/membership/joining.py": "test_replica_changes, test_specs",

@@ -90,7 +90,7 @@ class Tab:
             options = {"resultTypes": ["violations"]} | ({"runOnly": rules} if rules else {})
             found = page.evaluate("options => axe.run(options)", options)["violations"]
             serious = [each for each in found if each["impact"] in ("serious", "critical")]
-            assert [(it["id"], it["nodes"][0]["html"]) for it in serious] == [], (name, theme)
+            assert not serious, (name, theme, [(it["id"], it["nodes"][0]) for it in serious])
             assert page.evaluate("document.documentElement.scrollWidth") <= size["width"], name
 
     def close(self) -> None:

@@ -12,12 +12,38 @@ from typing import Final
 import aiohttp
 from aiohttp import web
 
-from stator_node.features.console.views import signing_in
+from stator_node.features.console.views import (
+    backups,
+    capacity,
+    indexes,
+    metrics,
+    new_table,
+    overview,
+    policy,
+    replicas,
+    signing_in,
+    stream,
+    table_list,
+    triggers,
+)
 from stator_node.features.console.web.console import Console
 from stator_node.features.console.web.visit import Routes
 from stator_node.listening import Listener
 
-VIEWS: Final = (signing_in,)
+VIEWS: Final = (
+    backups,
+    capacity,
+    indexes,
+    metrics,
+    new_table,
+    overview,
+    policy,
+    replicas,
+    signing_in,
+    stream,
+    table_list,
+    triggers,
+)
 STOP_SECONDS: Final = 2.0
 
 

@@ -1,0 +1,1 @@
+"""What the pages of tables need beside their views: parts, forms, shards, charts and samples."""

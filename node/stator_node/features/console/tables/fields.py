@@ -1,0 +1,91 @@
+"""Reads keys, indexes, units, times and JSON from forms. The server judges the rest."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterable
+from datetime import UTC, datetime
+
+import orjson
+
+from stator_node.features.console.client.protocols import Json
+from stator_node.features.console.web.visit import BadInput, Visit
+
+
+class Attributes:
+    """The types of the keys that a request names. `known`: the table's definitions."""
+
+    def __init__(self, known: Iterable[Json] = ()) -> None:
+        self._types = {each["AttributeName"]: each["AttributeType"] for each in known}
+
+    def key(self, visit: Visit, field: str, label: str, role: str) -> Json:
+        name, kind = visit.required(field, label), visit.text(f"{field}-type", "S")
+        if (known := self._types.setdefault(name, kind)) != kind:
+            said = f"{name} has the type {known} in another key. It can have only one."
+            raise BadInput(said, f"{field}-type")
+        return {"AttributeName": name, "KeyType": role}
+
+    def schema(self, visit: Visit, prefix: str = "") -> list[Json]:
+        keys = [self.key(visit, f"{prefix}partition", "The partition key", "HASH")]
+        if visit.text(f"{prefix}sort").strip():
+            keys.append(self.key(visit, f"{prefix}sort", "The sort key", "RANGE"))
+        return keys
+
+    def definitions(self) -> list[Json]:
+        return [{"AttributeName": name, "AttributeType": it} for name, it in self._types.items()]
+
+
+def index(visit: Visit, prefix: str, keys: list[Json]) -> Json:
+    projection: Json = {"ProjectionType": visit.text(f"{prefix}projection", "ALL")}
+    if projection["ProjectionType"] == "INCLUDE":
+        names = visit.required(f"{prefix}included", "The list of attributes").split(",")
+        projection["NonKeyAttributes"] = [each.strip() for each in names if each.strip()]
+    name = visit.required(f"{prefix}name", "The index's name")
+    return {"IndexName": name, "KeySchema": keys, "Projection": projection}
+
+
+def count(visit: Visit, field: str, label: str) -> int:
+    if (found := visit.integer(field, label)) is None:
+        raise BadInput(f"{label} is missing.", field)
+    return found
+
+
+def units(visit: Visit, prefix: str = "") -> Json:
+    return {
+        "ReadCapacityUnits": count(visit, f"{prefix}read", "The number of read units"),
+        "WriteCapacityUnits": count(visit, f"{prefix}write", "The number of write units"),
+    }
+
+
+def amount(visit: Visit, field: str, label: str) -> float:
+    try:
+        if math.isfinite(found := float(visit.required(field, label))):
+            return found
+    except ValueError:
+        pass
+    raise BadInput(f"{label} must be a number.", field)
+
+
+def second(visit: Visit, field: str) -> float:
+    """A time without a zone is in UTC, as its label says."""
+    try:
+        moment = datetime.fromisoformat(visit.required(field, "The time"))
+    except ValueError:
+        raise BadInput("Write the time like 2030-01-31T08:00:00.", field) from None
+    return moment.replace(tzinfo=moment.tzinfo or UTC).timestamp()
+
+
+def json_text(visit: Visit, field: str, label: str) -> str:
+    """As it was typed, once it is known to be JSON."""
+    text = visit.text(field).replace("\r\n", "\n")
+    visit.required(field, label)
+    try:
+        orjson.loads(text)
+    except orjson.JSONDecodeError as error:
+        said = f"{label} is no JSON at line {error.lineno}, column {error.colno}: {error.msg}."
+        raise BadInput(said, field, error.lineno) from None
+    return text
+
+
+def is_provisioned(table: Json) -> bool:
+    return bool(table.get("BillingModeSummary", {}).get("BillingMode") != "PAY_PER_REQUEST")

@@ -1,0 +1,151 @@
+"""Follows a stream in rounds, parents before their children. The browser keeps the place.
+
+A round asks each shard at most once. With over a second between rounds that is less than what
+counts as one of a shard's two readers (`stream_readers.py`), so no consumer is throttled for it.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from dataclasses import dataclass, field
+from typing import Final
+
+import orjson
+
+from stator_node.features.console.client.api import Api, Problem, Refused
+from stator_node.features.console.client.protocols import Json
+
+SHARDS_A_ROUND: Final = 16
+RECORDS_A_SHARD: Final = 100
+LATEST: Final = "LATEST"
+OLDEST: Final = "TRIM_HORIZON"
+
+
+@dataclass(slots=True)
+class Reading:
+    """Of one shard. `after`: its last record that was shown."""
+
+    start: str
+    iterator: str = ""
+    after: str = ""
+
+
+@dataclass(slots=True)
+class Round:
+    records: list[Json] = field(default_factory=list)
+    is_crowded: bool = False
+    has_gap: bool = False
+    is_behind: bool = False
+
+
+@dataclass(slots=True)
+class Place:
+    """`open` has the shard first whose turn is next."""
+
+    arn: str
+    open: dict[str, Reading] = field(default_factory=dict)
+    finished: list[str] = field(default_factory=list)
+
+    @classmethod
+    def of_text(cls, text: str) -> Place:
+        try:
+            told = orjson.loads(text)
+            shards = {name: Reading(**each) for name, each in told["open"].items()}
+            return cls(told["arn"], shards, [*map(str, told["finished"])])
+        except (ValueError, TypeError, KeyError, AttributeError):
+            raise Problem("The place in the stream cannot be read. Load the page again.") from None
+
+    def text(self) -> str:
+        return orjson.dumps(self).decode()
+
+
+async def begin(api: Api, arn: str, start: str) -> Place:
+    place, shards = Place(arn), await _shards(api, arn)
+    if start == LATEST:
+        for name, shard in shards.items():
+            if "EndingSequenceNumber" in shard["SequenceNumberRange"]:
+                place.finished.append(name)
+            else:
+                place.open[name] = Reading(LATEST)
+        # Now is the same moment for all, also for those whose turn comes later.
+        await asyncio.gather(*(_seek(api, arn, *each) for each in place.open.items()))
+    _open_children(place, shards)
+    return place
+
+
+async def advance(api: Api, place: Place) -> Round:
+    """Moves `place`. Records come oldest first."""
+    found, turn = Round(), list(place.open)[:SHARDS_A_ROUND]
+    pages = await asyncio.gather(*(_read(api, place, each, found) for each in turn))
+    for name, page in zip(turn, pages, strict=True):
+        reading = place.open.pop(name)
+        if page is not None and not page.get("NextShardIterator"):
+            place.finished.append(name)
+        else:
+            place.open[name] = reading
+    if not place.open or any(each not in place.open for each in turn):
+        _open_children(place, await _shards(api, place.arn))
+    found.records.sort(key=lambda each: each["dynamodb"]["ApproximateCreationDateTime"])
+    return found
+
+
+async def _read(api: Api, place: Place, name: str, found: Round) -> Json | None:
+    """None: it is asked again in the next round."""
+    reading = place.open[name]
+    try:
+        if not reading.iterator:
+            await _seek(api, place.arn, name, reading)
+        page = await api(
+            "streams:GetRecords", ShardIterator=reading.iterator, Limit=RECORDS_A_SHARD
+        )
+    except Refused as refused:
+        match refused.code:
+            case "LimitExceededException":
+                found.is_crowded = True
+            case "ExpiredIteratorException":
+                reading.iterator = ""
+                found.has_gap |= reading.start == LATEST and not reading.after
+            case "TrimmedDataAccessException":
+                place.open[name] = Reading(OLDEST)
+                found.has_gap = True
+            case "ResourceNotFoundException":
+                found.has_gap = True
+                return {}
+            case _:
+                raise
+        return None
+    reading.iterator = page.get("NextShardIterator", "")
+    if records := page["Records"]:
+        reading.after = records[-1]["dynamodb"]["SequenceNumber"]
+        found.records += records
+        found.is_behind |= len(records) == RECORDS_A_SHARD
+    return page
+
+
+async def _seek(api: Api, arn: str, name: str, reading: Reading) -> None:
+    answer = await api(
+        "streams:GetShardIterator",
+        StreamArn=arn,
+        ShardId=name,
+        ShardIteratorType="AFTER_SEQUENCE_NUMBER" if reading.after else reading.start,
+        SequenceNumber=reading.after or None,
+    )
+    reading.iterator = answer["ShardIterator"]
+
+
+async def _shards(api: Api, arn: str) -> dict[str, Json]:
+    shards: dict[str, Json] = {}
+    last = None
+    while True:
+        answer = await api("streams:DescribeStream", StreamArn=arn, ExclusiveStartShardId=last)
+        shards |= {each["ShardId"]: each for each in answer["StreamDescription"]["Shards"]}
+        if not (last := answer["StreamDescription"].get("LastEvaluatedShardId")):
+            return shards
+
+
+def _open_children(place: Place, shards: dict[str, Json]) -> None:
+    place.finished = [each for each in place.finished if each in shards]
+    waiting = shards.keys() - set(place.finished)
+    for name, shard in shards.items():
+        if name in waiting and shard.get("ParentShardId") not in waiting:
+            place.open.setdefault(name, Reading(OLDEST))

@@ -1,0 +1,60 @@
+"""A table's page is made of parts, each from its own requests. One that fails leaves the rest."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable
+from dataclasses import dataclass
+from typing import Any
+
+from aiohttp import web
+
+from stator_node.features.console.client.api import Api, Problem, Refused
+from stator_node.features.console.client.protocols import Json
+from stator_node.features.console.web.visit import Visit, url
+
+
+@dataclass(frozen=True, slots=True)
+class Part:
+    """Shown by `guarded` of `tables.html`."""
+
+    value: Any = None
+    problem: Problem | None = None
+
+
+async def part(asking: Awaitable[Any]) -> Part:
+    try:
+        return Part(await asking)
+    except Problem as problem:
+        if isinstance(problem, Refused) and problem.is_bad_key:
+            raise
+        return Part(problem=problem)
+
+
+async def parts(**asking: Awaitable[Any]) -> dict[str, Part]:
+    """All are asked at once."""
+    return dict(zip(asking, await asyncio.gather(*map(part, asking.values())), strict=True))
+
+
+async def listed(api: Api, operation: str, member: str, /, **members: Any) -> list[Json]:
+    """The entries of all pages."""
+    is_marked = operation.startswith(("lambda:", "Stator"))
+    marks = ("NextMarker", "Marker") if is_marked else ("NextToken", "NextToken")
+    pages = api.pages(operation, *marks, **members)
+    return [each async for page in pages for each in page.get(member, ())]
+
+
+async def described(visit: Visit) -> Json:
+    table: Json = (await visit.api("DescribeTable", TableName=visit.table))["Table"]
+    return table
+
+
+async def tab(visit: Visit, template: str, table: Json, /, **context: Any) -> web.Response:
+    """Its `owners` are the Kubernetes objects that the table's settings belong to."""
+    owners = await part(visit.api("StatorDescribeOwners", TableName=visit.table))
+    return visit.page(template, table=table, owners=owners.value or {}, **context)
+
+
+def back(visit: Visit, name: str, notice: str) -> web.Response:
+    """To the tab of this name; the overview has none."""
+    return visit.done(url("tables", visit.table, *filter(None, [name])), notice)

@@ -1,0 +1,42 @@
+"""A table's indexes: how far they are, adding a global one, and deleting it."""
+
+from __future__ import annotations
+
+from aiohttp import web
+
+from stator_node.features.console.tables import fields
+from stator_node.features.console.tables.parts import back, described, tab
+from stator_node.features.console.web.visit import Routes, Visit
+
+routes = Routes()
+
+
+@routes.get("/tables/{table}/indexes")
+async def indexes(visit: Visit) -> web.Response:
+    table = await described(visit)
+    return await tab(visit, "indexes/tab.html", table, is_provisioned=fields.is_provisioned(table))
+
+
+@routes.post("/tables/{table}/indexes")
+async def create(visit: Visit) -> web.Response:
+    table = await described(visit)
+    attributes = fields.Attributes(table["AttributeDefinitions"])
+    index = fields.index(visit, "", attributes.schema(visit))
+    if fields.is_provisioned(table):
+        index["ProvisionedThroughput"] = fields.units(visit)
+    await visit.api(
+        "UpdateTable",
+        TableName=visit.table,
+        AttributeDefinitions=attributes.definitions(),
+        GlobalSecondaryIndexUpdates=[{"Create": index}],
+    )
+    return back(visit, "indexes", f"The index {index['IndexName']} was added.")
+
+
+@routes.post("/tables/{table}/indexes/delete")
+async def delete(visit: Visit) -> web.Response:
+    name = visit.required("index", "The index")
+    visit.confirm(visit.table)
+    updates = [{"Delete": {"IndexName": name}}]
+    await visit.api("UpdateTable", TableName=visit.table, GlobalSecondaryIndexUpdates=updates)
+    return back(visit, "indexes", f"The index {name} was deleted.")

@@ -1,0 +1,88 @@
+"""A table's resource policy. A change names the revision that was edited, so none is lost."""
+
+from __future__ import annotations
+
+import json
+from typing import Final
+
+from aiohttp import web
+
+from stator_node.features.console.client.api import Problem, Refused
+from stator_node.features.console.client.protocols import Json
+from stator_node.features.console.tables import fields
+from stator_node.features.console.tables.parts import back, described, part, tab
+from stator_node.features.console.web.visit import Routes, Visit
+
+routes = Routes()
+
+NO_POLICY: Final = "NO_POLICY"  # as a revision
+_NOT_FOUND: Final = "PolicyNotFoundException"
+
+
+@routes.get("/tables/{table}/policy")
+async def policy(visit: Visit) -> web.Response:
+    arn = await _arn(visit)
+    found = await part(_policy(visit, arn))
+    return await tab(visit, "policy/tab.html", {}, policy=found, example=_example(arn))
+
+
+@routes.post("/tables/{table}/policy")
+async def save(visit: Visit) -> web.Response:
+    text = fields.json_text(visit, "policy", "The policy")
+    is_meant = "lock-out" in visit.fields or None
+    await _change(visit, "PutResourcePolicy", Policy=text, ConfirmRemoveSelfResourceAccess=is_meant)
+    return back(visit, "policy", "The policy was saved.")
+
+
+@routes.post("/tables/{table}/policy/delete")
+async def delete(visit: Visit) -> web.Response:
+    visit.confirm(visit.table)
+    await _change(visit, "DeleteResourcePolicy")
+    return back(visit, "policy", "The policy was deleted.")
+
+
+async def _change(visit: Visit, operation: str, **members: object) -> None:
+    arn, revision = await _arn(visit), visit.text("revision") or None
+    try:
+        await visit.api(operation, ResourceArn=arn, ExpectedRevisionId=revision, **members)
+    except Refused as refused:
+        if refused.code == _NOT_FOUND:
+            said = (
+                "Someone has changed the policy meanwhile. Copy your text, and load the page again."
+            )
+            raise Problem(said) from None
+        raise
+
+
+async def _arn(visit: Visit) -> str:
+    """A policy that denies DescribeTable must not keep an administrator from deleting it."""
+    try:
+        return str((await described(visit))["TableArn"])
+    except Refused as refused:
+        if not refused.is_denied:
+            raise
+    account = (await visit.api("sts:GetCallerIdentity"))["Account"]
+    return f"arn:aws:dynamodb:{visit.api.region}:{account}:table/{visit.table}"
+
+
+async def _policy(visit: Visit, arn: str) -> Json:
+    try:
+        found = await visit.api("GetResourcePolicy", ResourceArn=arn)
+    except Refused as refused:
+        if refused.code == _NOT_FOUND:
+            return {"Policy": "", "RevisionId": NO_POLICY}
+        raise
+    return found | {"Policy": _indented(found["Policy"])}
+
+
+def _indented(text: str) -> str:
+    """A policy of one line, unless more than its spaces would change."""
+    if "\n" in text:
+        return text
+    made = json.dumps(json.loads(text), indent=2, ensure_ascii=False)
+    return made if "".join(made.split()) == "".join(text.split()) else text
+
+
+def _example(arn: str) -> Json:
+    statement = {"Effect": "Deny", "Principal": "*", "Action": "dynamodb:Scan", "Resource": arn}
+    return {"Version": "2012-10-17", "Statement": [statement]}
