@@ -80,6 +80,7 @@ def test_gateways_and_nodes_tell_their_metrics(pods: Pods) -> None:
     own = Endpoint(gateway.url, {})
     (hot,) = own.call("StatorListHotKeys", {"Limit": 1})["Insights"][0]["Rankings"]
     assert hot["Keys"] == [{"Key": {"pk": {"S": "k0"}}, "Count": 4}]
+    assert own.call("StatorDescribePool", {})["NodeCount"] == 3
     assert own.call("StatorEstimateCost", {})["Tables"][0]["DollarsPerMonth"]["OnDemand"] > 0
     with pytest.raises(client.exceptions.ResourceNotFoundException):
         client.get_item(TableName="Nothing", Key={"pk": {"S": "k"}})

@@ -11,6 +11,7 @@ import contextlib
 import logging
 import sys
 
+from stator_node.processes import process
 from stator_node.roles.settings import LocalSettings
 
 logger = logging.getLogger(__name__)
@@ -30,22 +31,17 @@ def words_of(settings: LocalSettings, endpoint: str) -> list[str]:
 
 
 async def keep(settings: LocalSettings, endpoint: str, stopped: asyncio.Event) -> None:
-    """Returns when the event is set, and the process has ended."""
+    """Returns when the process has ended, which the event makes it do."""
     # In a session of its own, where Ctrl-C does not meet it in the middle of its imports.
     child = await asyncio.create_subprocess_exec(
         *(sys.executable, "-m", "stator_node", *words_of(settings, endpoint)),
         stdin=asyncio.subprocess.PIPE,
         start_new_session=True,
     )
-    ending = asyncio.create_task(child.wait())
-    ending.add_done_callback(lambda _: stopped.is_set() or _warn(child.returncode))
     try:
-        await stopped.wait()
+        if (code := await process.unless(stopped, child.wait())) is not None:
+            logger.warning("the console has ended (%d); clients are served without it", code)
     finally:
         with contextlib.suppress(ProcessLookupError):
             child.kill()  # It has nothing to save.
-        await ending
-
-
-def _warn(code: int | None) -> None:
-    logger.warning("the console has ended (%s); clients are served without it", code)
+        await child.wait()

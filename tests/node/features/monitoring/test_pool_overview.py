@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+from contextlib import closing
 from dataclasses import replace
 
 import pytest
@@ -9,6 +10,7 @@ import pytest
 from stator_core.engine.partitions.descriptor import Role
 from stator_core.errors import DynamoDBError
 from stator_node.features.monitoring.pool_overview import PAGE, REST_SECONDS_MIN, SLICE
+from support.blackbox import Connection
 from support.surveyed_pool import SurveyedPool
 
 
@@ -104,3 +106,18 @@ def test_twenty_thousand_partitions_without_a_zone_make_a_small_answer_in_many_t
     assert json.loads(answers[0])["States"]["LACKS_COPY"] == 20_000
     assert len(answers[0]) < 64 * 2**10
     assert 20_000 / SLICE < turns < 1_000, "one survey, in slices"
+
+
+@pytest.mark.long
+def test_it_is_on_record_like_other_reads(start_stator, tmp_path):
+    server = start_stator(f"--audit={tmp_path / 'audit'}")
+
+    with closing(Connection(server.url)) as connection:
+        assert connection.call("StatorDescribePool", {"TableName": "Art"}).body == {
+            "Replicated": False
+        }
+    server.stop()
+
+    records = map(json.loads, (tmp_path / "audit").read_text().splitlines())
+    (record,) = (each for each in records if each["eventName"] == "StatorDescribePool")
+    assert (record["readOnly"], record["requestParameters"]) == (True, {"tableName": "Art"})

@@ -11,7 +11,7 @@ from stator_node.features.console.web.visit import Routes, Visit
 
 routes = Routes()
 
-PODS_SHOWN: Final = 6  # of a zone, unless all are asked for
+PODS_SHOWN: Final = 4  # of a zone, unless all are asked for
 
 
 @routes.get("/pool")

@@ -107,6 +107,10 @@ def test_in_a_browser(closed, ann, open_tab):
     tab.shows("policy user_ann_own applies")
     tab.judge("access-why")
 
+    tab.click("Pool")
+    tab.shows("This server is one process")
+    tab.judge("pool-one-process")
+
     tab.page.context.clear_cookies()
     tab.page.goto("/pool")
     name, key, secret = closed.user()

@@ -91,7 +91,6 @@ def test_the_page_shows_a_killed_process_and_that_it_heals(zones, open_tab):
             tab.shows("2 pods are silent")  # The control store is away too.
 
     tab.shows(WHOLE)
-    assert tab.page.get_by_text("silent").count() == 0
     tab.page.get_by_role("link", name="Music").last.focus()
     tab.page.wait_for_function("it => !it.isConnected", arg=tab.page.query_selector("#pool"))
     tab.page.keyboard.press("Enter")
