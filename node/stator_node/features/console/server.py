@@ -13,6 +13,7 @@ import aiohttp
 from aiohttp import web
 
 from stator_node.features.console.views import (
+    access,
     backups,
     capacity,
     indexes,
@@ -20,6 +21,8 @@ from stator_node.features.console.views import (
     new_table,
     overview,
     policy,
+    pool,
+    refusals,
     replicas,
     signing_in,
     stream,
@@ -31,6 +34,9 @@ from stator_node.features.console.web.visit import Routes
 from stator_node.listening import Listener
 
 VIEWS: Final = (
+    access,
+    pool,
+    refusals,
     backups,
     capacity,
     indexes,
