@@ -247,6 +247,7 @@ def test_make_a_strong_table(tab, world):
 
 def test_set_auto_scaling_and_watch_metrics(tab, world):
     visit(tab, world, "Orders", "capacity")
+    assert tab.page.locator("[name=read]").is_hidden()
     tab.fill("Capacity mode", "Provisioned")
     tab.click("Save capacity")
     writes = tab.page.get_by_role("group", name="Writes of the table")
