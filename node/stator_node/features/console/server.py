@@ -17,9 +17,13 @@ from stator_node.features.console.views import (
     backups,
     capacity,
     indexes,
+    item_editor,
+    item_grid,
+    many_items,
     metrics,
     new_table,
     overview,
+    partiql,
     policy,
     pool,
     refusals,
@@ -35,15 +39,19 @@ from stator_node.listening import Listener
 
 VIEWS: Final = (
     access,
-    pool,
-    refusals,
     backups,
     capacity,
     indexes,
+    item_editor,
+    item_grid,
+    many_items,
     metrics,
     new_table,
     overview,
+    partiql,
     policy,
+    pool,
+    refusals,
     replicas,
     signing_in,
     stream,
@@ -51,6 +59,7 @@ VIEWS: Final = (
     triggers,
 )
 STOP_SECONDS: Final = 2.0
+URL_BYTES_MAX: Final = 256 << 10  # Keys of items are in URLs.
 
 
 @contextlib.asynccontextmanager
@@ -64,7 +73,11 @@ async def serving(
         application = Console(http, endpoint, region, names).application(routes)
         # An access log would have keys of items, and a view ends with its browser's connection.
         runner = web.AppRunner(
-            application, access_log=None, handler_cancellation=True, shutdown_timeout=STOP_SECONDS
+            application,
+            access_log=None,
+            handler_cancellation=True,
+            shutdown_timeout=STOP_SECONDS,
+            max_line_size=URL_BYTES_MAX,
         )
         await runner.setup()
         try:

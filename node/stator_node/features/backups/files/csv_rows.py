@@ -7,10 +7,9 @@ with other columns ends the file. What could mean two things is refused.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from stator_core.model.tables.table import Table
 from stator_core.model.values.number import NumberRefused, canonical
 from stator_node.features.backups.files.csv_header import (
     BLANK,
@@ -32,9 +31,14 @@ HEAD_CHARACTERS: Final = 128 << 10
 
 
 class CsvRows:
-    def __init__(self, table: Table, delimiter: str | None, header: Sequence[str] | None) -> None:
-        self._keys = table.key_names
-        self._types = {each.name: each.type for each in table.attribute_definitions}
+    def __init__(
+        self,
+        keys: Sequence[str],
+        types: Mapping[str, str],
+        delimiter: str | None,
+        header: Sequence[str] | None,
+    ) -> None:
+        self._keys, self._types = keys, types
         self._delimiter = delimiter
         self._records = Records(delimiter or ",")
         self._names = list(header or ())

@@ -63,7 +63,8 @@ def _unreadable(reader: Format, error: Unreadable) -> Row:
 def _format(asked: Mapping[str, Any], table: Table) -> Format:
     if asked["InputFormat"] == "CSV":
         options = asked.get("InputFormatOptions", {}).get("Csv", {})
-        return CsvRows(table, options.get("Delimiter"), options.get("HeaderList"))
+        types = {each.name: each.type for each in table.attribute_definitions}
+        return CsvRows(table.key_names, types, options.get("Delimiter"), options.get("HeaderList"))
     return IonRows() if asked["InputFormat"] == "ION" else JsonRows()
 
 

@@ -1,0 +1,1 @@
+"""What the pages of items need: exact JSON, searches, files, and careful writes."""

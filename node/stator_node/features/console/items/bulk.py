@@ -1,0 +1,146 @@
+"""Reads and writes many items, a few requests at a time. What is throttled is tried again."""
+
+from __future__ import annotations
+
+import asyncio
+import itertools
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator
+from dataclasses import dataclass
+from typing import Final, TypeVar
+
+import orjson
+
+from stator_core.limits import BATCH_WRITE_REQUESTS_MAX
+from stator_core.model.values.item import Item
+from stator_node.features.console.client.api import Api, Problem, Refused
+from stator_node.features.console.client.protocols import Json
+from stator_node.features.console.items.paging import units_of
+from stator_node.features.console.items.saving import put_if_new
+from stator_node.features.console.items.schemas import Schema
+
+REQUESTS_AT_ONCE: Final = 8
+BATCH_BYTES_MAX: Final = 1 << 20
+PAGE_ITEMS_MAX: Final = 1000  # A megabyte of small items would take a hundred in memory.
+PAUSES: Final = (0.05, 0.1, 0.2, 0.5, *[1.0] * 5, *[5.0] * 60)  # seconds; five minutes in all
+_THROTTLED: Final = (
+    *("ProvisionedThroughputExceededException", "ThrottlingException", "RequestLimitExceeded"),
+)
+
+_Work = TypeVar("_Work")
+
+
+@dataclass(slots=True)
+class Bulk:
+    """One job on a table. It counts the items that are `done`, and those `skipped` as existing."""
+
+    api: Api
+    schema: Schema
+    done: int = 0
+    skipped: int = 0
+    read_units: float = 0
+    write_units: float = 0
+    is_throttled: bool = False
+
+    async def pages(self, operation: str, request: Json) -> AsyncIterator[list[Item]]:
+        request = request | {"Limit": PAGE_ITEMS_MAX}
+        while True:
+            answer = await self._ask(operation, request)
+            self.read_units += units_of(answer)
+            yield answer["Items"]
+            if "LastEvaluatedKey" not in answer:
+                return
+            request = request | {"ExclusiveStartKey": answer["LastEvaluatedKey"]}
+
+    async def empty(self) -> None:
+        names = {f"#{at}": key.name for at, key in enumerate(self.schema.keys)}
+        request = {
+            "TableName": self.schema.table,
+            "ProjectionExpression": ", ".join(names),
+            "ExpressionAttributeNames": names,
+            "ConsistentRead": True,
+        }
+        async for keys in self.pages("Scan", request):
+            await _each(self._write, _batches({"DeleteRequest": {"Key": key}} for key in keys))
+
+    async def delete(self, keys: Iterable[Item]) -> None:
+        await _each(self._delete, keys)
+
+    async def put(self, items: Iterable[Item]) -> None:
+        await _each(self._write, _batches({"PutRequest": {"Item": item}} for item in items))
+
+    async def put_new(self, items: Iterable[Item]) -> None:
+        await _each(self._put_new, items)
+
+    async def _delete(self, key: Item) -> None:
+        self._count(await self._ask("DeleteItem", {"TableName": self.schema.table, "Key": key}), 1)
+
+    async def _put_new(self, item: Item) -> None:
+        try:
+            self._count(await self._ask("PutItem", put_if_new(self.schema, item)), 1)
+        except Refused as refused:
+            if refused.code != "ConditionalCheckFailedException":
+                raise
+            self.skipped += 1
+
+    async def _write(self, writes: list[Json]) -> None:
+        """An answer means that at least one was made, so this ends."""
+        table = self.schema.table
+        for tries in itertools.count():
+            answer = await self._ask("BatchWriteItem", {"RequestItems": {table: writes}})
+            left = answer.get("UnprocessedItems", {}).get(table, [])
+            self._count(answer, len(writes) - len(left))
+            if not (writes := left):
+                return
+            await self._pause(PAUSES[min(tries, 4)])
+
+    def _count(self, answer: Json, items: int) -> None:
+        self.write_units += units_of(answer)
+        self.done += items
+
+    async def _ask(self, operation: str, request: Json) -> Json:
+        pauses = iter(PAUSES)
+        while True:
+            try:
+                return await self.api(operation, **request, ReturnConsumedCapacity="TOTAL")
+            except Refused as refused:
+                if refused.code not in _THROTTLED or (pause := next(pauses, None)) is None:
+                    raise
+            await self._pause(pause)
+
+    async def _pause(self, seconds: float) -> None:
+        self.is_throttled = True
+        await asyncio.sleep(seconds)
+
+
+async def _each(do: Callable[[_Work], Awaitable[None]], work: Iterable[_Work]) -> None:
+    """After a problem nothing more is begun, but what is under way ends, so that counts hold."""
+    waiting = iter(work)
+    problems: list[Problem] = []
+
+    async def go_on() -> None:
+        try:
+            for each in waiting:
+                await do(each)
+                if problems:
+                    return
+        except Problem as problem:
+            problems.append(problem)
+
+    async with asyncio.TaskGroup() as group:
+        for _ in range(REQUESTS_AT_ONCE):
+            group.create_task(go_on())
+    if problems:
+        raise problems[0]
+
+
+def _batches(writes: Iterable[Json]) -> Iterator[list[Json]]:
+    batch: list[Json] = []
+    size = 0
+    for write in writes:
+        batch.append(write)
+        size += len(orjson.dumps(write))
+        if len(batch) == BATCH_WRITE_REQUESTS_MAX or size > BATCH_BYTES_MAX:
+            yield batch
+            batch, size = [], 0
+    if batch:
+        yield batch

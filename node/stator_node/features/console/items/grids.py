@@ -1,0 +1,102 @@
+"""A page of items as rows and columns. Its size has a bound, whatever the items hold."""
+
+from __future__ import annotations
+
+import json
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from typing import Final, NamedTuple
+
+from stator_core.model.values.item import AttributeValue, Item, type_of
+from stator_node.features.console.items.json_text import written
+from stator_node.features.console.items.schemas import Schema, texts_of
+from stator_node.features.console.items.values import SETS, TYPES, cut
+from stator_node.features.console.web.visit import url
+
+COLUMNS_MAX: Final = 30
+CELL_CHARACTERS_MAX: Final = 80
+
+
+class Cell(NamedTuple):
+    text: str
+    type: str
+
+
+class Row(NamedTuple):
+    """`key` is for a checkbox. It, `label` and `link` are empty where the key is unknown."""
+
+    cells: list[Cell | None]
+    key: str = ""
+    label: str = ""
+    link: str = ""
+
+
+class Grid(NamedTuple):
+    columns: list[str]
+    rows: list[Row]
+    columns_left_out: int
+
+
+def grid_of(items: Sequence[Item], schema: Schema | None, index: str = "") -> Grid:
+    """The keys come first, then the attributes that most items have, by name."""
+    counts = Counter(name for item in items for name in item)
+    keys = [key.name for key in schema.keys_in(index) if key.name in counts] if schema else []
+    others = sorted(counts.keys() - keys, key=lambda name: (-counts[name], name))
+    names = keys + sorted(others[: COLUMNS_MAX - len(keys)], key=str.casefold)
+    rows = [_row(item, names, schema) for item in items]
+    return Grid([cut(name) for name in names], rows, len(counts) - len(names))
+
+
+def editor_url(schema: Schema, item: Item) -> str:
+    return url("tables", schema.table, "items", "edit", key=texts_of(schema.keys, item))
+
+
+def grid_url(table: str, wanted: str) -> str:
+    """Where to go after a change: the view that the user came from, if it is of this table."""
+    own = url("tables", table, "items")
+    is_own = wanted.startswith(f"{own}?") and wanted.isascii() and wanted.isprintable()
+    return wanted if is_own else own
+
+
+def cell_of(value: AttributeValue) -> Cell:
+    """A string is in quotes if it has something that would not be seen."""
+    kind = type_of(value)
+    if kind == "N":  # It has at most 170 signs, and half of it would be another number.
+        return Cell(value[kind], TYPES[kind])
+    if kind in ("S", "B") and (bare := cut(value[kind], CELL_CHARACTERS_MAX)):
+        if bare.isprintable() and bare == bare.strip():
+            return Cell(bare, TYPES[kind])
+    text = ""
+    for piece in _pieces(value):
+        if len(text := text + piece) > CELL_CHARACTERS_MAX:
+            break
+    return Cell(cut(text, CELL_CHARACTERS_MAX), TYPES[kind])
+
+
+def _row(item: Item, names: list[str], schema: Schema | None) -> Row:
+    cells = [cell_of(item[name]) if name in item else None for name in names]
+    if schema is None or not all(key.type in item.get(key.name, ()) for key in schema.keys):
+        return Row(cells)
+    key = json.dumps(texts_of(schema.keys, item))
+    return Row(cells, key, schema.label_of(item), editor_url(schema, item))
+
+
+def _pieces(value: AttributeValue) -> Iterator[str]:
+    """Like plain JSON, but a set is in PartiQL's brackets."""
+    ((kind, content),) = value.items()
+    if kind == "M":
+        yield "{"
+        for at, (name, each) in enumerate(content.items()):
+            yield f"{', ' if at else ''}{written(name[:CELL_CHARACTERS_MAX])}: "
+            yield from _pieces(each)
+        yield "}"
+    elif kind == "L" or kind in SETS:
+        yield "[" if kind == "L" else "<<"
+        for at, each in enumerate(content):
+            yield ", " if at else ""
+            yield from _pieces(each if kind == "L" else {kind[0]: each})
+        yield "]" if kind == "L" else ">>"
+    elif kind in ("S", "B"):
+        yield written(content[:CELL_CHARACTERS_MAX])
+    else:
+        yield content if kind == "N" else "null" if kind == "NULL" else written(content)

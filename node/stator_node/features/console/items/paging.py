@@ -1,0 +1,88 @@
+"""Reads one page for a grid, and remembers the way back, which the API does not offer."""
+
+from __future__ import annotations
+
+import time
+from dataclasses import dataclass, field
+from typing import Final
+
+from stator_core.model.values.item import Item
+from stator_node.features.console.client.api import Api
+from stator_node.features.console.client.protocols import Json
+from stator_node.features.console.items.schemas import Key
+
+# A filter may match little. So long a page goes on looking, in ever larger requests.
+LOOK_SECONDS: Final = 0.3
+STATEMENT_LIMIT_MAX: Final = 800  # A statement's page cannot be cut, so all of these may be shown.
+TRAIL_CHARACTERS_MAX: Final = 3000
+
+
+@dataclass(slots=True)
+class Page:
+    """`request` reads it at once. `end` is where the next begins. `units` are by request."""
+
+    request: Json
+    items: list[Item] = field(default_factory=list)
+    end: Item | str | None = None
+    units: list[float] = field(default_factory=list)
+    items_read: int = 0
+    table: str = ""
+    milliseconds: float = 0
+
+
+async def read_page(
+    api: Api, operation: str, request: Json, size: int, keys: tuple[Key, ...]
+) -> Page:
+    """Of a Query or Scan. `keys` are those that a page ends with."""
+    page = Page(request | {"Limit": size, "ReturnConsumedCapacity": "TOTAL"})
+    asked = dict(page.request)
+    while True:
+        answer = await _add(page, api, operation, asked)
+        page.end = answer.get("LastEvaluatedKey")
+        if "FilterExpression" not in request or _is_enough(page, size):
+            break
+        asked |= {"ExclusiveStartKey": page.end, "Limit": min(4 * asked["Limit"], 10_000)}
+    page.request["Limit"] = max(size, page.items_read)
+    if len(page.items) > size:
+        del page.items[size:]
+        page.end = {key.name: page.items[-1][key.name] for key in keys}
+    return page
+
+
+async def run_statement(api: Api, request: Json, size: int) -> Page:
+    page = Page(request | {"Limit": size, "ReturnConsumedCapacity": "TOTAL"})
+    asked = dict(page.request)
+    while True:
+        page.end = (await _add(page, api, "ExecuteStatement", asked)).get("NextToken")
+        if _is_enough(page, size):
+            return page
+        asked |= {"NextToken": page.end, "Limit": min(4 * asked["Limit"], STATEMENT_LIMIT_MAX)}
+        page.request["Limit"] += asked["Limit"]
+
+
+def shortened(trail: list[str], characters: int = TRAIL_CHARACTERS_MAX) -> list[str]:
+    """A trail has the starts of the pages up to this one. The last two always stay."""
+    while len(trail) > 2 and sum(map(len, trail)) > characters:
+        trail = trail[1:]
+    return trail
+
+
+def units_of(answer: Json) -> float:
+    consumed = answer.get("ConsumedCapacity") or []
+    parts = consumed if isinstance(consumed, list) else [consumed]
+    return float(sum(each.get("CapacityUnits", 0) for each in parts))
+
+
+async def _add(page: Page, api: Api, operation: str, request: Json) -> Json:
+    began = time.monotonic()
+    answer = await api(operation, **request)
+    page.milliseconds += 1000 * (time.monotonic() - began)
+    page.items += answer.get("Items", ())
+    page.items_read += answer.get("ScannedCount", 0)
+    page.units.append(units_of(answer))
+    page.table = answer.get("ConsumedCapacity", {}).get("TableName", "")
+    return answer
+
+
+def _is_enough(page: Page, size: int) -> bool:
+    return not page.end or len(page.items) >= size or page.milliseconds > 1000 * LOOK_SECONDS

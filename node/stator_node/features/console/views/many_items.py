@@ -1,0 +1,127 @@
+"""Deletes the selected items, empties a table, and uploads a file.
+
+These may take long, so the answer is lines of JSON: the `progress` twice a second, and at last a
+`problem` or where to go. The work ends with the connection.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from collections.abc import AsyncIterator, Callable, Coroutine
+from typing import Any, Final
+
+import orjson
+from aiohttp import web
+
+from stator_node.features.console.client.api import Problem
+from stator_node.features.console.items import json_text, searches, uploads
+from stator_node.features.console.items.bulk import Bulk
+from stator_node.features.console.items.grids import grid_url
+from stator_node.features.console.items.json_text import WrongText
+from stator_node.features.console.items.schemas import key_from, schema_of
+from stator_node.features.console.items.values import WrongValue
+from stator_node.features.console.web.console import BODY_BYTES_MAX
+from stator_node.features.console.web.rendering import number
+from stator_node.features.console.web.visit import BadInput, Routes, Visit
+
+routes = Routes()
+
+PROGRESS_SECONDS: Final = 0.5
+
+
+@routes.post("/tables/{table}/items/delete")
+async def delete(visit: Visit) -> web.StreamResponse:
+    if not (selected := [it for it in visit.fields.getall("key", []) if isinstance(it, str)]):
+        raise BadInput("Select the items to delete first.")
+    visit.confirm(visit.table)
+    job = Bulk(visit.api, await schema_of(visit.api, visit.table))
+    try:
+        keys = [key_from(job.schema.keys, json_text.read(each)) for each in selected]
+    except (WrongText, WrongValue):
+        raise BadInput("The selection does not fit the table. Load the page again.") from None
+    return await _told(visit, job, job.delete(keys), "Deleted", len(keys))
+
+
+@routes.post("/tables/{table}/items/empty")
+async def empty(visit: Visit) -> web.StreamResponse:
+    visit.confirm(visit.table)
+    job = Bulk(visit.api, await schema_of(visit.api, visit.table))
+    return await _told(visit, job, job.empty(), "Deleted", None)
+
+
+@routes.get("/tables/{table}/items/upload")
+async def upload_form(visit: Visit) -> web.Response:
+    schema = await schema_of(visit.api, visit.table)
+    return visit.page("many_items/upload.html", schema=schema, bytes_max=BODY_BYTES_MAX)
+
+
+@routes.post("/tables/{table}/items/upload")
+async def upload(visit: Visit) -> web.StreamResponse:
+    if not isinstance(file := visit.fields.get("file"), web.FileField):
+        raise BadInput("Choose a file.", "file")
+    with file.file:
+        text = await uploads.text_of(_chunks(file.file.read))
+    try:
+        numbers = searches.listed(visit.text("numbers")) if visit.text("numbers").strip() else []
+    except (WrongText, WrongValue) as wrong:
+        raise BadInput(f"The columns with numbers: {wrong}", "numbers") from None
+    job = Bulk(visit.api, await schema_of(visit.api, visit.table))
+    read = uploads.Upload(text, job.schema, tuple(numbers))
+    count, faults = await asyncio.to_thread(read.check)
+    if faults:
+        is_cut = len(faults) == uploads.FAULTS_MAX
+        return visit.page("many_items/faults.html", status=400, faults=faults, is_cut=is_cut)
+    if not count:
+        raise BadInput("The file has no items.", "file")
+    write = job.put if "replace" in visit.fields else job.put_new
+    return await _told(visit, job, write(read.items()), "Wrote", count)
+
+
+async def _chunks(read: Callable[[int], bytes]) -> AsyncIterator[bytes]:
+    while chunk := await asyncio.to_thread(read, 1 << 20):
+        yield chunk
+
+
+async def _told(
+    visit: Visit, job: Bulk, work: Coroutine[Any, Any, None], did: str, total: int | None
+) -> web.StreamResponse:
+    task = asyncio.create_task(work)
+    try:
+        if not visit.is_by_script:
+            await task
+            return visit.done(_back(visit))
+        response = web.StreamResponse(headers={"Content-Type": "application/x-ndjson"})
+        response.headers["X-Accel-Buffering"] = "no"  # nginx would hold the lines back
+        await response.prepare(visit.request)
+        with contextlib.suppress(ConnectionError):
+            while not task.done():
+                slow = " The table's capacity slows this down." if job.is_throttled else ""
+                handled = job.done + job.skipped
+                told = {"progress": _so_far(job, did) + slow, "done": handled, "total": total}
+                await response.write(orjson.dumps(told) + b"\n")
+                await asyncio.wait([task], timeout=PROGRESS_SECONDS)
+            await response.write(orjson.dumps(_outcome(visit, job, task, did)) + b"\n")
+        return response
+    finally:
+        task.cancel()
+
+
+def _outcome(visit: Visit, job: Bulk, task: asyncio.Task[None], did: str) -> dict[str, str]:
+    try:
+        task.result()
+    except Problem as problem:
+        shown = visit.templates.get_template("problem.html").render(problem=problem)
+        return {"problem": shown, "progress": f"{_so_far(job, did)} The rest was not done."}
+    reads = f" Read units: {number(job.read_units)}." if job.read_units else ""
+    notice = f"{_so_far(job, did)} Write units: {number(job.write_units)}.{reads}"
+    return {"location": _back(visit), "notice": notice}
+
+
+def _so_far(job: Bulk, did: str) -> str:
+    skipped = f" Skipped {job.skipped:,} that the table has already." if job.skipped else ""
+    return f"{did} {job.done:,} item{'' if job.done == 1 else 's'}.{skipped}"
+
+
+def _back(visit: Visit) -> str:
+    return grid_url(visit.table, visit.text("back"))
