@@ -67,8 +67,8 @@ async def serving(
     host: str, port: int, endpoint: str, region: str, names: Collection[str], trust: ssl.SSLContext
 ) -> AsyncIterator[int]:
     """Gives the port. `trust` verifies the endpoint. Raises OSError."""
-    connector = aiohttp.TCPConnector(ssl=trust)
-    async with aiohttp.ClientSession(connector=connector) as http:
+    connector, no_cookies = aiohttp.TCPConnector(ssl=trust), aiohttp.DummyCookieJar()
+    async with aiohttp.ClientSession(connector=connector, cookie_jar=no_cookies) as http:
         routes = Routes(route for module in VIEWS for route in module.routes)
         application = Console(http, endpoint, region, names).application(routes)
         # An access log would have keys of items, and a view ends with its browser's connection.
