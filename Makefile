@@ -46,7 +46,7 @@ unexport PYTHONDONTWRITEBYTECODE
 .DEFAULT_GOAL := help
 .PHONY: help run setup test test-kubernetes test-regions kubernetes-packages check conformance conformance-zones conformance-cache guides faults \
 	test-long test-long-seeds test-long-processes kubernetes-programs simulate differential fuzz bench \
-	bench-quick bench-headline-quick etcd format profile proto crds peers version clean
+	bench-quick bench-headline-quick etcd format screenshot profile proto crds peers version clean
 
 help: ## list what can be made
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-19s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -139,7 +139,7 @@ fuzz: .venv/installed-fuzz ## coverage-guided fuzzing of the parsers, bounded (S
 	$(BIN)/python tests/fuzz/run.py --seconds $(or $(SECONDS_EACH),30)
 
 # One after the other, also under `make -j`. Each replaces its sections of docs/performance.md.
-BENCHMARKS := headline large-pool peers cluster transactions feeds backups large-restore triggers cache regions capacity metrics encryption access kubernetes
+BENCHMARKS := headline large-pool peers cluster transactions feeds backups large-restore triggers cache console regions capacity metrics encryption access kubernetes
 .PHONY: $(addprefix bench-,$(BENCHMARKS))
 
 bench: ## run every benchmark, and write docs/performance.md; the last one needs root
@@ -184,6 +184,9 @@ bench-triggers: setup ## from a write to a handler: latency, rate and cost
 bench-cache: setup $(VALKEY) ## hits beside eventual reads and Valkey, freshness, and what writes lose
 	$(BIN)/python benchmarks/cache.py
 
+bench-console: setup ## pages of a million items and of 2,500 tables; needs Chromium
+	$(BIN)/python benchmarks/console.py
+
 bench-regions: setup ## a global table: lag and catching up
 	$(BIN)/python benchmarks/regions.py
 
@@ -212,6 +215,9 @@ $(VALKEY):
 	micromamba create --yes --quiet --override-channels --channel=conda-forge --prefix=$(STATOR_CACHE)/valkey valkey-server
 
 peers: $(DYNOXIDE) $(DYNALITE) ## build the peers that benchmarks compare with
+
+screenshot: setup ## the README's picture of the console; needs Chromium
+	PYTHONPATH=tests $(BIN)/python -m docs.screenshot
 
 profile: setup ## record where a running server spends its time: PID=...
 	$(BIN)/py-spy record --rate 500 --duration 10 --pid $(PID) --output profile.svg

@@ -22,8 +22,8 @@ ROOT = Path(__file__).resolve().parent.parent
 PRODUCT = ("core", "node", "operator")
 SOURCES = (*PRODUCT, "tests", "benchmarks")
 GENERATED = "node/stator_node/api/generated/"
-# The only files that are no text; tests/released/test_folders.py looks into them.
-PACKED = re.compile(r"tests/released/\w+/[\w-]+\.tar\.gz")
+# The only files that are no text. tests/released/test_folders.py looks into the archives.
+PACKED = re.compile(r"tests/released/\w+/[\w-]+\.tar\.gz|docs/console/items\.png")
 
 LINE_COLUMNS_MAX = 100
 FUNCTION_LINES_MAX = 70  # docstring not counted; 50 is the aim
