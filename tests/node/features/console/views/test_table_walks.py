@@ -17,7 +17,7 @@ from support.linked_regions import regions_flag
 from support.service_clients import client_of
 from support.table_bodies import create_body
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.long, pytest.mark.timeout(300)]
 
 HERE, THERE, THIRD = "us-east-1", "eu-west-1", "us-west-2"
 HANDLER = """
@@ -215,7 +215,7 @@ def test_make_a_global_table(tab, world):
     tab.shows("Throttle events")
     tab.click("Replicas")
     tab.click(f"Pause {THERE}")
-    tab.shows("is paused")
+    tab.shows(f"The link to {THERE} is paused")
     tab.judge("table-replicas")
     tab.click(f"Resume {THERE}")
     tab.shows("goes on")
