@@ -280,7 +280,7 @@ def test_set_auto_scaling_and_watch_metrics(tab, world):
     tab.shows("onerror")
     tab.judge("table-metrics")
     latency = tab.page.get_by_role("img", name="Latency of PutItem").get_attribute("aria-label")
-    p50, p90, p99 = map(float, re.findall(r"at most ([\d.]+\d)", latency))
+    p50, p90, p99 = map(float, re.findall(r"at most (\d+(?:\.\d+)?)", latency.replace(",", "")))
     assert 0 < p50 <= p90 <= p99
     with closing(client_of("cloudwatch", world.url)) as cloudwatch:
         (alarm,) = cloudwatch.describe_alarms(AlarmNames=["Throttled"])["MetricAlarms"]
