@@ -307,6 +307,7 @@ ROWS = [
             "ListContributorInsights",
             "DescribeLimits",
             "StatorDescribeArchive",
+            "StatorDescribePool",
         )
     ),
     ("DescribeEndpoints", {}, []),
