@@ -127,7 +127,7 @@ async def _no_page(_: Visit) -> web.Response:
 
 async def _read_form(visit: Visit) -> None:
     request = visit.request
-    if request.path == SIGN_IN:  # Who has no key yet may not send much.
+    if request.path in (SIGN_IN, SIGN_OUT):  # Who has no key yet may not send much.
         request = request.clone(client_max_size=64 * 2**10)
     try:
         visit.fields = await request.post()

@@ -102,6 +102,7 @@ def test_a_form_that_is_too_large_or_unreadable_is_refused(closed):
     kind = {"Content-Type": "application/x-www-form-urlencoded; charset=none"}
 
     assert "at most 64 KB" in visitor.post("/sign-in", id="a" * 70_000).text
+    assert "at most 64 KB" in visitor.post("/sign-out", id="a" * 70_000).text
     assert "cannot be read" in visitor.send("POST", "/sign-in", b"a=b", headers | kind).text
 
 
