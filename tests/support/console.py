@@ -65,15 +65,21 @@ class Tab:
         page, exactly = self.page, {"name": name, "exact": True}
         summary = page.locator("summary").filter(has_text=re.compile(rf"^\s*{re.escape(name)}\s*$"))
         found = page.get_by_role("button", **exactly).or_(page.get_by_role("link", **exactly))
-        found.or_(summary).locator("visible=true").last.click()
+        self._when_loaded(found.or_(summary).locator("visible=true").last).click()
 
     def fill(self, label: str, text: str) -> None:
         """The one visible input or select whose label begins so."""
         field = self.page.get_by_label(re.compile(rf"^\s*{re.escape(label)}")).locator(
             "visible=true"
         )
-        is_select = field.evaluate("it => it.tagName") == "SELECT"
+        is_select = self._when_loaded(field).evaluate("it => it.tagName") == "SELECT"
         field.select_option(text) if is_select else field.fill(text)
+
+    def _when_loaded(self, element):
+        """An element is there before its page's scripts have run."""
+        element.wait_for()
+        self.page.wait_for_load_state()
+        return element
 
     def shows(self, text: str | re.Pattern) -> None:
         self.page.get_by_text(text).locator("visible=true").first.wait_for()
@@ -81,6 +87,7 @@ class Tab:
     def judge(self, name: str) -> None:
         """In both themes axe finds nothing serious, and a tablet need not scroll sideways."""
         page = self.page
+        page.wait_for_load_state()
         page.evaluate(axe_source())
         for theme, size, rules in (("dark", TABLET, ["color-contrast"]), ("light", DESK, None)):
             page.emulate_media(color_scheme=theme)

@@ -29,7 +29,7 @@ def kept(read):
 
     def look():
         answer = read()
-        return answer if answer["ConsumedCapacity"]["CapacityUnits"] == 0 else None
+        return answer if answer.get("ConsumedCapacity", {}).get("CapacityUnits") == 0 else None
 
     return wait_for(look, "a hit")
 
@@ -62,8 +62,7 @@ def test_a_hit_is_judged_by_the_callers_own_rights_down_to_the_attribute(site):
 
     assert "AccessDenied" in get(ann)["Error"]
     site.grant_only(allow("dynamodb:GetItem", Condition=only_keys("a")))
-    wait_for(lambda: get(ann).get("Item"), "her item")
-    assert get(ann)["ConsumedCapacity"]["CapacityUnits"] == 0
+    assert kept(lambda: get(ann))["Item"]["pay"] == {"N": "1"}
     assert "AccessDenied" in get(ann, "b")["Error"] and "AccessDenied" in scan(ann)["Error"]
 
     site.grant_only(allow(Condition=only_pk), deny(Condition=never_pay))
@@ -89,6 +88,7 @@ def test_each_hit_is_on_record(site):
     wait_for(both, "two records", 20)
 
 
+@pytest.mark.parametrize("site", [1], indirect=True)  # An election would end the entry.
 def test_hits_go_on_where_the_tables_units_are_used_up(site):
     units = {"ReadCapacityUnits": 1, "WriteCapacityUnits": 1000}
     site.cached.create("Small", BillingMode="PROVISIONED", ProvisionedThroughput=units)
