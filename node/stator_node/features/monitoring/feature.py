@@ -103,12 +103,12 @@ class Monitoring(Feature):
 
     def _add_overview(self, role: ControlRole) -> None:
         from stator_node.features.monitoring.pool_overview import PoolOverview, of_one_process
-        from stator_node.roles.control import LocalData
+        from stator_node.roles.control import ClusterData
 
         role.operations["StatorDescribePool"] = (
-            of_one_process
-            if isinstance(role.data, LocalData)
-            else PoolOverview(role.data.view, role.data.supervisor, role.clock).describe
+            PoolOverview(role.data.view, role.data.supervisor, role.clock).describe
+            if isinstance(role.data, ClusterData)
+            else of_one_process
         )
 
     def gateway(self, role: GatewayRole) -> None:
