@@ -29,7 +29,6 @@ from workloads import create_table, fill, get_item, key_of, requests_of
 
 ITEMS, TABLES = 1_000_000, 2_500
 ROUNDS = 5
-TURN_SECONDS = 3.0
 # The pages that refresh themselves most.
 OPEN = "/pool", "/tables/items/stream", "/tables/items/metrics"
 
@@ -92,37 +91,26 @@ def measure(server: Server, browser: Browser, url: str, share: int) -> list[str]
     page.close()
     signed, closed, opened = requests_of(get_item, SIGNER), [], []
     for _ in range(ROUNDS):
-        closed.append((share_at_rest(server), cost_of_a_read(server, signed)))
+        closed.append(cost_of_a_read(server, signed))
         for path in OPEN:
             context.new_page().goto(path)
-        opened.append((share_at_rest(server), cost_of_a_read(server, signed)))
+        opened.append(cost_of_a_read(server, signed))
         for each in context.pages:
             each.close()
-    costs = [
-        [name, *(f"{statistics.median(each):.1f}" for each in zip(*its, strict=True))]
-        for name, its in {"no page": closed, "pool, stream and metrics": opened}.items()
-    ]
+    without, beside = statistics.median(closed), statistics.median(opened)
     return [
         "One process, and Chromium on the same cores. Milliseconds until a page has loaded, in",
         f"{ROUNDS} tries (aim: 500):",
         *table(("", "middle", "longest"), rows),
-        f"The server's processor time, at rest and with {CLIENTS} clients:",
-        *table(("open in the browser", "% of a core at rest", "µs for a GetItem"), costs),
+        f"A GetItem takes the server {without:.1f} µs of processor, and {beside:.1f} while the",
+        f"pages of the pool, a stream and metrics are open ({CLIENTS} clients).",
     ]
-
-
-def share_at_rest(server: Server) -> float:
-    """Percent of a core."""
-    assert server.process is not None
-    before = given_to(server.process.pid)
-    time.sleep(TURN_SECONDS)
-    return (given_to(server.process.pid) - before) / TURN_SECONDS / 1e7
 
 
 def cost_of_a_read(server: Server, signed: list[bytes]) -> float:
     assert server.process is not None
     with contextlib.closing(Connections(server.port, CLIENTS)) as connections:
-        before, outcome = given_to(server.process.pid), connections.run(signed, TURN_SECONDS)
+        before, outcome = given_to(server.process.pid), connections.run(signed, 3.0)
     assert not outcome.errors, outcome.first_error
     return (given_to(server.process.pid) - before) / len(outcome.latencies) / 1000
 
