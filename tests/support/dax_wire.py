@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import abc
 import hmac
 import re
 import socket
@@ -79,12 +80,12 @@ class Refused(Exception):
         self.codes, self.message, self.name, self.details = codes, message, details[1], details
 
 
-class Calls:
+class Calls(abc.ABC):
     """What a client does, whatever carries the bytes."""
 
+    @abc.abstractmethod
     def exchange(self, data: bytes) -> list[Any]:
         """The values of the answer."""
-        raise NotImplementedError
 
     def call(self, method: int, *arguments: Any) -> Any:
         """The first value of the result. Raises Refused."""

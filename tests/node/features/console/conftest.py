@@ -29,6 +29,7 @@ def browser():
     """For one module: while Playwright runs, its thread can have no other event loop."""
     from playwright.sync_api import sync_playwright
 
+    # Only a developer's machine may lack it: `.ci/run` installs it, or fails.
     program = shutil.which("chromium") or pytest.skip("it needs Chromium: apt install chromium")
     with sync_playwright() as playwright:
         flags = ["--disable-gpu", "--disable-quic", "--disable-background-networking"]
