@@ -39,6 +39,11 @@ def hosts_of(host: str) -> tuple[str, ...]:
     return first, *filter(_is_here, others)
 
 
+def reachable(host: str) -> str:
+    """Where a program on this machine finds what listens on `host`."""
+    return _LOOPBACK[0] if host in ("", *_EVERY) else host
+
+
 def warn_unserved(host: str, port: int, error: OSError) -> None:
     """The other family's port is taken. That is no reason not to start."""
     logger.warning("clients are not served at %s: %s", host_and_port(host, port), error)

@@ -156,6 +156,11 @@ def partition_object_name(pool: str, partition_id: int) -> str:
     return f"{pool}-{partition_id}"
 
 
+def selector_text(labels: dict[str, str]) -> str:
+    """As a request's labelSelector has them."""
+    return ",".join(map("=".join, labels.items()))
+
+
 def selector(pool: str, component: str) -> dict[str, str]:
     """The labels that pods are found by. They never change: selectors of workloads cannot."""
     return {NAME_LABEL: "stator", POOL_LABEL: pool, COMPONENT_LABEL: component}

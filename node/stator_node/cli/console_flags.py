@@ -3,25 +3,23 @@
 from __future__ import annotations
 
 import argparse
-import os
 import re
 from pathlib import Path
 from typing import Final
 
 from stator_node.cli import options
+from stator_node.cli.backups.arguments import ENDPOINT, default_endpoint
 from stator_node.roles.settings import ConsoleSettings
 
 PORT: Final = 8003
-ENDPOINT: Final = "http://127.0.0.1:8000"
 
 
 def add(parser: argparse.ArgumentParser) -> None:
-    given = os.environ.get("AWS_ENDPOINT_URL_DYNAMODB") or os.environ.get("AWS_ENDPOINT_URL")
     parser.add_argument(
         "--endpoint",
         "--endpoint-url",
         type=options.endpoint_of,
-        default=given or ENDPOINT,
+        default=default_endpoint(),
         metavar="URL",
         help=f"a gateway's HTTP port (AWS_ENDPOINT_URL_DYNAMODB, AWS_ENDPOINT_URL or {ENDPOINT})",
     )

@@ -22,6 +22,7 @@ from stator_node.api.sigv4 import SignatureVerifier
 from stator_node.features.access.accounts.account_cache import AccountCache
 from stator_node.features.access.sessions.bearers import Bearers
 from stator_node.interfaces import Clock, Executor, RefusalCallback, ignore_refusal
+from stator_node.listening import reachable
 from stator_node.printing import announce, host_and_port
 from stator_node.processes.tracing import Tracing
 from stator_node.roles.role import CannotStart, cannot_listen
@@ -125,8 +126,7 @@ class ClientServers:
     @property
     def own_url(self) -> str:
         """Where a program on this machine reaches HTTP."""
-        host = self.settings.host
-        return self._url("127.0.0.1" if host in ("", "0.0.0.0", "::") else host)
+        return self._url(reachable(self.settings.host))
 
     def _url(self, host: str) -> str:
         scheme = "http" if self.settings.https is None else "https"

@@ -8,6 +8,7 @@ from collections.abc import Callable
 
 from stator_node.features.console import server
 from stator_node.features.console.client.trust import Trust, TrustRefused
+from stator_node.listening import reachable
 from stator_node.printing import announce, host_and_port
 from stator_node.processes import process
 from stator_node.roles.role import CannotStart, cannot_listen
@@ -37,10 +38,7 @@ async def serve(
         with cannot_listen(host, settings.port, flag):
             port = await stack.enter_async_context(server.serving(host, settings.port, *given))
         stack.callback(asyncio.create_task(trust.run()).cancel)
-        # Browsers refuse to open 0.0.0.0.
-        url = (
-            f"http://{host_and_port('127.0.0.1' if host in ('', '0.0.0.0', '::') else host, port)}"
-        )
+        url = f"http://{host_and_port(reachable(host), port)}"  # Browsers refuse to open 0.0.0.0.
         announce(f"The console is at {url}")
         if ready is not None:
             ready(url)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from stator_operator import naming
 from stator_operator.kubernetes.api import KubernetesApi
 from stator_operator.kubernetes.kinds import Object
 from stator_operator.resources.cache import Cache
@@ -9,4 +10,4 @@ from stator_operator.resources.cache import Cache
 
 async def pods_of(api: KubernetesApi, cache: Cache) -> list[Object]:
     """Raises ApiError."""
-    return await api.items("Pod", cache.namespace, ",".join(map("=".join, cache.selector.items())))
+    return await api.items("Pod", cache.namespace, naming.selector_text(cache.selector))

@@ -95,7 +95,7 @@ def outcome(
         "httpEndpoint": f"http{secure}://{cache.host}:{HTTP_PORT}",
         "nodes": len(pods),
         "readyNodes": sum(map(_serves, pods)),
-        "selector": ",".join(map("=".join, cache.selector.items())),
+        "selector": naming.selector_text(cache.selector),
         "pods": [_shown(each, zone_key) for each in pods[:PODS_SHOWN_MAX]],
     }
     if held is not None and not (held.reason == "Maintenance" and pods):

@@ -70,7 +70,7 @@ class AccessKeyPropagator:
             return ROUND_SECONDS
         pods: list[Object] = []
         for component in (naming.GATEWAY, naming.CACHE):
-            labels = ",".join(map("=".join, naming.selector(pool, component).items()))
+            labels = naming.selector_text(naming.selector(pool, component))
             pods += await self.api.items("Pod", namespace, labels)
         refused: ApiError | None = None
         for pod in pods_behind(version, pods):

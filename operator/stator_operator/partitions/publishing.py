@@ -78,7 +78,7 @@ class PartitionPublisher:
     async def _pods(self, namespace: str, pool: str, nodes: list[Object]) -> dict[str, str]:
         """The names of pods by the ids of the nodes that run in them."""
         labels = naming.selector(pool, naming.STORAGE)
-        selector = ",".join(f"{name}={value}" for name, value in labels.items())
+        selector = naming.selector_text(labels)
         found = await self.api.items("Pod", namespace, selector)
         names = {
             address: each["metadata"]["name"] for each in found for address in _addresses(each)

@@ -141,7 +141,7 @@ class Observer:
 
     async def supervisor(self, namespace: str, pool: str) -> SupervisorAddress | None:
         """Where a pool's leading supervisor answers; None: none does. Raises ApiError."""
-        labels = ",".join(map("=".join, naming.selector(pool, naming.SUPERVISOR).items()))
+        labels = naming.selector_text(naming.selector(pool, naming.SUPERVISOR))
         return await self._leader(
             namespace, pool, await self.api.items("Pod", namespace, labels), {}
         )

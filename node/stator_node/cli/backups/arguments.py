@@ -66,13 +66,17 @@ def settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> Arc
     return made
 
 
+def default_endpoint() -> str:
+    given = os.environ.get("AWS_ENDPOINT_URL_DYNAMODB") or os.environ.get("AWS_ENDPOINT_URL")
+    return given or ENDPOINT
+
+
 def add_endpoint(parser: argparse.ArgumentParser, *, is_repeated: bool = False) -> None:
     """`is_repeated`: the parser above has them too, and gives the defaults."""
-    given = os.environ.get("AWS_ENDPOINT_URL_DYNAMODB") or os.environ.get("AWS_ENDPOINT_URL")
     parser.add_argument(
         "--endpoint-url",
         type=_url,
-        default=argparse.SUPPRESS if is_repeated else given or ENDPOINT,
+        default=argparse.SUPPRESS if is_repeated else default_endpoint(),
         metavar="URL",
         help=f"where Stator answers (AWS_ENDPOINT_URL of the environment, else {ENDPOINT})",
     )

@@ -23,6 +23,7 @@ from stator_node.features.cache.freshness import Freshness, OneProcess
 from stator_node.features.cache.metrics import CacheMetrics
 from stator_node.features.cache.stage import CacheStage
 from stator_node.features.cache.subscription import Subscription
+from stator_node.listening import reachable
 from stator_node.printing import host_and_port
 from stator_node.roles.gateway import GatewayRole
 from stator_node.roles.role import cannot_listen
@@ -30,8 +31,6 @@ from stator_node.roles.settings import CacheSettings
 
 if TYPE_CHECKING:
     from stator_node.features.cache.dax.server import DaxServer
-
-_EVERY_ADDRESS = ("", "0.0.0.0", "::")
 
 
 class GatewayCache:
@@ -128,8 +127,7 @@ class GatewayCache:
         self.contents.clear()
 
     def endpoint(self) -> tuple[str, int, bool]:
-        host = self._own.host or ("127.0.0.1" if self._host in _EVERY_ADDRESS else self._host)
-        return host, self._own.port, self._is_tls
+        return self._own.host or reachable(self._host), self._own.port, self._is_tls
 
     def _dax_server(self, keys: AccessKeys) -> DaxServer:
         from stator_node.features.cache.dax.context import DaxContext

@@ -54,9 +54,8 @@ class CacheStage:
         if not caller.origin.cache:
             return self._execute(operation, body, caller)
         self._counters.requests[operation] += 1
-        cached = self._cached.get(operation)
         try:
-            answer = cached(body, caller) if cached else self._execute(operation, body, caller)
+            answer = self._through_cache(operation, body, caller)
         except Exception as error:
             self._count(error)
             raise
@@ -66,10 +65,13 @@ class CacheStage:
         answer.listen(partial(self._pass_on, counted))
         return counted
 
+    def _through_cache(self, operation: str, body: Body, caller: Caller) -> Answer:
+        cached = self._cached.get(operation)
+        return cached(body, caller) if cached else self._execute(operation, body, caller)
+
     def _of_statement(self, operation: str, body: Body, caller: Caller) -> Answer:
         """PartiQL reads the answers, for which they must be plain bytes."""
-        cached = self._cached.get(operation)
-        answer = cached(body, caller) if cached else self._execute(operation, body, caller)
+        answer = self._through_cache(operation, body, caller)
         return bytes(answer) if isinstance(answer, bytes) else then(answer, bytes)
 
     def _pass_on(self, counted: Pending[bytes], done: Pending[bytes]) -> None:

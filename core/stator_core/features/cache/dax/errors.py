@@ -13,6 +13,7 @@ from stator_core.features.cache.dax import cbor
 from stator_core.features.cache.dax.attribute_lists import Lookup
 from stator_core.features.cache.dax.requests import Call
 from stator_core.features.cache.dax.results import write_rest
+from stator_core.services import ServiceError
 
 PYTHON_AGENT: Final = "DaxPythonClient"
 AGAIN, FINAL, CALLERS = 1, 3, 4  # first codes
@@ -53,15 +54,11 @@ _CODES: Final = {
 _FINAL_IN_PYTHON: Final = frozenset((41, 42, 43, 44, 46, 48, 60))
 
 
-class MayBeWritten(DynamoDBError):
+class MayBeWritten(ServiceError):
     """A write has happened, wholly or in part, or may have. It goes by the name of its cause."""
 
     def __init__(self, cause: DynamoDBError, what: str = "") -> None:
-        super().__init__(f"{what} {cause.message or ''}".strip())
-        self._name = cause.name()
-
-    def name(self) -> str:  # type: ignore[override]  # One class has many names.
-        return self._name
+        super().__init__(cause.name(), f"{what} {cause.message or ''}".strip())
 
 
 def write_error(error: DynamoDBError, request_id: str, agent: str, reasons: bytes = b"") -> bytes:

@@ -33,7 +33,7 @@ from stator_node.features.cache.dax.context import DaxContext
 from stator_node.features.cache.dax.limits import DaxLimits
 from stator_node.features.cache.dax.schemas import Schemas
 from stator_node.interfaces import Caller
-from stator_node.pending import Pending, Tasks, as_pending, pass_on, wait
+from stator_node.pending import Pending, Tasks, as_pending, begun, pass_on, wait
 
 logger = logging.getLogger(__name__)
 
@@ -127,7 +127,8 @@ class Methods:
         if request.method in _MEMOIZED and len(data) <= MEMO_REQUEST_BYTES_MAX:
             if len(client.memo) >= MEMO_MAX:
                 client.memo.clear()
-            client.memo[data] = _Memo(call, bytes(memoryview(orjson.dumps(call.body))), keeps)
+            body = bytes(memoryview(orjson.dumps(call.body)))  # A copy without orjson's spare room.
+            client.memo[data] = _Memo(call, body, keeps)
         return self._execute(call, client, keeps)
 
     def error(self, error: BaseException, client: Client, reasons: bytes = b"") -> bytes:
@@ -174,21 +175,12 @@ class Methods:
             return self._encoded(call, client, answer, keeps)
         encoded: Pending[bytes] = Pending()
 
-        def settle(done: Pending[bytes]) -> None:
-            try:
-                if done.error is not None:
-                    made = self._failed(call, client, done.error)
-                else:
-                    made = self._encoded(call, client, done.result(), keeps)
-            except Exception as error:  # noqa: BLE001  # Who listens answers it.
-                encoded.fail(error)
-                return
-            if isinstance(made, Pending):
-                made.listen(partial(pass_on, encoded))
-            else:
-                encoded.resolve(made)
+        def settled() -> Answer:
+            if answer.error is not None:
+                return self._failed(call, client, answer.error)
+            return self._encoded(call, client, answer.result(), keeps)
 
-        answer.listen(settle)
+        answer.listen(lambda _: begun(settled).listen(partial(pass_on, encoded)))
         return encoded
 
     def _encoded(self, call: Call, client: Client, answer: bytes, keeps: bool) -> Answer:

@@ -10,6 +10,7 @@ from typing import Final, TypeVar
 
 import orjson
 
+from stator_core.engine.throttling.refusals import THROTTLED
 from stator_core.limits import BATCH_WRITE_REQUESTS_MAX
 from stator_core.model.values.item import Item
 from stator_node.features.console.client.api import Api, Problem, Refused
@@ -22,9 +23,7 @@ REQUESTS_AT_ONCE: Final = 8
 BATCH_BYTES_MAX: Final = 1 << 20
 PAGE_ITEMS_MAX: Final = 1000  # A megabyte of small items would take a hundred in memory.
 PAUSES: Final = (0.05, 0.1, 0.2, 0.5, *[1.0] * 5, *[5.0] * 60)  # seconds; five minutes in all
-_THROTTLED: Final = (
-    *("ProvisionedThroughputExceededException", "ThrottlingException", "RequestLimitExceeded"),
-)
+_THROTTLED: Final = frozenset(each.name() for each in THROTTLED)
 
 _Work = TypeVar("_Work")
 

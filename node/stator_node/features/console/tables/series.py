@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final, NamedTuple
 
+from stator_core.features.monitoring.cloudwatch.statistics import NAMESPACE
 from stator_node.features.console.client.api import Api
 from stator_node.features.console.client.protocols import Json
 from stator_node.features.console.tables.charts import DAY, Chart, Line
 from stator_node.features.console.tables.parts import listed
 
-NAMESPACE: Final = "AWS/DynamoDB"
 LATENCY: Final = "SuccessfulRequestLatency"
 PERCENTILES: Final = ("p50", "p90", "p99")
 LEVEL_SECONDS: Final = 300  # Provisioned units are told so often.

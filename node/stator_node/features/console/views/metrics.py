@@ -7,6 +7,7 @@ from typing import Final
 
 from aiohttp import web
 
+from stator_core.features.monitoring.cloudwatch.statistics import NAMESPACE
 from stator_node.features.console.client.api import Api
 from stator_node.features.console.client.protocols import Json
 from stator_node.features.console.tables import fields, series
@@ -73,7 +74,7 @@ async def create_alarm(visit: Visit) -> web.Response:
     await visit.api(
         "monitoring:PutMetricAlarm",
         AlarmName=name,
-        Namespace=series.NAMESPACE,
+        Namespace=NAMESPACE,
         MetricName=metric,
         Dimensions=series.dimensions({name: each for name, each in named.items() if each}),
         Statistic=None if operation else "Sum",

@@ -7,6 +7,7 @@ from typing import Final
 
 from aiohttp import web
 
+from stator_core.model.tables.arn import table_arn
 from stator_node.features.console.client.api import Problem, Refused
 from stator_node.features.console.client.protocols import Json
 from stator_node.features.console.tables import fields
@@ -62,7 +63,7 @@ async def _arn(visit: Visit) -> str:
         if not refused.is_denied:
             raise
     account = (await visit.api("sts:GetCallerIdentity"))["Account"]
-    return f"arn:aws:dynamodb:{visit.api.region}:{account}:table/{visit.table}"
+    return table_arn(visit.api.region, account, visit.table)
 
 
 async def _policy(visit: Visit, arn: str) -> Json:
