@@ -1,5 +1,6 @@
 """What every answer of a running console has, and what a wheel needs for it."""
 
+import re
 import subprocess
 import sys
 import zipfile
@@ -19,7 +20,16 @@ def test_no_answer_can_be_framed_and_no_page_is_kept(closed, path, status):
 
     assert shown.status == status
     assert "default-src 'self'; frame-ancestors 'none'" in shown.headers["Content-Security-Policy"]
-    assert shown.headers["Cache-Control"] == ("no-cache" if "static" in path else "no-store")
+    assert shown.headers["Cache-Control"] == "no-store"
+
+
+def test_a_browser_keeps_the_files_that_a_page_names(visitor):
+    paths = re.findall(r'"(/static[^"]*)"', visitor.get("/pool").html)
+
+    assert len(paths) > 3
+    for shown in map(visitor.get, paths):
+        assert shown.status == 200 and "immutable" in shown.headers["Cache-Control"]
+    assert visitor.get(f"{paths[0]}.none").headers["Cache-Control"] == "no-store"
 
 
 @pytest.mark.parametrize("path", ["/static/", "/static/../server.py", "/static/%2e%2e/server.py"])

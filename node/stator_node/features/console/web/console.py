@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
+import asyncio
 import logging
 import math
 import time
-from collections.abc import Awaitable, Callable, Collection
+from collections.abc import AsyncIterator, Awaitable, Callable, Collection
 from dataclasses import replace
 from functools import partial
-from pathlib import Path
 from typing import Final
 
 import aiohttp
@@ -30,7 +30,6 @@ ANY_KEY: Final = AccessKey("console", "any")  # An open server takes it.
 OPEN_SECONDS: Final = 60.0  # So long it is believed that the server is open, or is not.
 BODY_BYTES_MAX: Final = 64 * 2**20
 _AGAIN: Final = "Sign in again, in another tab. This one keeps your input."
-_STATIC: Final = Path(__file__).parents[1] / "static"
 
 
 class SignInNeeded(Problem):
@@ -57,10 +56,17 @@ class Console:
     def application(self, routes: Routes) -> web.Application:
         made = web.Application(middlewares=[self._guard], client_max_size=BODY_BYTES_MAX)
         made.on_response_prepare.append(_add_headers)
-        made.router.add_static("/static", _STATIC)
+        made.cleanup_ctx.append(self._compiling)
+        for prefix in (rendering.STATIC_URL, "/static"):  # Probes ask for the second.
+            made.router.add_static(prefix, rendering.STATIC)
         for method, path, view in (*routes, ("GET", "/{rest:.*}", _no_page)):
             made.router.add_route(method, path, partial(self._serve, view))
         return made
+
+    async def _compiling(self, _: web.Application) -> AsyncIterator[None]:
+        task = asyncio.create_task(rendering.compile_all(self._templates))
+        yield
+        task.cancel()
 
     @web.middleware
     async def _guard(self, request: web.Request, handler: Handler) -> web.StreamResponse:
@@ -139,5 +145,5 @@ async def _read_form(visit: Visit) -> None:
 
 async def _add_headers(request: web.Request, response: web.StreamResponse) -> None:
     response.headers.update(other_sites.HEADERS)
-    is_static = request.path.startswith("/static/")
-    response.headers["Cache-Control"] = "no-cache" if is_static else "no-store"
+    is_kept = request.path.startswith(f"{rendering.STATIC_URL}/") and response.status < 400
+    response.headers["Cache-Control"] = "max-age=31536000, immutable" if is_kept else "no-store"

@@ -2,13 +2,21 @@
 
 from __future__ import annotations
 
+import asyncio
 from datetime import UTC, datetime
-from typing import Any
+from pathlib import Path
+from typing import Any, Final
 
 import jinja2
 import orjson
+import xxhash
 
 from stator_node.features.console.web.visit import url
+
+STATIC: Final = Path(__file__).parents[1] / "static"
+_CONTENTS: Final = b"".join(each.read_bytes() for each in sorted(STATIC.iterdir()))
+# Where pages find those files. It changes with them, so a browser need never ask twice.
+STATIC_URL: Final = f"/static-{xxhash.xxh3_64_hexdigest(_CONTENTS)}"
 
 
 def environment() -> jinja2.Environment:
@@ -20,9 +28,16 @@ def environment() -> jinja2.Environment:
         lstrip_blocks=True,
         auto_reload=False,
     )
-    made.globals["url"] = url
+    made.globals |= {"url": url, "static": STATIC_URL}
     made.filters |= {"size": size, "number": number, "moment": moment, "indented": indented}
     return made
+
+
+async def compile_all(templates: jinja2.Environment) -> None:
+    """So that no page's first visitor waits for it. Requests are served in between."""
+    for name in templates.list_templates():
+        await asyncio.sleep(0.001)
+        templates.get_template(name)
 
 
 def size(count: float) -> str:
