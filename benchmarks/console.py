@@ -13,9 +13,10 @@ import shutil
 import statistics
 import tempfile
 import time
+from collections.abc import Iterator
 from pathlib import Path
 
-from playwright.sync_api import Browser, sync_playwright
+from playwright.sync_api import Browser, BrowserContext, sync_playwright
 
 from backups import CLIENTS, until
 from cache_load import is_listening
@@ -28,31 +29,49 @@ from triggers import with_stream
 from workloads import create_table, fill, get_item, key_of, requests_of
 
 ITEMS, TABLES = 1_000_000, 2_500
-ROUNDS = 5
-# The pages that refresh themselves most.
-OPEN = "/pool", "/tables/items/stream", "/tables/items/metrics"
+TRIES = 7  # of each page
+ROUNDS = 9
+TURN_SECONDS = 1.2  # A stream's page asks once in this time.
+LOADED_SECONDS = 0.5  # So long Chromium is still busy with pages that it has opened or closed.
+REST_SECONDS = 7.0
+# The pages that refresh themselves most. The pool's does not where it is one process.
+OPEN = "/tables/items/stream", "/tables/items/metrics"
+ANSWERED = "performance.getEntriesByType('navigation').map(it => it.responseEnd - it.requestStart)"
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description="The console")
     parser.add_argument("--quick", action="store_true", help="a fiftieth, and printed only")
     share = 50 if parser.parse_args().quick else 1
-    section, server = Section("The console", "make bench-console"), stator_single()
-    server.words = [*server.words, f"--console-port={(port := free_port())}"]
+    section = Section("The console", "make bench-console")
     with contextlib.ExitStack() as stack:
-        parent = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="stator-bench-")))
-        stack.callback(server.stop)
-        server.start(parent)
-        prepare(server, ITEMS // share, TABLES // share)
-        until(lambda: {"up": is_listening(port)}, "up", True)
+        server, url = stack.enter_context(served(ITEMS // share, TABLES // share))
+        _, other_url = stack.enter_context(served(1, 1))
+        print("The tables are filled.", flush=True)
         chromium = stack.enter_context(sync_playwright()).chromium
         flags = ["--disable-gpu", "--disable-background-networking"]
         browser = chromium.launch(executable_path=shutil.which("chromium"), args=flags)
         stack.callback(browser.close)
-        lines = measure(server, browser, f"http://127.0.0.1:{port}", share)
+        other, own = signed_in(browser, other_url), signed_in(browser, url)
+        lines = [*page_times(own, share), *costs(server, own, other, ROUNDS // share or 1)]
     print(*lines, sep="\n")
     if share == 1:
         section.write(lines)
+
+
+@contextlib.contextmanager
+def served(items: int, tables: int) -> Iterator[tuple[Server, str]]:
+    """A server with these, and the URL of its console."""
+    server, port = stator_single(), free_port()
+    server.words = [*server.words, f"--console-port={port}"]
+    with tempfile.TemporaryDirectory(prefix="stator-bench-") as parent:
+        try:
+            server.start(Path(parent))
+            prepare(server, items, tables)
+            until(lambda: {"up": is_listening(port)}, "up", True)
+            yield server, f"http://127.0.0.1:{port}"
+        finally:
+            server.stop()
 
 
 def prepare(server: Server, items: int, tables: int) -> None:
@@ -65,52 +84,87 @@ def prepare(server: Server, items: int, tables: int) -> None:
     server.wait_until_at_rest()
 
 
-def measure(server: Server, browser: Browser, url: str, share: int) -> list[str]:
+def signed_in(browser: Browser, url: str) -> BrowserContext:
     context = browser.new_context(base_url=url)
     page = context.new_page()
-    page.goto("/sign-in")
+    page.goto("/sign-in?next=/pool")
     page.get_by_label("Access key id").fill(ACCESS_KEY)
     page.get_by_label("Secret access key").fill(SECRET)
     page.get_by_role("button", name="Sign in").click()
-    page.wait_for_url("/tables")
-    tables = TABLES // share
+    page.wait_for_url("/pool")
+    return context
+
+
+def page_times(context: BrowserContext, share: int) -> list[str]:
+    tables, page = TABLES // share, context.pages[0]
     pages = {
         f"the items of a table of {ITEMS // share:,}": ("/tables/items/items", "customer#"),
         f"the list of {tables:,} tables": ("/tables", "table-0020"),
         "a search for the last of them": (f"/tables?search={tables - 1:04}", f"-{tables - 1:04}"),
+        "for comparison, a page of one sentence": ("/none", "no such page"),
     }
+    time.sleep(REST_SECONDS)  # Chromium goes on starting after its first page.
     rows = []
     for name, (path, text) in pages.items():
-        times = []
-        for _ in range(ROUNDS):
+        times, answers = [], []
+        for _ in range(TRIES):
             began = time.perf_counter()
             page.goto(path)
             times.append(1000 * (time.perf_counter() - began))
-            assert text in page.inner_text("tbody")
-        rows.append([name, f"{statistics.median(times):.0f}", f"{max(times):.0f}"])
-    page.close()
-    signed, closed, opened = requests_of(get_item, SIGNER), [], []
-    for _ in range(ROUNDS):
-        closed.append(cost_of_a_read(server, signed))
-        for path in OPEN:
-            context.new_page().goto(path)
-        opened.append(cost_of_a_read(server, signed))
-        for each in context.pages:
-            each.close()
-    without, beside = statistics.median(closed), statistics.median(opened)
+            answers += page.evaluate(ANSWERED)
+            assert text in page.inner_text("main")
+        figures = times[0], statistics.median(times), max(times), answers[0], max(answers[1:])
+        rows.append([name, *(f"{each:.0f}" for each in figures)])
     return [
         "One process, and Chromium on the same cores. Milliseconds until a page has loaded, in",
-        f"{ROUNDS} tries (aim: 500):",
-        *table(("", "middle", "longest"), rows),
-        f"A GetItem takes the server {without:.1f} µs of processor, and {beside:.1f} while the",
-        f"pages of the pool, a stream and metrics are open ({CLIENTS} clients).",
+        f"{TRIES} tries (aim: 500). The console's answer includes its requests to the server; the",
+        "rest is the browser's.",
+        *table(("", "first", "middle", "longest", "first answer", "longest later answer"), rows),
     ]
+
+
+def costs(server: Server, own: BrowserContext, other: BrowserContext, rounds: int) -> list[str]:
+    """The cases take turns, and each round begins with another."""
+    cases = {"no page": None, "of another server": other, "of this server": own}
+    names, signed = list(cases), requests_of(get_item, SIGNER)
+    at_rest: dict[str, float] = {}
+    reads: dict[str, list[float]] = {name: [] for name in names}
+    cost_of_a_read(server, signed)  # The items come into its cache.
+    for turn in range(rounds * len(names)):
+        name = names[(turn + turn // len(names)) % len(names)]
+        for page in (*own.pages, *other.pages):
+            page.close()
+        if context := cases[name]:
+            for path in OPEN:
+                context.new_page().goto(path)
+        time.sleep(LOADED_SECONDS)
+        if name not in at_rest:
+            at_rest[name] = share_at_rest(server)
+        reads[name].append(cost_of_a_read(server, signed))
+    rows = [
+        [name, f"{at_rest[name]:.2f}", *(f"{f(its):.0f}" for f in (min, statistics.median, max))]
+        for name, its in reads.items()
+    ]
+    return [
+        "The server's processor time while the pages of a stream and of metrics are open:",
+        f"at rest, and for a GetItem of {CLIENTS} clients in {rounds} rounds. Pages of another",
+        "server load the machine as much, and ask this one nothing.",
+        *table(("open pages", "% of a core at rest", "µs, least", "middle", "most"), rows),
+    ]
+
+
+def share_at_rest(server: Server) -> float:
+    """Percent of a core."""
+    assert server.process is not None
+    before = given_to(server.process.pid)
+    time.sleep(REST_SECONDS)
+    return (given_to(server.process.pid) - before) / REST_SECONDS / 1e7
 
 
 def cost_of_a_read(server: Server, signed: list[bytes]) -> float:
     assert server.process is not None
     with contextlib.closing(Connections(server.port, CLIENTS)) as connections:
-        before, outcome = given_to(server.process.pid), connections.run(signed, 3.0)
+        before, outcome = given_to(server.process.pid), connections.run(signed, TURN_SECONDS)
     assert not outcome.errors, outcome.first_error
     return (given_to(server.process.pid) - before) / len(outcome.latencies) / 1000
 
