@@ -26,7 +26,8 @@ class Attributes:
         return {"AttributeName": name, "KeyType": role}
 
     def schema(self, visit: Visit, prefix: str = "") -> list[Json]:
-        keys = [self.key(visit, f"{prefix}partition", "The partition key", "HASH")]
+        label = "The index's partition key" if prefix else "The partition key"
+        keys = [self.key(visit, f"{prefix}partition", label, "HASH")]
         if visit.text(f"{prefix}sort").strip():
             keys.append(self.key(visit, f"{prefix}sort", "The sort key", "RANGE"))
         return keys
@@ -82,7 +83,9 @@ def json_text(visit: Visit, field: str, label: str) -> str:
     try:
         orjson.loads(text)
     except orjson.JSONDecodeError as error:
-        said = f"{label} is no JSON at line {error.lineno}, column {error.colno}: {error.msg}."
+        said = (
+            f"{label} is not valid JSON at line {error.lineno}, column {error.colno}: {error.msg}."
+        )
         raise BadInput(said, field, error.lineno) from None
     return text
 

@@ -41,7 +41,7 @@ class Question:
         try:
             json.loads(self.request or "{}", parse_int=str)
         except json.JSONDecodeError as error:
-            said = f"The request is no JSON, in line {error.lineno}: {error.msg}."
+            said = f"The request is not valid JSON at line {error.lineno}: {error.msg}."
             raise BadInput(said, "request", error.lineno) from None
         except RecursionError:
             raise BadInput("The request is nested too deeply.", "request") from None

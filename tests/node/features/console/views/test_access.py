@@ -101,7 +101,7 @@ def test_in_a_browser(closed, ann, open_tab):
     tab.click("The whole request, and conditions")
     tab.fill("Request in JSON", '{\n"TableName": Music}')
     tab.click("Explain")
-    tab.shows("no JSON, in line 2")
+    tab.shows("not valid JSON at line 2")
     tab.fill("Request in JSON", '{"TableName": "Music", "Key": {"pk": {"S": "a"}}}')
     tab.click("Explain")
     tab.shows("policy user_ann_own applies")

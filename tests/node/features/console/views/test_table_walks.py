@@ -78,7 +78,7 @@ def test_create_a_table_and_sample_data(tab, world):
     tab.click("Add index")
     tab.page.keyboard.type("ByRole")
     tab.click("Create table")
-    tab.shows("The partition key is missing")
+    tab.shows("The index's partition key is missing")
     tab.page.keyboard.type(HOSTILE)  # The field has the focus.
     tab.judge("new-table")
     tab.click("Create table")
@@ -110,7 +110,7 @@ def test_add_a_trigger_and_see_records_and_dead_letters(tab, world):
     tab.fill("Retry attempts", "0")
     tab.fill("Filter", '{"eventName":\n[INSERT]}')
     tab.click("Create trigger")
-    tab.shows("no JSON at line 2")
+    tab.shows("not valid JSON at line 2")
     tab.fill("Filter", '{"eventName": ["INSERT"]}')
     tab.click("Create trigger")
     tab.shows("changes go to orders")
@@ -292,7 +292,7 @@ def test_edit_a_policy_and_be_refused_by_it(tab, world):
     example = tab.page.locator("#example").text_content()
     tab.fill("Policy as JSON", wrong := example.replace('"Deny",', '"Deny"'))
     tab.click("Save policy")
-    tab.shows("no JSON at line 6")
+    tab.shows("not valid JSON at line 6")
     assert tab.page.get_by_label("Policy as JSON").input_value() == wrong
     tab.judge("table-policy")
     tab.fill("Policy as JSON", example)
