@@ -29,6 +29,8 @@ from operators import SETTLED_SECONDS
 from pods import secrets_hurried, shown_certificate
 from resource_changes import an_object
 from support.blackbox import boto3_client, surely, switch_insights_on, wait_for
+from support.console import ConsoleProcess
+from support.console_visitor import Visitor
 from support.stalls import stalls_of
 from testbed.chart import CHART, RELEASE, ZONES, Helm, Object
 from testbed.cluster import STORAGE_CLASS, Cluster
@@ -62,6 +64,7 @@ class Release:
                 "resyncSeconds": 5,
                 "namespaces": [namespace],
             },
+            "console": {"enabled": True},
             "pool": {
                 "spec": {
                     "volume": {"size": "1Gi", "storageClassName": STORAGE_CLASS},
@@ -113,13 +116,16 @@ class Release:
     def pool_pods(self) -> dict[str, tuple[str, int]]:
         return self.pods("--selector=stator.dev/pool=default")
 
+    def plugin_command(self, *words: str) -> tuple[list[str], dict[str, str]]:
+        """`kubectl stator`, and the variables that it needs."""
+        command = [sys.executable, "-m", "stator_node.cli.kubectl", *words, self.own]
+        kubectl = self.kubectl
+        return command, {"KUBECTL": str(kubectl.program), "KUBECONFIG": str(kubectl.kubeconfig)}
+
     def plugin(self, *words: str) -> str:
         """What `kubectl stator` prints."""
-        command = [sys.executable, "-m", "stator_node.cli.kubectl", *words, self.own]
-        environment = os.environ | {
-            "KUBECTL": str(self.kubectl.program),
-            "KUBECONFIG": str(self.kubectl.kubeconfig),
-        }
+        command, more = self.plugin_command(*words)
+        environment = os.environ | more
         done = subprocess.run(
             command, env=environment, capture_output=True, text=True, timeout=120, check=False
         )
@@ -255,6 +261,40 @@ def test_a_new_install_throttles_a_small_table(client: Any) -> None:
     assert why["reason"] == "TableWriteProvisionedThroughputExceeded"
     assert why["resource"].endswith(":table/Small")
     client.delete_table(TableName="Small")
+
+
+def test_people_sign_in_at_the_charts_console_and_at_the_plugins(
+    release: Release, gateway: Gateway, tmp_path: Path
+) -> None:
+    name = f"{RELEASE}-console"
+    release.kubectl.wait("condition=Available", f"deployment/{name}", release.own)
+    plugin = ConsoleProcess(tmp_path, "")
+    plugin.command, plugin.environment = release.plugin_command(
+        "console", "--port=0", "--no-browser"
+    )
+
+    with release.kubectl.forward(f"svc/{name}", 8003, release.namespace) as port:
+        _sign_in_and_look(f"http://127.0.0.1:{port}", gateway.key)
+    try:
+        _sign_in_and_look(plugin.start().url, gateway.key)
+    finally:
+        code = plugin.stop()
+
+    assert code == 0, plugin.written
+
+
+def _sign_in_and_look(url: str, key: tuple[str, str]) -> None:
+    visitor = Visitor(url)
+    assert visitor.get("/tables").location.startswith("/sign-in")
+    assert visitor.post("/sign-in", id=key[0], secret="wrong").status == 400
+
+    visitor.sign_in(*key)
+
+    assert (
+        "A Table object has these settings" in visitor.get(visitor.get("/tables").link(TABLE)).text
+    )
+    pool = visitor.get("/pool").text
+    assert all(zone in pool for zone in ZONES), pool
 
 
 def test_no_pod_and_no_event_says_a_secret(release: Release, client: Any) -> None:
