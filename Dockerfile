@@ -19,10 +19,13 @@ COPY README.md LICENSE ./
 COPY core core
 COPY node node
 COPY operator operator
-RUN python3 -m pip --python /opt/stator/bin/python3 install --no-cache-dir --no-deps .
+RUN python3 -m pip --python /opt/stator/bin/python3 install --no-cache-dir --no-deps . \
+    && mkdir -p /volumes && mkdir -m 1777 /volumes/data
 
 FROM ${BASE}
 COPY --from=build /opt/stator /opt/stator
+# Docker gives a new volume the mode of the folder that it is mounted on: any user may write /data.
+COPY --from=build /volumes/ /
 # Python compiles nothing at run time: what it would write is in the image already.
 ENV PATH=/opt/stator/bin:$PATH PYTHONDONTWRITEBYTECODE=1 PYTHONUNBUFFERED=1
 EXPOSE 8000 8001

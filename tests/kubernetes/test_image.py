@@ -12,17 +12,19 @@ from collections.abc import Iterator
 from typing import Any
 
 import pytest
+import yaml
 
 from pods import pod, pod_spec, restricted_container
 from support.blackbox import boto3_client, wait_until_active
 from testbed.cluster import Cluster
 from testbed.given import GivenCluster
+from testbed.images import ROOT
 
 AnyCluster = Cluster | GivenCluster
 
 READY = {"tcpSocket": {"port": 8000}, "periodSeconds": 1}
 VOLUME = {"name": "data", "emptyDir": {}}
-MOUNT = {"name": "data", "mountPath": "/data"}
+COMPOSE = ROOT / "examples" / "compose" / "compose.yaml"
 # What would be of use to whoever broke in, and what only building needs.
 NOT_IN_IT = ("pip", "pip3", "gcc", "cc", "make", "git", "curl", "wget")
 
@@ -33,19 +35,23 @@ def namespace(cluster: AnyCluster) -> Iterator[str]:
         yield name
 
 
-def stator_pod(image: str, *words: str, user: int, name: str = "stator") -> dict[str, Any]:
-    members = {"args": list(words), "readinessProbe": READY, "volumeMounts": [MOUNT]}
+def stator_pod(image: str, *words: str, user: int, at: str = "/data") -> dict[str, Any]:
+    mount = {"name": "data", "mountPath": at}
+    members = {"args": list(words), "readinessProbe": READY, "volumeMounts": [mount]}
     container = restricted_container("stator", image, imagePullPolicy="IfNotPresent", **members)
-    return pod(name, pod_spec(container, user=user, volumes=[VOLUME]))
+    return pod("stator", pod_spec(container, user=user, volumes=[VOLUME]))
 
 
 @pytest.mark.parametrize("user", [pytest.param(1, marks=pytest.mark.thorough), 1_000_660_000])
 def test_a_pod_of_one_process_serves_boto3_as_any_user(
     cluster: AnyCluster, namespace: str, stator_image: str, user: int
 ) -> None:
-    words = ("local", "--host", "0.0.0.0", "--folder", "/data/stator")
-    cluster.kubectl.apply(stator_pod(stator_image, *words, user=user), namespace=namespace)
-    cluster.kubectl.wait("condition=Ready", "pod/stator", f"--namespace={namespace}")
+    """With the command and the health check of the Compose file."""
+    service, own = yaml.safe_load(COMPOSE.read_text())["services"]["stator"], f"-n={namespace}"
+    made = stator_pod(stator_image, *service["command"], user=user)
+    cluster.kubectl.apply(made, namespace=namespace)
+    cluster.kubectl.wait("condition=Ready", "pod/stator", own)
+    cluster.kubectl("exec", own, "stator", "--", *service["healthcheck"]["test"][1:])
 
     with cluster.kubectl.forward("pod/stator", 8000, namespace) as port:
         client = boto3_client(f"http://127.0.0.1:{port}")
@@ -81,7 +87,7 @@ def test_the_image_names_a_user_that_is_not_root_and_holds_nothing_that_builds(
 ) -> None:
     """Without `runAsUser` the image's own user must be enough for `runAsNonRoot`."""
     kubectl = cluster.kubectl
-    made = stator_pod(stator_image, "local", "--host", "0.0.0.0", "--folder", "/data", user=1)
+    made = stator_pod(stator_image, "local", "--host=0.0.0.0", "--folder=/v", user=1, at="/v")
     del made["spec"]["securityContext"]["runAsUser"]
     kubectl.apply(made, namespace=namespace)
     kubectl.wait("condition=Ready", "pod/stator", f"--namespace={namespace}")
@@ -91,6 +97,7 @@ def test_the_image_names_a_user_that_is_not_root_and_holds_nothing_that_builds(
         return subprocess.run(kubectl.command(*words), capture_output=True, text=True, check=False)
 
     assert inside("id", "-u").stdout == "65532\n"
+    assert inside("stat", "--format=%a", "/data").stdout == "1777\n", "for Docker's new volumes"
     asked = " ".join(NOT_IN_IT)
     found = inside("sh", "-c", f"for name in {asked}; do command -v $name; done; true")
     assert (found.returncode, found.stdout) == (0, "")

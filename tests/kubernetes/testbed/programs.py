@@ -43,6 +43,7 @@ CONDA_FORGE = ASSETS | {
         f"terraform-provider-aws={AWS_PROVIDER}",
         f"{AWS_PROVIDERS}/{AWS_PROVIDER}/linux_amd64/terraform-provider-aws_v{AWS_PROVIDER}",
     ),
+    "docker-compose": ("docker-compose=5.5.1", "bin/docker-compose"),
     "grpcurl": ("grpcurl=1.9.3", "bin/grpcurl"),
 }
 DEBIAN = {
