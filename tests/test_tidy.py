@@ -44,6 +44,8 @@ ENTRANCES: dict[str, str] = {
     "stator_node.__main__": "the `stator` command",
     "stator_node.cli.kubectl.__main__": "the `kubectl-stator` command",
     "stator_node.client": "imported by users: the asynchronous Python client",
+    "stator_node.testing.plugin": "pytest, by its entry point",
+    "stator_node.testing.forking": "the fixture starts it as a process",
     "stator_core.raft.memory_storage": "the log's in-memory twin, likewise",
     "stator_node.memory": "the interfaces' twins in memory: tests, and whoever needs no disk",
     "stator_operator.install.write_crds": "`make crds`",
@@ -255,6 +257,7 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "node/telemetry/collector_outages.py": "with a real exporter: test_span_export",
     "node/telemetry/log_lines.py": "test_spans, gateway/test_trace_context",
     "node/telemetry/metric_export.py": "test_metrics",
+    "node/testing/": "as people's tests meet it: test_plugin, test_servers",
 }
 
 BANNED_FILE_NAMES = {"utils", "util", "helpers", "helper", "common", "manager", "misc", "base"}
