@@ -16,6 +16,7 @@ from cluster.separate import ZONES
 from cluster.zoned_pool import until
 from cluster.zones import TABLE
 from released.features import ACCOUNT, CHANGING
+from support import bulk_putting
 from support.access_policies import allow, deny, document
 from support.metered import provisioned, sized
 from support.stream_reader import StreamReader
@@ -318,7 +319,7 @@ class Recovery(Subject):
 
 
 class Jobs(Subject):
-    """A restore, an export and an import are under way at each fault: the store holds them up."""
+    """A restore, export, import and bulk put are under way at each fault: the store holds them."""
 
     def prepare(self):
         self._table = _archived_table(self.api, "Source")
@@ -354,13 +355,20 @@ class Jobs(Subject):
             InputFormat="DYNAMODB_JSON",
             TableCreationParameters=create_body(TableName=f"imported-{name}"),
         )["ImportTableDescription"]["ImportArn"]
+        bulk = api("StartBulkPutItems", **self._bulk_put(name))["BulkOperationDescription"]
         self._jobs = {
+            "DescribeBulkOperation": {"BulkOperationArn": bulk["BulkOperationArn"]},
             "DescribeExport": {"ExportArn": export},
             "DescribeImport": {"ImportArn": imported},
         }
         assert self._is_held.wait(60)
         placed = lambda: {each["table"] for each in self.pool.steer("status")["partitions"]}
         until(lambda: {f"restored-{name}", f"imported-{name}"} <= placed(), "the jobs' partitions")
+
+    def _bulk_put(self, name):
+        """It writes the items that the table has."""
+        rows, output = {"S3Bucket": FILES, "S3KeyPrefix": "rows.json"}, {"S3Bucket": FILES}
+        return bulk_putting.request(rows, output | {"S3KeyPrefix": name}, TableName="Source")
 
     def _are_all(self, status):
         said = [str(self.api(operation, **job)) for operation, job in self._jobs.items()]
@@ -376,7 +384,9 @@ class Jobs(Subject):
         restored = api("DescribeTable", TableName=f"restored-{name}")["Table"]
         assert restored["RestoreSummary"]["RestoreInProgress"]
         self._is_let_go.set()
-        until(lambda: self._are_all("COMPLETED"), "the export and the import")
+        until(lambda: self._are_all("COMPLETED"), "the export, the import and the bulk put")
+        bulk = api("DescribeBulkOperation", **self._jobs["DescribeBulkOperation"])
+        assert bulk_putting.counts(bulk["BulkOperationDescription"]) == ("COMPLETED", len(ROWS), 0)
         for table in (f"restored-{name}", f"imported-{name}"):
             active(api, table)
             assert items(api, table) == ROWS

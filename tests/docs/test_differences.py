@@ -25,6 +25,7 @@ from stator_core.services import ServiceError
 from support import blackbox, kinesis_destination, virtual_time, web_identity
 from support.access_policies import deny, document
 from support.blackbox import Connection, Start
+from support.bulk_putting import with_boats
 from support.file_rows import BOATS
 from support.past_minutes import alarm
 from support.scaling import WRITES, minutes, music
@@ -94,6 +95,15 @@ def test_an_import_finds_the_header_and_logs_to_its_bucket() -> None:
         assert await harbour.node.status("boats") == "CREATING"
         assert (await harbour.ended(begun))["ImportedItemCount"] == 1
         assert b"Missing the key" in harbour.bucket.objects.popitem()[1]
+
+
+def test_a_bulk_put_writes_a_file_of_errors_for_each_step() -> None:
+    @with_boats
+    async def _(bulk):
+        await bulk.put(dict.fromkeys(("in/a", "in/b"), b'{"Item": {}}'))
+
+        names = [name.rpartition("/")[2] for name in bulk.outputs()]
+        assert names == ["output-00000.json.gz", "output-00001.json.gz", "manifest-files.json"]
 
 
 def test_an_export_that_names_a_kms_key_fails() -> None:

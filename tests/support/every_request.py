@@ -28,7 +28,9 @@ _SERVED = {*_OF_CONTROL, *seeds.BODIES}
 OPERATIONS = sorted({*_SERVED, *READERS, *OF_THE_ACCOUNT, *EXPLAIN_OPERATIONS})
 ID = "01700000000000-0123abcd"
 # A member with such a name is sent wherever an operation has it.
-NAMING = re.compile(r"(Table|Backup|Export|Import|Stream|Resource)(Name|Arn|ARN|Id)$|^AlarmNames?$")
+NAMING = re.compile(
+    r"(Table|Backup|Export|Import|BulkOperation|Stream|Resource)(Name|Arn|ARN|Id)$|^AlarmNames?$"
+)
 _NOT_NAMING = re.compile(r"Exclusive|LastEvaluated|GlobalTableSourceArn|SourceTableName")
 _KEY = {"pk": {"S": "a"}}
 _OWN = {
@@ -48,6 +50,7 @@ _MORE = {
     "RestoreTableToPointInTime": {"UseLatestRestorableTime": True, "SSESpecificationOverride": {}},
     "StatorRestore": {"UseLatestRestorableTime": True, "SSESpecificationOverride": {}},
     "StatorUpdateReplication": {"Action": "COMPARE"},
+    "StartBulkPutItems": {"OutputS3Configuration": {"S3Bucket": "some", "OutputType": ["ERROR"]}},
     "UpdateGlobalTable": {"ReplicaUpdates": []},
 }  # fmt: skip
 
@@ -86,6 +89,7 @@ def values_for(table, known):
         "TableCreationParameters": create_body(TableName=name),
         "ExportArn": f"{arn}/export/{ID}",
         "ImportArn": f"{arn}/import/{ID}",
+        "BulkOperationArn": f"{arn}/bulk/{ID}",
         "Resource": mapping_arn(arn, known.get("UUID", "some")),
         "ResourceId": f"table/{name}",
         "ServiceNamespace": "dynamodb",

@@ -10,7 +10,16 @@ import asyncio
 import contextlib
 import hashlib
 
-from stator_node.engine.object_store.bucket import Listed, NoSuchBucket, NoSuchObject, Page
+from stator_node.engine.object_store.bucket import (
+    Listed,
+    NoSuchBucket,
+    NoSuchObject,
+    Page,
+    Tagged,
+    check_unchanged,
+)
+
+READ_BYTES = 4 << 20
 
 
 async def at_once(_verb, _name):
@@ -61,12 +70,22 @@ class MemoryBucket:
             async with self._request("delete", name):
                 self.objects.pop(name, None)
 
-    async def read(self, name):
-        yield await self.get(name)
+    async def tagged(self, prefix):
+        return [Tagged(*each, _etag(self.objects[each.name])) for each in await self.listed(prefix)]
+
+    async def read(self, name, etag=""):
+        content = await self.get(name)
+        check_unchanged(name, etag, _etag(content))
+        for start in range(0, len(content), READ_BYTES):
+            yield content[start : start + READ_BYTES]
 
     async def upload(self, name, content):
         await self.put(name, content)
-        return hashlib.md5(content).hexdigest()
+        return _etag(content)
+
+
+def _etag(content):
+    return hashlib.md5(content).hexdigest()
 
 
 class MemoryStore:

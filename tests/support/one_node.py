@@ -65,7 +65,7 @@ class Node:
         parts = self.catalog, self.commit, self.streams, self.object_store.archive, self.clock
         self.archive_manager = local_archive_manager(*parts, lambda: self.free_bytes)
         self.keeping = loop.create_task(self.archive_manager.run())
-        sink = LocalSink(self.replica, lambda: self.free_bytes)
+        sink = LocalSink(self.replica, lambda: self.free_bytes, self.catalog.serving)
         parts = self.store, self.catalog, self.life, sink, self.archive_manager
         scan = lambda body, caller: self.router.execute("Scan", body, caller)
         pace = Pace(self.replica.meters.consumed)

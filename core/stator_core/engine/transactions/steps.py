@@ -103,7 +103,7 @@ def decide(
         raise _token_in_use(attempt, trial.twins[0])
     if any(trial.reasons) or not votes.all_agree:
         return [], Verdict(Outcome.CANCELLED, stamp, reasons=trial.reasons)
-    writes = [write for each in trial.evaluations for write in _writes_of(each)]
+    writes = [write for each in trial.evaluations for write in writes_of(each)]
     answers = trial.answers()
     if votes.anchors:
         own = iter(answers)
@@ -160,7 +160,7 @@ def finish(table: Table, lock: Lock, resolution: int, write_view: WriteView) -> 
         request = DeleteItem(table.name, keys.stored_key_attributes(table, None, lock.item_key))
     of = write_view.view
     view = View(of.item, of.index, of.partition_id, of.feeds_indexes, resolution, True, of.record)
-    return _writes_of(evaluate_write(table, request, view, write_view.stamp())) + unlocked
+    return writes_of(evaluate_write(table, request, view, write_view.stamp())) + unlocked
 
 
 def remembered(key: bytes, write_view: WriteView) -> Memo | None:
@@ -178,15 +178,20 @@ def write_and_remember(
         evaluate_write if write_view.meter_of is None else write_view.meter_of(table).evaluate
     )
     evaluation = evaluate(table, request, write_view.view, write_view.stamp())
-    memo = Memo(write_view.now + TOKEN_SPAN, answer=evaluation.answer)
-    return [*_writes_of(evaluation), records.memo_write(key, memo)], evaluation.answer
+    answer = evaluation.answer
+    return [*writes_of(evaluation), remembering(key, answer, write_view)], answer
+
+
+def remembering(key: bytes, answer: bytes, write_view: WriteView) -> StoredWrite:
+    """What keeps an answer under `key`, for `remembered`."""
+    return records.memo_write(key, Memo(write_view.now + TOKEN_SPAN, answer=answer))
 
 
 def _end(attempt: Attempt) -> int:
     return int.from_bytes(attempt.id[:8], "big") + ATTEMPT_SPAN
 
 
-def _writes_of(evaluation: Evaluation) -> list[StoredWrite]:
+def writes_of(evaluation: Evaluation) -> list[StoredWrite]:
     if evaluation.unchanged:
         return []
     return [("items", evaluation.key, evaluation.value), *evaluation.beside]

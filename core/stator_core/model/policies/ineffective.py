@@ -61,6 +61,7 @@ _FORMS: Final[dict[str, tuple[str, ...]]] = {
         ),
         (_actions("ListTables"), (forms.ALL_TABLES,)),
         (_actions("DescribeLimits ListGlobalTables ListContributorInsights"), ()),
+        (_actions("ListBulkOperations"), ()),
         (_actions("StatorDescribeArchive StatorDescribePool StatorExplainAccess"), ()),
         (frozenset(("s3:getobject", "s3:putobject")), (forms.OBJECT,)),
     )

@@ -202,6 +202,10 @@ def not_found(table_name: str) -> ResourceNotFoundException:
     return ResourceNotFoundException(f"Requested resource not found: Table: {table_name} not found")
 
 
+def bulk_operation_not_found(arn: str) -> ResourceNotFoundException:
+    return ResourceNotFoundException(f"Requested resource not found: Bulk operation: {arn}")
+
+
 def check_absent(existing: Table | None) -> None:
     """CreateTable: refuse a name that is taken, in whatever state its table is."""
     if existing is None:

@@ -30,7 +30,7 @@ OF_ONE_TABLE: Final = frozenset(("GetItem", "PutItem", "UpdateItem", "DeleteItem
 MEMBERS: Final = (
     *("TableName", "SourceTableName", "TargetTableName", "GlobalTableName", "ResourceId"),
     *("TableArn", "SourceTableArn", "ResourceArn", "StreamArn", "BackupArn", "ExportArn"),
-    *("ImportArn", "EventSourceArn"),
+    *("ImportArn", "BulkOperationArn", "EventSourceArn"),
 )
 PARTS_MAX: Final = 100  # No batch or transaction that is carried out has more.
 

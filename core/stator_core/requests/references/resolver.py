@@ -27,7 +27,9 @@ from stator_core.services import SCALING, ServiceError
 Find = Callable[[str], Table | None]
 
 # What these name is found by its whole ARN, and may outlive its table.
-_EXACT: Final = frozenset(("StreamArn", "BackupArn", "ExportArn", "ImportArn", "EventSourceArn"))
+_EXACT: Final = frozenset(
+    ("StreamArn", "BackupArn", "ExportArn", "ImportArn", "BulkOperationArn", "EventSourceArn")
+)
 _RESTORES: Final = frozenset(
     ("RestoreTableFromBackup", "RestoreTableToPointInTime", "StatorRestore")
 )
@@ -170,6 +172,8 @@ def _not_found(operation: str, reference: Reference) -> DynamoDBError:
         case "ImportArn":
             said = f"Import not found: Import with arn: {text} doesn't exist"
             return errors.ImportNotFoundException(said)
+        case "BulkOperationArn":
+            return status.bulk_operation_not_found(text)
         case "ResourceId" if operation == f"{SCALING}:RegisterScalableTarget":
             return ValidationException(f"DynamoDB table does not exist: {text}")
         case "ResourceId":

@@ -36,6 +36,7 @@ _CANCELS = {
     "rehearsal": ("StatorCancelRehearsal", "TableName"),
     "export": ("StatorCancelExport", "ExportArn"),
     "import": ("StatorCancelImport", "ImportArn"),
+    "bulk": ("CancelBulkOperation", "BulkOperationArn"),
     "backup": ("DeleteBackup", "BackupArn"),
 }
 
@@ -156,7 +157,8 @@ class ArchiveCommand:
         operation, member = _CANCELS[kind]
         answer = self._ask(operation, **{member: name})
         deleted = f", and {its[0]['TableName'] if its else target} is being deleted"
-        said = f"The {kind} is cancelled{deleted if kind in _FILLING else ''}."
+        what = "bulk put" if kind == "bulk" else kind
+        said = f"The {what} is cancelled{deleted if kind in _FILLING else ''}."
         self._print(answer.get("Restore", answer), said)
 
     def _rehearse(self) -> None:

@@ -25,9 +25,10 @@ class OperationCode(IntEnum):
     READ_TOGETHER = 14
     IS_SETTLED = 15
     WRITE_ONCE = 16
-    FILL = 20  # these three: `jobs/item_sinks.py`
+    FILL = 20  # these four: `jobs/item_sinks.py`
     IS_INDEXED = 21
     LOAD = 22
+    BULK_PUT = 23
     PLAIN_PUT = 24  # bodies of these two: `operations/plain.py`
     PLAIN_GET = 25
     INDEX_WRITE = 26  # its body: `stator_core.model.feeds.index_entries`

@@ -38,9 +38,19 @@ class ObjectDamaged(StoreFailed):
     reason = "ObjectDamaged"
 
 
+class ObjectChanged(StoreFailed):
+    """It is not the object that was listed."""
+
+
 class Listed(NamedTuple):
     name: str
     size: int
+
+
+class Tagged(NamedTuple):
+    name: str
+    size: int
+    etag: str
 
 
 class Page(NamedTuple):
@@ -79,11 +89,20 @@ class Bucket(Protocol):
     async def listed(self, prefix: str) -> list[Listed]:
         """All whose names begin so, in order. No other name matters."""
 
-    def read(self, name: str) -> AsyncIterator[bytes]:
-        """It may be larger than memory."""
+    async def tagged(self, prefix: str) -> list[Tagged]:
+        """The same, with their ETags."""
+
+    def read(self, name: str, etag: str = "") -> AsyncIterator[bytes]:
+        """It may be larger than memory. Raises ObjectChanged if it has another than this ETag."""
 
     async def upload(self, name: str, content: bytes) -> str:
         """Durable on return, and never seen in part. Returns its ETag."""
+
+
+def check_unchanged(name: str, listed: str, found: str) -> None:
+    """For `Bucket.read`, by two ETags."""
+    if listed and listed != found:
+        raise ObjectChanged(f"{name} was changed after it was listed")
 
 
 class Store(Protocol):

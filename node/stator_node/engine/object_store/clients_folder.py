@@ -14,7 +14,14 @@ from pathlib import Path
 
 from stator_node.engine.object_store import obstore_buckets
 from stator_node.engine.object_store.atomic_files import UNFINISHED, write_atomically
-from stator_node.engine.object_store.bucket import AccessRefused, Listed, NoSuchBucket, StoreFailed
+from stator_node.engine.object_store.bucket import (
+    AccessRefused,
+    Listed,
+    NoSuchBucket,
+    StoreFailed,
+    Tagged,
+    check_unchanged,
+)
 
 
 class ClientsFolder:
@@ -24,25 +31,28 @@ class ClientsFolder:
         self._folder = folder
 
     async def listed(self, prefix: str) -> list[Listed]:
+        return [Listed(name, size) for name, size, _ in await self.tagged(prefix)]
+
+    async def tagged(self, prefix: str) -> list[Tagged]:
         folder, slash, beginning = prefix.rpartition("/")
         obstore_buckets.check_name(prefix + "*")
 
-        def walk() -> list[Listed]:
+        def walk() -> list[Tagged]:
             return sorted(self._files(folder + slash, beginning, ()))
 
         with obstore_buckets.failing(f"file://{self._folder}", prefix):
             return await asyncio.to_thread(walk)
 
-    async def read(self, name: str) -> AsyncIterator[bytes]:
+    async def read(self, name: str, etag: str = "") -> AsyncIterator[bytes]:
         obstore_buckets.check_name(name)
         with (
             obstore_buckets.failing(f"file://{self._folder}", name),
             await asyncio.to_thread(lambda: self._path(name).open("rb")) as file,
         ):
-            before = os.fstat(file.fileno())
+            before = _etag(os.fstat(file.fileno()))
+            check_unchanged(name, etag, before)
             while part := await asyncio.to_thread(file.read, obstore_buckets.READ_BYTES):
-                now = os.fstat(file.fileno())
-                if (now.st_size, now.st_mtime_ns) != (before.st_size, before.st_mtime_ns):
+                if _etag(os.fstat(file.fileno())) != before:
                     raise StoreFailed(f"{name} was changed while it was read")
                 yield part
 
@@ -67,7 +77,7 @@ class ClientsFolder:
             )
         return path
 
-    def _files(self, folder: str, beginning: str, above: tuple[Path, ...]) -> Iterator[Listed]:
+    def _files(self, folder: str, beginning: str, above: tuple[Path, ...]) -> Iterator[Tagged]:
         """Those in `folder` whose names begin so, and all below them."""
         path, entries = self._path(folder), []
         if path not in above:  # A link may lead in a circle.
@@ -82,4 +92,9 @@ class ClientsFolder:
             if each.is_dir():
                 yield from self._files(f"{name}/", "", (*above, path))
             elif each.is_file() and not each.name.startswith(UNFINISHED):
-                yield Listed(name, each.stat().st_size)
+                yield Tagged(name, each.stat().st_size, _etag(each.stat()))
+
+
+def _etag(stat: os.stat_result) -> str:
+    """A hash would take a reading of the file."""
+    return f"{stat.st_mtime_ns:x}-{stat.st_size:x}"

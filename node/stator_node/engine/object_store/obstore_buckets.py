@@ -28,6 +28,8 @@ from stator_node.engine.object_store.bucket import (
     Page,
     RequestRefused,
     StoreFailed,
+    Tagged,
+    check_unchanged,
 )
 from stator_node.engine.object_store.settings import Place, StoreSettings
 
@@ -68,7 +70,7 @@ class CloudBucket:
 
     async def upload(self, name: str, content: bytes) -> str:
         made = await self._ask(name, lambda c, at: c.put_async(at, content, use_multipart=False))
-        return (made["e_tag"] or "").strip('"')
+        return bare_etag(made["e_tag"])
 
     async def create(self, name: str, content: bytes) -> bool:
         async def create(client: clouds.Client | LocalStore, path: str) -> bool:
@@ -80,6 +82,9 @@ class CloudBucket:
         return await self._ask(name, create)
 
     async def listed(self, prefix: str) -> list[Listed]:
+        return [Listed(name, size) for name, size, _ in await self.tagged(prefix)]
+
+    async def tagged(self, prefix: str) -> list[Tagged]:
         self._check_open(prefix)
         return sorted(
             each
@@ -87,18 +92,18 @@ class CloudBucket:
             if each.name.startswith(prefix) and not each.name.startswith(self._closed)
         )
 
-    async def _list(self, prefix: str) -> list[Listed]:
+    async def _list(self, prefix: str) -> list[Tagged]:
         """obstore lists whole folders. A cloud's is asked for from just before the prefix on."""
 
-        async def some_more(client: clouds.Client | LocalStore, path: str) -> list[Listed]:
-            found: list[Listed] = []
+        async def some_more(client: clouds.Client | LocalStore, path: str) -> list[Tagged]:
+            found: list[Tagged] = []
             folder, _, beginning = path[:-1].rpartition("/")
             is_ordered = not isinstance(client, LocalStore)
             offset = path[:-2] if is_ordered and beginning[:-1].strip(".") else None
             async for some in client.list(folder or None, offset=offset, chunk_size=PAGE_NAMES):
-                found += (
-                    Listed(e["path"].removeprefix(self._place.prefix), e["size"]) for e in some
-                )
+                for each in some:
+                    name = each["path"].removeprefix(self._place.prefix)
+                    found.append(Tagged(name, each["size"], bare_etag(each["e_tag"])))
                 if is_ordered and found and found[-1].name[: len(prefix)] > prefix:
                     break
             return found
@@ -129,8 +134,9 @@ class CloudBucket:
         for at in range(0, len(names), DELETIONS_AT_ONCE):
             await asyncio.gather(*map(delete, names[at : at + DELETIONS_AT_ONCE]))
 
-    async def read(self, name: str) -> AsyncIterator[bytes]:
+    async def read(self, name: str, etag: str = "") -> AsyncIterator[bytes]:
         about = await self._ask(name, lambda client, path: client.head_async(path), reads=True)
+        check_unchanged(name, etag, bare_etag(about["e_tag"]))
 
         async def part(start: int, client: clouds.Client | LocalStore, path: str) -> bytes:
             span = start, min(start + READ_BYTES, about["size"])
@@ -200,6 +206,10 @@ class FolderBucket(CloudBucket):
     def _file(self, name: str) -> Path:
         check_name(name)
         return self._folder / name
+
+
+def bare_etag(etag: str | None) -> str:
+    return (etag or "").strip('"')
 
 
 def check_name(name: str) -> None:

@@ -24,12 +24,13 @@ import obstore
 from obstore import exceptions
 
 from stator_node.engine.object_store import clouds
-from stator_node.engine.object_store.bucket import AccessRefused, Listed, NoSuchObject
+from stator_node.engine.object_store.bucket import AccessRefused, NoSuchObject, Tagged
 from stator_node.engine.object_store.obstore_buckets import (
     NO_NAME,
     PAGE_NAMES,
     CloudBucket,
     Request,
+    bare_etag,
     check_name,
 )
 
@@ -115,8 +116,8 @@ class S3Bucket(CloudBucket):
 class ClientsS3Bucket(S3Bucket):
     """Anybody may have written its keys."""
 
-    async def _list(self, prefix: str) -> list[Listed]:
-        found: list[Listed] = []
+    async def _list(self, prefix: str) -> list[Tagged]:
+        found: list[Tagged] = []
         query = {"list-type": "2", "encoding-type": "url", "prefix": prefix}
         while True:
             with self._failing(prefix):
@@ -126,7 +127,7 @@ class ClientsS3Bucket(S3Bucket):
                 return found
             query["continuation-token"] = token
 
-    def _page(self, query: dict[str, str]) -> tuple[list[Listed], str]:
+    def _page(self, query: dict[str, str]) -> tuple[list[Tagged], str]:
         url = f"{self._url()}?{urlencode(query, quote_via=quote)}"
         if not self._is_on("skip_signature"):
             lifecycle = timedelta(minutes=15)  # as much as S3 lets clocks differ
@@ -187,13 +188,17 @@ def _fetch(method: str, url: str) -> tuple[int, http.client.HTTPMessage, bytes]:
         raise OSError(f"its answer broke off ({type(error).__name__})") from None
 
 
-def _listed(body: bytes) -> tuple[list[Listed], str]:
+def _listed(body: bytes) -> tuple[list[Tagged], str]:
     """A page of ListObjectsV2, and the token of the next. Raises OSError."""
     try:
         page = ElementTree.fromstring(body)
         decode = unquote_plus if page.findtext("{*}EncodingType") == "url" else str
         found = [
-            Listed(decode(each.findtext("{*}Key", "")), int(each.findtext("{*}Size", "")))
+            Tagged(
+                decode(each.findtext("{*}Key", "")),
+                int(each.findtext("{*}Size", "")),
+                bare_etag(each.findtext("{*}ETag")),
+            )
             for each in page.iterfind("{*}Contents")
         ]
     except (ElementTree.ParseError, ValueError):

@@ -62,7 +62,7 @@ HAND_OVER_MILLISECONDS = 2_000
 OF_CLIENTS = frozenset(NAMES) | {
     *(OperationCode.PLAIN_GET, OperationCode.PLAIN_PUT, OperationCode.WRITE_ONCE),
     *(OperationCode.PREPARE, OperationCode.DECIDE, OperationCode.READ_TOGETHER),
-    OperationCode.READ_CHANGES,
+    *(OperationCode.READ_CHANGES, OperationCode.BULK_PUT),
 }
 OfBytes = Callable[[bytes], Answer]
 

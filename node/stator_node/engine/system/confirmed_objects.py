@@ -54,7 +54,7 @@ class _Bucket:
     def __init__(self, bucket: Bucket, leadership: Leadership) -> None:
         self._bucket = bucket
         self._leadership = leadership
-        self.listed, self.read = bucket.listed, bucket.read
+        self.listed, self.tagged, self.read = bucket.listed, bucket.tagged, bucket.read
 
     async def upload(self, name: str, content: bytes) -> str:
         await _confirm(self._leadership)

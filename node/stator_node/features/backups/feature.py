@@ -74,10 +74,11 @@ class Backups(Feature):
 
     def storage(self, role: StorageRole) -> None:
         from stator_node.features.backups.archive.node_requests import ArchiveRequests
-        from stator_node.features.backups.jobs import fill_requests, task_requests
+        from stator_node.features.backups.jobs import bulk_requests, fill_requests, task_requests
 
         node = role.node
         node.items.register(fill_requests.kinds(node.free_bytes))
+        bulk_requests.register(node)
         if role.objects is not None:
             task_requests.register(node, role.objects, role.folder)
         archiving = ArchiveRequests(node.host, role.archive, node.free_bytes)
@@ -104,7 +105,8 @@ def _by_data(
             catalog, data.commit, data.streams, archive, clock, data.free_bytes
         )
         scan = ItemOperations(catalog.serving, data.replica).by_name()["Scan"]
-        return local, LocalSink(data.replica, data.free_bytes), lambda body, _: scan(body)
+        sink = LocalSink(data.replica, data.free_bytes, catalog.serving)
+        return local, sink, lambda body, _: scan(body)
     parts = role.store, catalog, data.view, data.supervisor.descriptions.describe, archive, clock
     remote = cluster_archive_manager(*parts, probes=isinstance(role.settings, SupervisorSettings))
     router = ClusterRouter(data.view, data.partition_calls, {})

@@ -33,6 +33,9 @@ StreamSpecification TableArn TableClass TableCreationParameters TableName TagKey
 TargetTableName TimeRangeLowerBound TimeRangeUpperBound TimeToLiveSpecification
 UseLatestRestorableTime WarmThroughput
 """
+_OF_BULK_PUTS: Final = """
+BulkOperationArn InputS3Configuration MaxWriteRequestUnits OutputS3Configuration PerformanceTier
+"""
 _OF_KINESIS: Final = "EnableKinesisStreamingConfiguration UpdateKinesisStreamingConfiguration"
 _OF_KMS: Final = "KeyId "
 _OF_STATOR: Final = """
@@ -79,10 +82,11 @@ ImportTableDescription IndexName OpenIDConnectProviderArn Policy PolicyARN Polic
 ReplicaSettings RevisionId Role ScalableTargetARN SourceIdentity SubjectFromWebIdentityToken
 TableAutoScalingDescription TableDescription TableName TimeToLiveSpecification User
 DestinationStatus StreamArn
+BulkOperationArn BulkOperationDescription BulkOperationStatus
 """
 ASKED: Final = frozenset(
     (_OF_TABLES + _OF_KMS + _OF_STATOR + _OF_ACCESS + _OF_MONITORING + _OF_SCALING).split()
-).union(_OF_TRIGGERS.split(), _OF_KINESIS.split(), _OF_CACHES.split())
+).union(_OF_TRIGGERS.split(), _OF_KINESIS.split(), _OF_CACHES.split(), _OF_BULK_PUTS.split())
 _ANSWERED: Final = frozenset(_OF_ANSWERS.split())
 _WITH_SECRETS: Final = ("AccessKey", "Credentials")
 _BESIDE_SECRETS: Final = frozenset(

@@ -1,7 +1,8 @@
-"""The permissions of backups, restores, exports and imports, which are found by exact ARNs."""
+"""The permissions of backups, restores, exports, imports and bulk puts."""
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Final
 
 from stator_core.features.access.authorization.required import (
@@ -19,10 +20,14 @@ from stator_core.features.access.authorization.tables import (
     on_named_or_each,
     table_name,
 )
+from stator_core.features.backups.bulk_put import outputs
+from stator_core.features.backups.bulk_put import requests as bulk_put
 from stator_core.features.backups.requests import backup, recovery, restore, restore_all
 from stator_core.features.backups.transfers import export_table, import_table, lookups
 from stator_core.features.backups.transfers.members import table_name_in
+from stator_core.model.policies.context import RETURN_VALUES
 from stator_core.model.tables.arn import region_of
+from stator_core.requests.members.return_values import ALL_OLD, NONE
 from stator_core.requests.members.shapes import check
 
 _ON_POOL: Final = (
@@ -111,6 +116,27 @@ def _import(body: Body, table_lookup: TableLookup) -> list[Permission]:
     ]
 
 
+def _bulk_put(body: Body, table_lookup: TableLookup) -> list[Permission]:
+    """A Deny of PutItem stops it too. The rows of failed conditions tell what ALL_OLD would."""
+    asked = bulk_put.parse_start(body)
+    source, output = asked[bulk_put.INPUT], asked[bulk_put.OUTPUT]
+    returned = ALL_OLD if bulk_put.CONDITION_CHECK_FAILURE in output["OutputType"] else NONE
+    need = table_lookup.on_table("StartBulkPutItems", asked["TableName"], {RETURN_VALUES: returned})
+    need = replace(need, is_of_any_item=True)
+    return [
+        need,
+        *implied(need.of_action("dynamodb:PutItem")),
+        _in_bucket("GetObject", source["S3Bucket"], source.get("S3KeyPrefix", "")),
+        _in_bucket("PutObject", output["S3Bucket"], outputs.folder_of(output)),
+    ]
+
+
+def _on_bulk_table(action: str) -> Reader:
+    return lambda body, table_lookup: [
+        table_lookup.on_table(action, bulk_put.named_arn(body, table_lookup.account).table_name)
+    ]
+
+
 def _in_bucket(action: str, bucket: str, prefix: str) -> Permission:
     """The server's own key reads and writes buckets. Its job checks each object: `requester.py`."""
     return Permission(f"s3:{action}", f"arn:aws:s3:::{bucket}/{prefix}*")
@@ -166,6 +192,10 @@ READERS: Final[dict[str, Reader]] = {
     "ImportTable": _import,
     "DescribeImport": _on_job("import"),
     "ListImports": _list_jobs("ListImports"),
+    "StartBulkPutItems": _bulk_put,
+    "DescribeBulkOperation": _on_bulk_table("DescribeBulkOperation"),
+    "CancelBulkOperation": _on_bulk_table("CancelBulkOperation"),
+    "ListBulkOperations": on_all("ListBulkOperations"),
     "StatorCreateBackup": _also("StatorCreateBackup", _CREATE),
     "StatorRestore": _own_restore,
     "StatorRestoreAll": _restore_all,

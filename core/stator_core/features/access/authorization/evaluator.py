@@ -18,7 +18,14 @@ from stator_core.features.access.authorization.required import Permission, Tags
 from stator_core.model.policies import context as keys
 from stator_core.model.policies import ineffective
 from stator_core.model.policies.context import Context
-from stator_core.model.policies.decisions import IN_DOUBT, AccessRequest, Decision, decide
+from stator_core.model.policies.decisions import (
+    IN_DOUBT,
+    AccessRequest,
+    Decision,
+    decide,
+    statements,
+    whole_context,
+)
 from stator_core.model.policies.documents import parse
 from stator_core.model.policies.plans import Plan, plan
 from stator_core.model.policies.policy import Kind, Policy, PolicyRefused
@@ -31,6 +38,10 @@ SHUTS_OUT: Final = (
 _OF_SCHEMA: Final = frozenset((keys.LEADING_KEYS, keys.ATTRIBUTES, keys.FULL_TABLE_SCAN))
 _UNKNOWN: Final = Decision(
     False, "because its policies ask about a table that only the other Region knows"
+)
+_OF_ITEMS: Final = frozenset((keys.LEADING_KEYS, keys.ATTRIBUTES))
+_SOME_ITEMS: Final = Decision(
+    False, "because its policies limit keys or attributes, and this operation can write any item"
 )
 _NOBODY: Final = '{"Statement":{"Effect":"Deny","Action":"*","Principal":"*","Resource":"*"}}'
 
@@ -67,6 +78,9 @@ class Evaluator:
         is_root = principal.type is PrincipalType.ROOT and principal.session_policies is None
         if is_root and (need.policy is None or need.action == "dynamodb:DeleteResourcePolicy"):
             return None
+        if need.is_of_any_item and self._limits_items(principal, need, setting):
+            ask = AccessRequest(need.action, need.resource)
+            return AccessDeniedException(_SOME_ITEMS.message(principal, ask))
         if need.is_implied:
             return self._denial(principal, need, setting)
         made = self.plan_of(principal, need)
@@ -84,6 +98,22 @@ class Evaluator:
         if need.table is None and need.owner not in ("", principal.account):
             return AccessDeniedException("Access is denied")  # There is no other account here.
         return AccessDeniedException(decision.message(principal, made.ask))
+
+    def _limits_items(self, principal: Principal, need: Permission, setting: Context) -> bool:
+        """Whether some key or attribute could be denied, or lack the Allow that is needed."""
+        made = self.plan_of(principal, need)
+        if not need.is_implied and made.needs & _OF_ITEMS:
+            return True
+        context = {**setting, **need.keys, **whole_context(principal, made.ask)}
+        for match in statements(principal, made.resource_policy):
+            one = match.statement
+            if match.part is None or one.allows or not one.names_action(need.action.lower()):
+                continue
+            others = tuple(each for each in one.conditions if each.key not in _OF_ITEMS)
+            is_of_items = len(others) < len(one.conditions)
+            if is_of_items and replace(one, conditions=others).applies(need.resource, context):
+                return True
+        return False
 
     def _denial(
         self, principal: Principal, need: Permission, setting: Context

@@ -1,4 +1,4 @@
-"""Records who requested an export or import, so that its job can authorize each S3 object.
+"""Records who requested an export, import or bulk put, so that its job can authorize each object.
 
     {"version": 1, "principal": […], "context": {…}, "policies": […], "boundary": …, "session": …}
 
@@ -22,7 +22,7 @@ from stator_core.model.policies.principal import Named, Principal, PrincipalType
 
 VERSION: Final = 1
 MEMBER: Final = "StatorRequester"
-OPERATIONS: Final = frozenset(("ExportTableToPointInTime", "ImportTable"))
+OPERATIONS: Final = frozenset(("ExportTableToPointInTime", "ImportTable", "StartBulkPutItems"))
 _ACTIONS: Final = ("s3:getobject", "s3:putobject", "s3:listbucket")
 _UNREADABLE: Final = f"{MEMBER} cannot be read. It is not for clients to send"
 

@@ -54,6 +54,7 @@ class Permission:
 
     `member` is the number of its statement, where each is refused by itself. One that `is_implied`
     needs no Allow: only a Deny stops it. Of a resource that is not `is_known` the tags are missing.
+    One that `is_of_any_item` is for items whose keys and attributes are not known yet.
     """
 
     action: str
@@ -65,6 +66,7 @@ class Permission:
     member: int = 0
     is_implied: bool = False
     is_known: bool = True
+    is_of_any_item: bool = False
     lookup: Lookup | None = None
     requested_region: str = ""  # where it is not that of the resource
 

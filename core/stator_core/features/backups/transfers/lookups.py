@@ -69,7 +69,7 @@ def list_exports(
             return {}
         exports = [each for each in exports if each["TableId"] == table.table_id]
     placed = {each["ExportArn"]: {"ExportType": "FULL_EXPORT", **each} for each in exports}
-    return _page("ExportSummaries", placed, _OF_EXPORT, size, body.get("NextToken"))
+    return page("ExportSummaries", placed, _OF_EXPORT, size, body.get("NextToken"))
 
 
 def list_imports(body: Members, imports: Iterable[Members], account: str) -> Members:
@@ -84,10 +84,10 @@ def list_imports(body: Members, imports: Iterable[Members], account: str) -> Mem
         name = table_name_in(body["TableArn"], account)
         imports = [each for each in imports if table_name_of(each["TableArn"]) == name]
     placed = {each["ImportArn"].rpartition("/")[2]: each for each in imports}
-    return _page("ImportSummaryList", placed, _OF_IMPORT, size, token)
+    return page("ImportSummaryList", placed, _OF_IMPORT, size, token)
 
 
-def _page(
+def page(
     member: str,
     placed: dict[str, Members],
     shown: tuple[str, ...],
@@ -96,9 +96,9 @@ def _page(
 ) -> Members:
     last = None if token is None else _place(token)
     rest = sorted((place for place in placed if last is None or place < last), reverse=True)
-    page = rest[: size or PAGE_ENTRIES]
-    entries = [{name: placed[at][name] for name in shown if name in placed[at]} for at in page]
-    return {member: entries, **({} if page == rest else {"NextToken": _token(page[-1])})}
+    some = rest[: size or PAGE_ENTRIES]
+    entries = [{name: placed[at][name] for name in shown if name in placed[at]} for at in some]
+    return {member: entries, **({} if some == rest else {"NextToken": _token(some[-1])})}
 
 
 def _token(place: str) -> str:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
-from typing import Final
+from typing import Any, Final
 
 from stator_node.features.backups.files.ion_values import item_of
 from stator_node.features.backups.files.rows import Row, RowText, Unreadable, WrongRow, shown
@@ -61,8 +61,13 @@ class IonRows:
             self._text.add(text[begun:position])
         self._rest = text[position:]
         if is_last and (self._depth or self._opened or self._is_in_list):
-            opened = self._opened or ("{" if self._depth else "[")
-            raise Unreadable(f"No Ion: a {opened} is never closed")
+            raise self._unclosed(self._opened or ("{" if self._depth else "["))
+
+    def _unclosed(self, opened: str) -> Unreadable:
+        return Unreadable(f"No Ion: a {opened} is never closed")
+
+    def _read(self, text: str) -> dict[str, Any]:
+        return item_of(text)
 
     def _between(self, token: str, ahead: str) -> None:
         self.line = self._lines
@@ -81,7 +86,7 @@ class IonRows:
         try:
             text = self._text.take()
             if not self._is_symbol_table:
-                yield Row(self.line, item_of(text))
+                yield Row(self.line, self._read(text))
         except WrongRow as wrong:
             yield Row(self.line, None, str(wrong))
         self._is_symbol_table = False

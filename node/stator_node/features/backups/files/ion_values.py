@@ -19,7 +19,7 @@ from stator_node.features.backups.files.rows import (
 )
 
 _VALUES_MAX: Final = ROW_TOKENS_MAX // 4
-_SETS: Final = {"$dynamodb_SS": "SS", "$dynamodb_NS": "NS", "$dynamodb_BS": "BS"}
+SETS: Final = {"$dynamodb_SS": "SS", "$dynamodb_NS": "NS", "$dynamodb_BS": "BS"}
 _LETTERS: Final = dict(zip("0abtnvfr\\\"'", "\0\a\b\t\n\v\f\r\\\"'", strict=True))
 _UNESCAPED: Final = {**_LETTERS, "/": "/", "?": "?", "\n": ""}
 _ESCAPED: Final = {character: "\\" + letter for letter, character in _LETTERS.items()}
@@ -83,7 +83,7 @@ def _decimal(number: str) -> str:
 
 def item_of(text: str) -> dict[str, Any]:
     """The item of `{Item:{...}}`. Raises WrongRow, and Unreadable for what is no Ion."""
-    members = _Parser(text).row()
+    members = Parser(text).row()
     item: Item | None = dict(members).get("Item", {}).get("M")
     if item is None:
         raise WrongRow(f"Each row must be one {{Item:{{...}}}}, not {shown(text)}")
@@ -93,7 +93,12 @@ def item_of(text: str) -> dict[str, Any]:
     return item
 
 
-class _Parser:
+class Parser:
+    """Reads what an import takes. `ion_records.py` takes less."""
+
+    levels_max = NESTING_LEVELS_MAX
+    wrong_type: type[Exception] = WrongRow
+
     def __init__(self, text: str) -> None:
         self._tokens = (found[1] for found in _TOKEN.finditer(text))
         self._next = next(self._tokens, "")
@@ -105,12 +110,12 @@ class _Parser:
 
     def value(self, depth: int) -> AttributeValue:
         self._count()
-        if depth > NESTING_LEVELS_MAX:
+        if depth > self.levels_max:
             raise WrongRow("Nesting Levels have exceeded supported limits")
         token, kind = self._take(), None
         while self._next == "::":
             self._count()
-            kind = _SETS.get(token.strip("'"), kind)
+            kind = self._set_kind(token.strip("'"), kind)
             self._take()
             token = self._take()
         if token == "[":
@@ -120,11 +125,20 @@ class _Parser:
             if all(kind[0] in each for each in elements):
                 return {kind: [each[kind[0]] for each in elements]}
         if kind is not None:
-            raise WrongRow(f"$dynamodb_{kind} must be a list of values of the type {kind[0]}")
+            raise self.wrong_type(
+                f"$dynamodb_{kind} must be a list of values of the type {kind[0]}"
+            )
         if token == "{":
             return {"M": {self._name(): self.value(depth + 1) for _ in self._until("}")}}
         if len(token) > 1 and token.startswith(('"', "'''")):
             return {"S": self._string(token)}
+        return self._scalar(token)
+
+    def _set_kind(self, annotation: str, kind: str | None) -> str | None:
+        """`kind` is what earlier annotations of the value have said."""
+        return SETS.get(annotation, kind)
+
+    def _scalar(self, token: str) -> AttributeValue:
         return _scalar(token)
 
     def _count(self) -> None:

@@ -44,9 +44,14 @@ class JsonRows:
         self._text.add(rest)
 
 
-def _item(line: str) -> dict[str, Any]:
-    if len(line) > ROW_TOKENS_MAX and not json_tokens.at_most(line.encode(), ROW_TOKENS_MAX):
+def check_tokens(text: str) -> None:
+    """Raises WrongRow for what would take too much memory to parse."""
+    if len(text) > ROW_TOKENS_MAX and not json_tokens.at_most(text.encode(), ROW_TOKENS_MAX):
         raise WrongRow(TOO_MANY_VALUES)
+
+
+def _item(line: str) -> dict[str, Any]:
+    check_tokens(line)
     try:
         row = orjson.loads(line)
     except orjson.JSONDecodeError as error:
@@ -55,12 +60,12 @@ def _item(line: str) -> dict[str, Any]:
     if not isinstance(item, dict):
         raise WrongRow(f"{_FORM}, not {shown(line)}")
     check_only_item(row)
-    if line.count('"Item"') > 1 and _count_members(line) > 1:
+    if line.count('"Item"') > 1 and count_members(line) > 1:
         raise WrongRow(ITEM_TWICE)
     return item
 
 
-def _count_members(line: str) -> int:
+def count_members(line: str) -> int:
     """orjson keeps the last of two members with one name."""
     try:
         count: int = json.loads(line, object_pairs_hook=len, parse_int=str)

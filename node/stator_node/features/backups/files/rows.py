@@ -13,6 +13,7 @@ ROW_CHARACTERS_MAX: Final = 4 << 20  # 400 KB take up to 3.7 million with types 
 ROW_TOKENS_MAX: Final = HttpLimits().body_tokens_max
 TOO_MANY_VALUES: Final = "The row has more values than an item can hold"
 ITEM_TWICE: Final = "The row has Item twice. Give each item a row of its own"
+CUT_OFF: Final = "Unexpected end of item"
 TOO_LONG: Final = "Item size has exceeded the maximum allowed size"
 
 

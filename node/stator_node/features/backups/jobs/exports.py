@@ -30,8 +30,9 @@ from stator_node.features.backups.jobs.jobs import Job, in_turn, with_retries
 from stator_node.features.backups.jobs.table_loader import shares_for
 from stator_node.features.backups.jobs.tasks import Step
 from stator_node.features.backups.jobs.transfers import TransferFailed, described
-from stator_node.features.backups.jobs.workers import Task, side_by_side
+from stator_node.features.backups.jobs.workers import Task
 from stator_node.interfaces import Caller
+from stator_node.pending import side_by_side
 
 KIND: Final = "export"
 EXPORTS_MAX: Final = 300
@@ -113,10 +114,7 @@ class Exports:
     async def _write(self, job: Job) -> Members:
         context, shown = self._context, described(job)
         if "S3SseKmsKeyId" in shown:
-            raise TransferFailed(
-                "KmsNotFoundException",
-                "Stator has no key service: leave S3SseKmsKeyId out, and set the key on the bucket",
-            )
+            raise TransferFailed(*transfers.KEY_SERVICE)
 
         files, put = ExportFiles(shown), partial(export_task.put, context.store, job)
         await put(files.started, b"")

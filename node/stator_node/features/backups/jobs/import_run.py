@@ -8,19 +8,22 @@ from __future__ import annotations
 
 import asyncio
 import logging
+from collections.abc import Iterable
 from dataclasses import asdict, dataclass
 from functools import partial
 from typing import Any, Final
 
 import orjson
 
+from stator_core.features.access.authorization.requester import Requester
 from stator_core.model.tables.table import Table, to_json
 from stator_node.engine.object_store.bucket import AccessRefused, Listed, StoreFailed
 from stator_node.features.backups.jobs.context import BackupContext
 from stator_node.features.backups.jobs.jobs import Job
 from stator_node.features.backups.jobs.tasks import Step
 from stator_node.features.backups.jobs.transfers import TransferFailed, check_allowed, requester_of
-from stator_node.features.backups.jobs.workers import Task, side_by_side
+from stator_node.features.backups.jobs.workers import Task
+from stator_node.pending import side_by_side
 
 logger = logging.getLogger(__name__)
 
@@ -63,6 +66,14 @@ def first_names(objects: list[Listed], shares: int) -> list[str]:
     return firsts
 
 
+async def authorize_reading(requester: Requester, bucket: str, names: Iterable[str]) -> None:
+    """Raises TransferFailed."""
+    for number, name in enumerate(names, 1):
+        check_allowed(requester.refusal("GetObject", bucket, name))
+        if number % AUTHORIZED_IN_A_TURN == 0:
+            await asyncio.sleep(0)
+
+
 class ImportRun:
     """Raises TransferFailed, StoreFailed and StorageFailed."""
 
@@ -81,10 +92,8 @@ class ImportRun:
         count = self._context.filling.divide(self._job, size=sum(each.size for each in found))
         self._shares = self._shares or [*map(Progress, first_names(found, count))]
         remaining = [self._remaining(found, share) for share in range(len(self._shares))]
-        for number, each in enumerate((each for some in remaining for each in some), 1):
-            check_allowed(self._requester.refusal("GetObject", self._source["S3Bucket"], each.name))
-            if number % AUTHORIZED_IN_A_TURN == 0:
-                await asyncio.sleep(0)
+        names = (each.name for some in remaining for each in some)
+        await authorize_reading(self._requester, self._source["S3Bucket"], names)
         await side_by_side(self._read(*each) for each in enumerate(remaining))
 
     async def _listed(self) -> list[Listed]:

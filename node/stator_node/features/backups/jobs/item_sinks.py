@@ -1,24 +1,34 @@
-"""Writes the items of a restore or import to the new table: locally, or at a cluster's leaders.
+"""Writes the items of a restore, import or bulk put: locally, or at a cluster's leaders.
 
     LOAD         a batch of `backups/bulk.py`
     FILL         a JSON list of items: for nodes of releases, and from their supervisors
     IS_INDEXED   a hash, in hexadecimal. Answer: where its partition ends, if the global indexes
                  have all of it; else nothing
+    BULK_PUT     a request of `bulk_put/writes.py`
 
-`jobs/fill_requests.py` answers them. Invariant: a batch that is written twice does no harm.
+`jobs/fill_requests.py` answers the first three, and `jobs/bulk_requests.py` the last. Invariant: a
+batch that is written to a new table twice does no harm.
 """
 
 from __future__ import annotations
 
+import asyncio
 from bisect import bisect_left
-from collections.abc import Callable, Iterator, Sequence
-from typing import Protocol
+from collections.abc import Awaitable, Callable, Iterator, Sequence
+from functools import partial
+from typing import Any, Protocol, TypeVar
 
 import orjson
 
-from stator_core.errors import ServiceUnavailable
+from stator_core.errors import (
+    ResourceNotFoundException,
+    ServiceUnavailable,
+    TransactionConflictException,
+)
 from stator_core.features.backups import bulk
 from stator_core.features.backups.bulk import SizedItem
+from stator_core.features.backups.bulk_put import writes as bulk_writes
+from stator_core.features.backups.bulk_put.writes import Outcome, Put
 from stator_core.model.keys.key_format import HASH_SPACE, hash_of
 from stator_core.model.tables.table import Table
 from stator_core.model.values.item import Item, item_size
@@ -26,14 +36,20 @@ from stator_core.requests.items.put_item import PutItem
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.cluster.partition_call import PartitionCalls, Scattered
 from stator_node.engine.commit.replica import Replica
+from stator_node.engine.transactions.staging import run_step
 from stator_node.features.backups.archive.changed_items import SPARED_MEBIBYTES
-from stator_node.pending import Pending, then, wait
+from stator_node.pending import Pending, side_by_side, then, wait
 
 TASKS = "tasks"  # in the report of every node that answers TASK and LOAD
+BULK_PUTS = "bulk_puts"  # likewise, BULK_PUT
+LOCKED = "a transaction holds one of the items"
+
+Keyed = TypeVar("Keyed", SizedItem, Put)
+Retried = Callable[[Callable[[], Awaitable[Any]]], Awaitable[Any]]  # as `jobs.with_retries`
 
 
 class ItemSink(Protocol):
-    """Both raise DynamoDBError."""
+    """All raise DynamoDBError."""
 
     async def write(self, table: Table, items: Sequence[SizedItem]) -> None:
         """Durable on return. The keys are in order, and of any one table."""
@@ -41,9 +57,15 @@ class ItemSink(Protocol):
     async def is_indexed(self, table: Table) -> bool:
         """Whether the global indexes have all that was written."""
 
+    async def put(self, table: Table, puts: Sequence[Put], retried: Retried) -> list[Outcome]:
+        """To a table in use, durable on return. Only a part that has failed is `retried`."""
+
 
 class LocalSink:
-    def __init__(self, replica: Replica, free_bytes: Callable[[], int]) -> None:
+    def __init__(
+        self, replica: Replica, free_bytes: Callable[[], int], serving: Callable[[str], Table]
+    ) -> None:
+        self._serving = serving
         self._free_bytes = free_bytes
         self._replica = replica
 
@@ -53,6 +75,18 @@ class LocalSink:
 
     async def is_indexed(self, table: Table) -> bool:
         return True  # One process writes the entries with their item.
+
+    async def put(self, table: Table, puts: Sequence[Put], retried: Retried) -> list[Outcome]:
+        outcomes: list[Outcome] = []
+        while len(outcomes) < len(puts):
+            outcomes += await retried(partial(self._put_some, table, puts[len(outcomes) :]))
+        return outcomes
+
+    async def _put_some(self, table: Table, puts: Sequence[Put]) -> list[Outcome]:
+        check_disk_space(self._free_bytes())
+        if (present := self._serving(table.name)).identifier != table.identifier:
+            raise ResourceNotFoundException("Requested resource not found")
+        return bulk_writes.outcomes_of(await wait(put_in_use(self._replica, present, puts)))
 
 
 class ClusterSink:
@@ -67,7 +101,38 @@ class ClusterSink:
             except Scattered:
                 await self.write(table, part)
 
-    def _parts(self, table: Table, items: Sequence[SizedItem]) -> Iterator[Sequence[SizedItem]]:
+    async def put(self, table: Table, puts: Sequence[Put], retried: Retried) -> list[Outcome]:
+        order = sorted(range(len(puts)), key=lambda number: puts[number].key)
+        parts = self._parts(table, [puts[number] for number in order])
+        told = await side_by_side(self._put_part(table, part, retried) for part in parts)
+        outcomes = dict(zip(order, (each for some in told for each in some), strict=True))
+        return [outcomes[number] for number in range(len(puts))]
+
+    async def _put_part(self, table: Table, part: Sequence[Put], retried: Retried) -> list[Outcome]:
+        outcomes: list[Outcome] = []
+        while rest := part[len(outcomes) :]:
+            try:
+                outcomes += await retried(partial(self._put_some, table, rest))
+            except Scattered:
+                await asyncio.sleep(0)
+                outcomes += await self.put(table, rest, retried)
+            except TransactionConflictException:  # Nothing was begun. One half may meet no lock.
+                outcomes += await self._put_part(table, rest[: len(rest) // 2], retried)
+        return outcomes
+
+    async def _put_some(self, table: Table, puts: Sequence[Put]) -> list[Outcome]:
+        calls, places = self._partition_calls, (_place(puts[0]), _place(puts[-1]))
+        sent = calls.send(
+            table.identifier, places, OperationCode.BULK_PUT, bulk_writes.encode(puts)
+        )
+        try:
+            return bulk_writes.outcomes_of(await wait(sent))
+        except TransactionConflictException:
+            if len(puts) > 1:
+                raise
+            raise ServiceUnavailable(LOCKED) from None
+
+    def _parts(self, table: Table, items: Sequence[Keyed]) -> Iterator[Sequence[Keyed]]:
         """By the partitions that seem to hold them."""
         while items:
             partition = self._partition_calls.view.partition_of(table.identifier, _place(items[0]))
@@ -116,5 +181,10 @@ def put_all(replica: Replica, table: Table, items: list[Item]) -> Pending[bytes]
     return then(replica.write_all(puts, is_free=True), lambda _: b"")
 
 
-def _place(item: SizedItem) -> int:
+def put_in_use(replica: Replica, table: Table, puts: Sequence[Put]) -> Pending[bytes]:
+    """The answer of `bulk_put/writes.py`. Raises, or fails with, DynamoDBError."""
+    return run_step(replica, (table,), partial(bulk_writes.write, table, puts, replica.stage))
+
+
+def _place(item: SizedItem | Put) -> int:
     return hash_of(item[0])

@@ -6,6 +6,7 @@ Tools describe a table's recovery, and switch it off, without being asked to. Th
 from __future__ import annotations
 
 from stator_core.errors import ValidationException
+from stator_core.features.backups.bulk_put.requests import list_operations
 from stator_core.features.backups.requests import list_backups, recovery
 from stator_core.features.backups.requests.members import source_table
 from stator_core.features.backups.transfers import lookups
@@ -21,6 +22,8 @@ async def answer(catalog: Catalog, operation: str, body: Members, caller: Caller
         return lookups.list_exports(body, (), catalog.tables, caller.account)
     if operation == "ListImports":
         return lookups.list_imports(body, (), caller.account)
+    if operation == "ListBulkOperations":
+        return list_operations(body, ())
     if operation == "ListBackups":
         return list_backups.answer(body, (), caller.account, caller.region)
     is_off = operation == "UpdateContinuousBackups" and not recovery.parse_update(body)[1]

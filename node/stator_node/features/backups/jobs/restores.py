@@ -34,8 +34,9 @@ from stator_node.features.backups.jobs.other_regions import RemoteSources
 from stator_node.features.backups.jobs.sources import Source, Sources, of_backup
 from stator_node.features.backups.jobs.table_backups import TableBackups
 from stator_node.features.backups.jobs.tasks import Step
-from stator_node.features.backups.jobs.workers import Task, side_by_side
+from stator_node.features.backups.jobs.workers import Task
 from stator_node.interfaces import Caller
+from stator_node.pending import side_by_side
 
 logger = logging.getLogger(__name__)
 

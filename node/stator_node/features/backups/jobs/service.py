@@ -23,6 +23,7 @@ from stator_node.engine.tables.lifecycle import TableLifecycle
 from stator_node.features.backups.archive.interface import ArchiveInterface
 from stator_node.features.backups.archive.pool_records import ControlRecords
 from stator_node.features.backups.jobs import no_archive
+from stator_node.features.backups.jobs.bulk_puts import BulkPuts
 from stator_node.features.backups.jobs.context import BackupContext, Members, Operation
 from stator_node.features.backups.jobs.exports import Exports
 from stator_node.features.backups.jobs.imports import Imports
@@ -86,7 +87,8 @@ class BackupService:
         }
         if archive_manager is not None and store is not None:
             reader = reader_of(store, scratch, records)
-            own = TaskRunner(TaskContext(store, reader, sink, pace or Pace()), WORKS)
+            pace = pace or Pace()
+            own = TaskRunner(TaskContext(store, reader, sink, pace, pace), WORKS)
             workers = Workers(own, view)
             working = self.jobs, TableLoader(catalog, lifecycle, sink, workers), workers
             self._register(
@@ -102,6 +104,7 @@ class BackupService:
         self._operations |= StatorOperations(context, backups, restores).operations()
         exports = Exports(context)
         self._operations |= exports.operations() | Imports(context).operations()
+        self._operations |= BulkPuts(context).operations()
         self._chores += (context.jobs.end_overdue, backups.end_overdue)
         self._chores += (backups.expire, restores.release_ended, exports.release_orphans)
         rehearsals = Rehearsals(context, restores, self._scan)

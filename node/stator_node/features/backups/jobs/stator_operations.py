@@ -12,7 +12,7 @@ from stator_core.errors import (
 )
 from stator_core.features.backups.requests import backup, recovery, restore
 from stator_core.features.backups.requests.members import invalid, only
-from stator_core.requests.members.constraints import Violations, table_name_of
+from stator_core.requests.members.constraints import Violations
 from stator_core.requests.members.shapes import BOOLEAN, STRING, Structure, check
 from stator_core.requests.tables.members import read_table_name
 from stator_node.features.backups.jobs.context import BackupContext, Members, Operation
@@ -182,7 +182,7 @@ def _running(job: Job) -> Members:
     if "instant" in job.facts:
         name, identifier = "*", job.name
     elif "shown" in job.facts:
-        name, identifier = table_name_of(job.facts["shown"]["TableArn"]), job.name
+        name, identifier = job.name.split("/")[1], job.name
     else:
         name = identifier = job.facts.get("source") or job.facts["told"]["TargetTableName"]
     shown = {"Kind": job.kind, "Id": identifier, "TableName": name, "StartTime": job.started}

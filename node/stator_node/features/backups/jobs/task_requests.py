@@ -19,7 +19,7 @@ from stator_node.engine.storage_node.node import Node
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.server import Request
 from stator_node.features.backups.archive.reader import Reader
-from stator_node.features.backups.jobs import export_task, import_task, restore_task
+from stator_node.features.backups.jobs import bulk_task, export_task, import_task, restore_task
 from stator_node.features.backups.jobs.item_sinks import TASKS, ClusterSink
 from stator_node.features.backups.jobs.pace import Pace
 from stator_node.features.backups.jobs.tasks import Json, TaskContext, TaskRunner
@@ -29,7 +29,12 @@ from stator_node.pending import Tasks, when_cancelled
 logger = logging.getLogger(__name__)
 
 SCRATCH = "archive-scratch"  # in the data folder; emptied at every start
-WORKS = {"restore": restore_task.steps, "export": export_task.steps, "import": import_task.steps}
+WORKS = {
+    "restore": restore_task.steps,
+    "export": export_task.steps,
+    "import": import_task.steps,
+    "bulk": bulk_task.steps,
+}
 
 
 def reader_of(store: Store, scratch: Path | None, beside: ItemStore) -> Reader:
@@ -53,7 +58,8 @@ def _served(host: PartitionHost) -> float:
 def register(node: Node, store: Store, folder: Path | None) -> None:
     reader = reader_of(store, folder and folder / SCRATCH, node.host.store)
     sink, pace = ClusterSink(node.partition_calls), Pace(partial(_served, node.host))
-    runner, answering = TaskRunner(TaskContext(store, reader, sink, pace), WORKS), Tasks()
+    context = TaskContext(store, reader, sink, pace, Pace(node.host.meters.consumed))
+    runner, answering = TaskRunner(context, WORKS), Tasks()
 
     async def answer(request: Request) -> None:
         asked = orjson.loads(request.body)

@@ -1,4 +1,4 @@
-"""Runs tasks: the shares of restores, exports and imports that one process works on.
+"""Runs tasks: the shares of restores, exports, imports and bulk puts that one process works on.
 
 A task goes step by step, and each step is asked for with the progress of the one before:
 
@@ -37,6 +37,7 @@ class TaskContext:
     reader: Reader
     sink: ItemSink
     pace: Pace
+    live_pace: Pace  # for writes to a table in use, which it must not take for those of clients
 
 
 class Step(NamedTuple):

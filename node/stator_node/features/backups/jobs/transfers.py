@@ -1,4 +1,4 @@
-"""What the jobs of exports and imports share. Each is named by its ARN, and has these facts:
+"""What the jobs of exports, imports and bulk puts share. Each is named by its ARN, and has facts:
 
 shown       its description as it began
 outcome     what its end adds. Saved before it lets go of its retained point or its table
@@ -17,6 +17,7 @@ from stator_node.engine.object_store.bucket import (
     AccessRefused,
     NoSuchBucket,
     NoSuchObject,
+    ObjectChanged,
     RequestRefused,
 )
 from stator_node.features.backups.jobs.context import Members
@@ -31,6 +32,10 @@ from stator_node.features.backups.jobs.jobs import (
 
 TOKEN_SECONDS: Final = 8 * 3600
 WORKING_AT_ONCE: Final = 2  # of each kind. Others wait, and hold no memory meanwhile.
+KEY_SERVICE: Final = (
+    "KmsNotFoundException",
+    "Stator has no key service: leave S3SseKmsKeyId out, and set the key on the bucket",
+)
 _CODES: Final = {CANCELLED: "Cancelled", OVERDUE: "TimedOut"}
 
 
@@ -55,6 +60,8 @@ def asking_a_clients_bucket() -> Iterator[None]:
         raise TransferFailed("S3AccessDenied", str(error)) from None
     except NoSuchObject as error:
         raise TransferFailed("S3NoSuchKey", str(error)) from None
+    except ObjectChanged as error:
+        raise TransferFailed("S3ObjectChanged", str(error)) from None
     except RequestRefused as error:
         raise TransferFailed("S3RequestRefused", str(error)) from None
 
@@ -79,17 +86,24 @@ def cancel(jobs: Jobs, job: Job, *, is_too_late: bool) -> None:
     jobs.cancel(job)
 
 
-def described(job: Job) -> Members:
+def shown_now(job: Job) -> Members:
     """DynamoDB has no member for why one waits, and SDKs drop others: FailureMessage says it."""
-    shown, status = dict(job.facts["shown"]), "IN_PROGRESS"
+    shown = dict(job.facts["shown"])
     if job.ended is not None:
         shown |= {"EndTime": job.ended, **job.facts.get("outcome", {})}
         if job.failure is not None:
             code = _CODES.get(job.failure.partition(":")[0], "InternalServerError")
             shown |= {"FailureCode": code, "FailureMessage": job.failure}
-        status = "FAILED" if "FailureCode" in shown else "COMPLETED"
     elif job.failure is None and job.waits_for not in (None, FOR_TURN, FOR_ARCHIVE):
         shown["FailureMessage"] = f"Waiting: {job.waits_for}"
+    return shown
+
+
+def described(job: Job) -> Members:
+    """Of an export or an import."""
+    shown, status = shown_now(job), "IN_PROGRESS"
+    if job.ended is not None:
+        status = "FAILED" if "FailureCode" in shown else "COMPLETED"
     if job.kind == "import" and job.failure == CANCELLED:  # An export has no such states.
         status = "CANCELLING" if job.ended is None else "CANCELLED"
     return {f"{job.kind.title()}Arn": job.name, f"{job.kind.title()}Status": status, **shown}

@@ -10,9 +10,8 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections import Counter
-from collections.abc import Awaitable, Callable, Coroutine, Iterable
+from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
-from typing import Any
 
 import orjson
 
@@ -47,16 +46,6 @@ class Task:
     fills: int | None = None
     place: int | None = None
     reader: Reader | None = None
-
-
-async def side_by_side(works: Iterable[Coroutine[Any, Any, None]]) -> None:
-    """The first error ends them all."""
-    try:
-        async with asyncio.TaskGroup() as group:
-            for work in works:
-                group.create_task(work)
-    except ExceptionGroup as errors:
-        raise errors.exceptions[0] from None
 
 
 class Workers:

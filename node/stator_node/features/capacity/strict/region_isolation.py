@@ -29,6 +29,7 @@ LISTS: Final = {
     "ListBackups": ("BackupSummaries", "BackupArn"),
     "ListExports": ("ExportSummaries", "ExportArn"),
     "ListImports": ("ImportSummaryList", "ImportArn"),
+    "ListBulkOperations": ("BulkOperationsSummaryList", "BulkOperationArn"),
     "ListContributorInsights": ("ContributorInsightsSummaries", "TableName"),
     **{
         f"{SCALING}:Describe{what}": (what, "ResourceId")

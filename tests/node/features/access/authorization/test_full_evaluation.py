@@ -15,7 +15,7 @@ from stator_core.errors import AccessDeniedException, InvalidSignatureException
 from stator_core.features.access.authorization.operations import READERS
 from stator_core.features.access.authorization.required import ON_ITEMS
 from stator_node.client import Client
-from support import blackbox
+from support import blackbox, bulk_putting
 from support.access_policies import allow, deny, document, only_keys
 from support.metrics_page import scraped
 from support.service_clients import client_of
@@ -194,6 +194,11 @@ IMPORT = {
     "InputFormat": "CSV",
     "TableCreationParameters": create_body(**ON),
 }
+BULK_PUT = bulk_putting.request(**ON)
+FILES_OF_BULK_PUT = [
+    ("s3:GetObject", "arn:aws:s3:::files/in/*"),
+    ("s3:PutObject", "arn:aws:s3:::files/out/AWSDynamoDB/BulkOperation/*"),
+]
 HARMLESS = document(deny("dynamodb:CreateGlobalTable", Principal="*"))
 LEGACY, FAR = {"GlobalTableName": "Users"}, {"RegionName": "eu-west-1"}
 RECOVERY = {"PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": False}}
@@ -279,6 +284,10 @@ ROWS = [
     row("DescribeExport", {"ExportArn": f"{T}/export/{ID}"}, f"{T}/export/{ID}"),
     row("DescribeImport", {"ImportArn": f"{T}/import/{ID}"}, f"{T}/import/{ID}"),
     row("ImportTable", IMPORT, T, ("s3:GetObject", "arn:aws:s3:::bucket/*")),
+    row("StartBulkPutItems", BULK_PUT, T, *FILES_OF_BULK_PUT),
+    row("DescribeBulkOperation", {"BulkOperationArn": f"{T}/bulk/{ID}"}, T),
+    row("CancelBulkOperation", {"BulkOperationArn": f"{T}/bulk/{ID}"}, T),
+    row("ListBulkOperations", {}, "*"),
     row("ListExports", {"TableArn": T}, T),
     row("ListImports", {}, "*"),
     ("StatorCreateBackup", {**GONE, "BackupName": "one"}, [("CreateBackup", NOWHERE)]),
@@ -354,6 +363,24 @@ def test_a_request_is_served_with_its_needs_and_refused_without_one(
 def test_who_may_do_all_to_tables_cannot_bring_an_account_along(world: World) -> None:
     world.grant(allow("dynamodb:*", "*"))
     assert "iam:CreateUser on resource: *" in refusal(world.call, "StatorRestoreAll", {})
+
+
+def test_a_bulk_put_passes_no_deny_of_put_item_and_no_limit_on_keys(world: World) -> None:
+    def refused(*statements: Any, **output: Any) -> str | None:
+        world.grant(allow("s3:*"), *statements)
+        return refusal(world.call, "StartBulkPutItems", bulk_putting.request((), output, **ON))
+
+    start, put = allow("dynamodb:StartBulkPutItems", T), "dynamodb:PutItem"
+    secret = {"ForAnyValue:StringEquals": {"dynamodb:Attributes": ["secret"]}}
+    bobs = {"StringEquals": {"aws:username": "bob"}}
+    no_old = deny(put, Condition={"StringEquals": {"dynamodb:ReturnValues": "ALL_OLD"}})
+    assert "PutItem on resource" in refused(start, deny(put, T))
+    assert "limit keys" in refused(start, deny(put, T, Condition=secret))
+    assert "limit keys" in refused(allow("dynamodb:*", T, Condition=only_keys("ann")))
+    assert "explicit deny" in refused(start, no_old)
+    assert refused(start, no_old, OutputType=["ERROR"]) is None
+    assert refused(start, deny(put, NEW, Condition=secret)) is None
+    assert refused(start, deny(put, T, Condition=secret | bobs)) is None
 
 
 OWN = only_keys("${aws:username}")

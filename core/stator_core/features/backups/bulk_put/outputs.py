@@ -1,0 +1,87 @@
+"""What a bulk put tells: its rows of errors and failed conditions, its manifest and its usage.
+
+The names and members are DynamoDB's (captured 2026-10).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Final, NamedTuple
+
+import orjson
+
+from stator_core.features.backups.bulk_put.requests import CONDITION_CHECK_FAILURE, ERROR
+from stator_core.features.backups.bulk_put.writes import TABLE, Outcome
+from stator_core.features.backups.transfers.members import Members
+
+REMAINDER: Final = "Remainder of the file will not be processed"
+FULLY_PROCESSED: Final = "FULLY_PROCESSED"
+PARTIALLY_PROCESSED: Final = "PARTIALLY_PROCESSED"
+NOT_PROCESSED: Final = "NOT_PROCESSED"
+NOT_AVAILABLE: Final = "NOT_AVAILABLE"
+_FOLDERS: Final = {ERROR: "errors", CONDITION_CHECK_FAILURE: "condition-check-failures"}
+# The errors whose rows show the item.
+_WITH_IMAGE: Final = ("Missing the key", "for Index Key", "secondary index key", "Nesting Levels")
+
+
+def folder_of(output: Members) -> str:
+    """Where all bulk operations with this OutputS3Configuration write."""
+    prefix = output.get("S3KeyPrefix", "").removesuffix("/")
+    return f"{prefix}/" * bool(prefix) + "AWSDynamoDB/BulkOperation/"
+
+
+class Names(NamedTuple):
+    """Of one operation's objects."""
+
+    beginning: str
+
+    @classmethod
+    def of(cls, output: Members, arn: str) -> Names:
+        return cls(f"{folder_of(output)}{arn.split(':')[4]}:{arn.rpartition('/')[2]}")
+
+    @property
+    def manifest(self) -> str:
+        return f"{self.beginning}/manifest-files.json"
+
+    def rows(self, share: int, output_type: str, number: int) -> str:
+        folder = f"{self.beginning}-{share}/output/{_FOLDERS[output_type]}"
+        return f"{folder}/output-{number:05d}.json.gz"
+
+
+def source_arn(bucket: str, name: str) -> str:
+    return f"arn:aws:s3:::{bucket}/{name}"
+
+
+def row(source: str, index: int | None, item: Any, outcome: Outcome) -> str:
+    """`index` None: the record has stopped its object. `item` None: there is none to show."""
+    location = {"inputSourceArn": source} | ({} if index is None else {"itemIndex": index})
+    told: Members = {"itemLocation": location, "errorMessages": [outcome.fault]}
+    images: Members = {}
+    if item is not None and (
+        not outcome.is_error or any(words in outcome.fault for words in _WITH_IMAGE)
+    ):
+        images["newImage"] = {"Item": item}
+    if outcome.old is not None:
+        images["oldImage"] = {"Item": outcome.old}
+    try:
+        return orjson.dumps(told | images).decode()
+    except orjson.JSONEncodeError:  # It is nested more than a hundred levels deep.
+        return orjson.dumps(told).decode()
+
+
+def manifest_line(source: str, etag: str, status: str, records: int) -> bytes:
+    """The first so many records were processed."""
+    ranges = [[0, records - 1]] if records else []
+    entry = {"inputSourceArn": source, "fileProcessingStatus": status, "processedRanges": ranges}
+    return orjson.dumps(entry | {"etag": etag}) + b"\n"
+
+
+def usage_shown(table_name: str, usage: Mapping[str, int]) -> list[Members]:
+    """BulkOperationUsage."""
+    shown: Members = {"TableName": table_name, "BulkPutBytes": sum(usage.values())}
+    shown[TABLE] = {"BulkPutBytes": usage.get(TABLE, 0)}
+    for part, size in sorted(usage.items()):
+        if part != TABLE:
+            member, index_name = part.split(" ")
+            shown.setdefault(member, {})[index_name] = {"BulkPutBytes": size}
+    return [shown]

@@ -1,0 +1,30 @@
+"""Answers BULK_PUT at the leader of a partition, which minds range and locks as for a client."""
+
+from __future__ import annotations
+
+from stator_core.features.backups.bulk_put import writes
+from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.commit.replica import Replica
+from stator_node.engine.operations.fence import Fence
+from stator_node.engine.operations.items import Answer
+from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.storage_node.item_requests import served_table
+from stator_node.engine.storage_node.node import Node
+from stator_node.engine.storage_node.partition_requests import OfBytes, RequestKinds
+from stator_node.features.backups.jobs.item_sinks import BULK_PUTS, check_disk_space, put_in_use
+
+
+def register(node: Node) -> None:
+    def of(hosted: HostedPartition, replica: Replica, fence: Fence) -> dict[int, OfBytes]:
+        def put(body: bytes) -> Answer:
+            check_disk_space(node.free_bytes())
+            table = served_table(hosted)()
+            puts = writes.decode(table, body)
+            fence.check_all([each.key for each in puts])
+            return put_in_use(replica, table, puts)
+
+        return {OperationCode.BULK_PUT: put}
+
+    codes = (OperationCode.BULK_PUT,)
+    node.items.register(RequestKinds(of, writes=codes, in_steps=codes))
+    node.requests.reported[BULK_PUTS] = lambda: 1

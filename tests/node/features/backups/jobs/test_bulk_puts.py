@@ -1,0 +1,201 @@
+"""The four operations of bulk puts, and how a job ends."""
+
+import asyncio
+import hashlib
+import json
+
+from stator_node.engine.object_store.bucket import StoreFailed
+from stator_node.features.backups.jobs import jobs
+from support.bulk_putting import (
+    BOTH,
+    SLOW,
+    SOURCE,
+    TABLE,
+    boat,
+    boats,
+    counts,
+    fail_at,
+    lines,
+    request,
+    with_boats,
+)
+from support.one_node import ACCOUNT
+
+
+def test_it_is_described_at_once_and_with_its_counts_at_the_end():
+    @with_boats
+    async def _(bulk):
+        content, table = boats(range(3)), bulk.tables["boats"]
+        bulk.bucket.objects["in/a"] = content
+        await bulk.call("PutItem", TableName="boats", Item=boat(0, colour="red"))
+        asked = request(ClientToken="t" * 1000, MaxWriteRequestUnits=2000)
+        begun = await bulk.start(**asked | {"TableName": table.arn})
+        done = await bulk.ended()
+
+        del asked["TableName"]
+        assert begun == asked | {
+            "BulkOperationArn": bulk.arn,
+            "BulkOperationStatus": "IN_PROGRESS",
+            "TableDetails": [{"TableName": "boats", "TableId": table.table_id}],
+            "PerformanceTier": "STANDARD",
+            "StartTime": begun["StartTime"],
+        }
+        assert done.pop("EndTime") >= begun["StartTime"]
+        assert done == begun | {
+            "BulkOperationStatus": "COMPLETED",
+            "ProcessedItemCount": 3,
+            "FailedItemCount": 0,
+            "ProcessedInputBytes": len(content),
+            "TotalInputBytes": len(content),
+            "BulkOperationUsage": [
+                {
+                    "TableName": "boats",
+                    "BulkPutBytes": 6144,
+                    "Table": {"BulkPutBytes": 3072},
+                    "GlobalSecondaryIndexes": {"by-port": {"BulkPutBytes": 3072}},
+                }
+            ],
+        }
+        assert await bulk.items() == [boat(n, port="Kiel") for n in range(3)]
+        name = f"out/AWSDynamoDB/BulkOperation/{ACCOUNT}:{bulk.arn.rpartition('/')[2]}"
+        assert {name: json.loads(text) for name, text in bulk.outputs().items()} == {
+            f"{name}/manifest-files.json": {
+                "inputSourceArn": SOURCE,
+                "fileProcessingStatus": "FULLY_PROCESSED",
+                "processedRanges": [[0, 2]],
+                "etag": hashlib.md5(content).hexdigest(),
+            }
+        }
+
+
+def test_a_table_must_be_there_and_have_no_other_work():
+    @with_boats
+    async def _(bulk):
+        refusal = lambda **more: bulk.refusal("StartBulkPutItems", **request(**more))
+        await bulk.call("CreateTable", **TABLE | {"TableName": "new"})
+        for name in ("new", "none"):
+            said = await refusal(TableName=name)
+            assert said.startswith("ResourceNotFoundException") and "not found" in said
+
+        bulk.bucket.objects["in/a"] = boats(range(50))
+        first, second = await asyncio.gather(bulk.start(), refusal())
+        assert first["BulkOperationStatus"] == "IN_PROGRESS"
+        assert second.startswith("ResourceInUse") and "Table has ongoing bulk operations" in second
+        await bulk.ended()
+        assert counts(await bulk.put({})) == ("COMPLETED", 50, 0)
+
+        index = TABLE["GlobalSecondaryIndexes"][0] | {"IndexName": "later"}
+        await bulk.call(
+            "UpdateTable",
+            TableName="boats",
+            AttributeDefinitions=TABLE["AttributeDefinitions"],
+            GlobalSecondaryIndexUpdates=[{"Create": index}],
+        )
+        said = await refusal()
+        assert said.startswith("ResourceInUseException") and "ongoing index operations" in said
+
+
+def test_a_token_names_its_operation_for_eight_hours():
+    @with_boats
+    async def _(bulk):
+        missing = {"S3Bucket": "missing"}
+        failed = await bulk.put({}, missing, ClientToken="t")
+        await bulk.restart()
+        spelled_out = missing | {"InputCompressionType": "NONE", "S3BucketOwner": ACCOUNT}
+        again = {"ClientToken": "t", "PerformanceTier": "STANDARD"}
+        assert await bulk.start(spelled_out, {"OutputType": BOTH[::-1]}, **again) == failed
+        other = await bulk.refusal("StartBulkPutItems", **request(ClientToken="t"))
+        assert other.startswith("IdempotentParameterMismatchException")
+        assert counts(await bulk.put({}, ClientToken="T")) == ("COMPLETED", 0, 0)
+
+        bulk.process.backups.jobs.of("bulk")[0].started -= 8 * 3600
+        assert counts(await bulk.put({}, ClientToken="t")) == ("COMPLETED", 0, 0)
+
+
+def test_what_was_written_before_a_cancellation_stays_and_is_in_the_manifest():
+    @with_boats
+    async def _(bulk):
+        bulk.bucket.objects |= {"in/a": boats(range(3000)), "in/b": boats(["later"])}
+        await bulk.start(**SLOW, ClientToken="t")
+        await bulk.begun()
+        named = {"BulkOperationArn": bulk.arn}
+        (running,) = (await bulk.call("StatorDescribeArchive"))["Jobs"]
+        assert (running["Kind"], running["Id"], running["TableName"]) == ("bulk", bulk.arn, "boats")
+        for _ in range(2):
+            answer = await bulk.call("CancelBulkOperation", **named)
+            assert answer == named | {"BulkOperationStatus": "CANCELLING"}
+        assert (await bulk.shown())["BulkOperationStatus"] == "CANCELLING"
+        done = await bulk.ended()
+
+        written = len(await bulk.items())
+        assert counts(done) == ("CANCELLED", written, 0) and 0 < written < 3000
+        assert done["FailureCode"] == "RequestCancelled"
+        assert done["FailureMessage"] == "The request was cancelled"
+        assert bulk.manifest() == {
+            "in/a": ("PARTIALLY_PROCESSED", [[0, written - 1]]),
+            "in/b": ("NOT_PROCESSED", []),
+        }
+        assert await bulk.start(**SLOW, ClientToken="t") == done
+        await bulk.put({}, {"S3KeyPrefix": "in/b"})
+        said = await bulk.refusal("CancelBulkOperation", BulkOperationArn=bulk.arn)
+        assert "already in terminal state: COMPLETED" in said
+
+
+def test_while_the_store_is_away_it_says_so_and_can_be_cancelled():
+    @with_boats
+    async def _(bulk):
+        fail_at(bulk.bucket, "list", StoreFailed)
+        await bulk.start()
+        await bulk.when(lambda shown: shown.get("FailureMessage") == "Waiting: no")
+        await bulk.call("CancelBulkOperation", BulkOperationArn=bulk.arn)
+        await bulk.restart()
+
+        assert counts(await bulk.ended()) == ("CANCELLED", 0, 0) and not bulk.outputs()
+
+
+def test_it_fails_when_it_has_waited_an_hour_for_its_output(monkeypatch):
+    monkeypatch.setattr(jobs, "WAIT_SECONDS_MAX", 15)
+
+    @with_boats
+    async def _(bulk):
+        fail_at(bulk.bucket, "put", StoreFailed)
+        done = await bulk.put(lines({"Item": {}}))
+        assert (done["BulkOperationStatus"], done["FailureCode"]) == ("FAILED", "TimedOut")
+
+
+def test_the_list_has_the_newest_first_in_pages_for_ninety_days():
+    @with_boats
+    async def _(bulk):
+        await bulk.create(TableName="other")
+        names = "BulkOperationArn", "BulkOperationStatus", "StartTime", "EndTime"
+        all_ = [await bulk.put({}, TableName="other") for _ in range(11)]
+        fail_at(bulk.bucket, "list", StoreFailed)
+        all_.append(await bulk.start())
+        expected = [{name: it[name] for name in names if name in it} for it in reversed(all_)]
+
+        first = await bulk.call("ListBulkOperations")
+        assert first["BulkOperationsSummaryList"] == expected[:10]
+        rest = await bulk.call("ListBulkOperations", NextToken=first["NextToken"], MaxResults=25)
+        assert rest == {"BulkOperationsSummaryList": expected[10:]}
+
+        bulk.process.backups.jobs.of("bulk")[0].ended -= 90 * 86_400
+        bulk.process.backups.jobs.forget_old()
+        for operation in ("DescribeBulkOperation", "CancelBulkOperation"):
+            said = await bulk.refusal(operation, BulkOperationArn=all_[0]["BulkOperationArn"])
+            assert said.startswith("ResourceNotFoundException")
+
+
+def test_a_deleted_table_fails_it_and_its_successor_gets_nothing():
+    @with_boats
+    async def _(bulk):
+        bulk.bucket.objects["in/a"] = boats(range(3000))
+        await bulk.start(**SLOW)
+        await bulk.begun()
+        await bulk.call("DeleteTable", TableName="boats")
+        await bulk.until(lambda: "boats" not in bulk.tables)
+        await bulk.create()
+        done = await bulk.ended()
+
+        assert done["FailureCode"] == "ResourceNotFoundException"
+        assert done["FailureMessage"] == "Table boats was deleted during the bulk operation"
+        assert bulk.manifest()["in/a"][0] == "PARTIALLY_PROCESSED" and not await bulk.items()
