@@ -13,7 +13,7 @@ RUN python3 -m venv --without-pip /opt/stator
 WORKDIR /src
 # The dependencies first: they change less often than the source, and this layer is kept.
 COPY pyproject.toml .
-RUN python3 -c 'import tomllib; project = tomllib.load(open("pyproject.toml", "rb"))["project"]; print(*project["dependencies"], *project["optional-dependencies"]["operator"], sep="\n")' > dependencies.txt \
+RUN python3 -c 'import tomllib; project = tomllib.load(open("pyproject.toml", "rb"))["project"]; print(*project["dependencies"], *project["optional-dependencies"]["operator"], *project["optional-dependencies"]["migrate"], sep="\n")' > dependencies.txt \
     && python3 -m pip --python /opt/stator/bin/python3 install --no-cache-dir -r dependencies.txt
 COPY README.md LICENSE ./
 COPY core core

@@ -139,7 +139,7 @@ fuzz: .venv/installed-fuzz ## coverage-guided fuzzing of the parsers, bounded (S
 	$(BIN)/python tests/fuzz/run.py --seconds $(or $(SECONDS_EACH),30)
 
 # One after the other, also under `make -j`. Each replaces its sections of docs/performance.md.
-BENCHMARKS := headline large-pool peers cluster transactions feeds backups large-restore triggers cache console fixture regions capacity metrics encryption access kubernetes
+BENCHMARKS := headline large-pool peers cluster transactions feeds backups large-restore triggers cache console fixture migrate regions capacity metrics encryption access kubernetes
 .PHONY: $(addprefix bench-,$(BENCHMARKS))
 
 bench: ## run every benchmark, and write docs/performance.md; the last one needs root
@@ -189,6 +189,9 @@ bench-console: setup ## pages of a million items and of 2,500 tables; needs Chro
 
 bench-fixture: setup ## what a test waits for the pytest fixture
 	$(BIN)/python benchmarks/fixture.py
+
+bench-migrate: setup ## the copy beside BatchWriteItem alone, and its memory at two sizes
+	$(BIN)/python benchmarks/migrate.py
 
 bench-regions: setup ## a global table: lag and catching up
 	$(BIN)/python benchmarks/regions.py

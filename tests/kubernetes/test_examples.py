@@ -160,6 +160,14 @@ def test_the_server_takes_the_trigger_with_its_handler_and_a_status(kubectl, nam
     ]
 
 
+def test_the_server_takes_the_job_of_a_migration(kubectl, namespace):
+    how = ("--dry-run=server", "--validate=strict", "--output=json", f"--namespace={namespace}")
+
+    made = json.loads(kubectl("apply", *how, f"--filename={EXAMPLES / 'migration'}"))
+
+    assert made["spec"]["podReplacementPolicy"] == "Failed"
+
+
 def test_the_server_takes_the_cache_and_fills_it_in(kubectl, namespace):
     how = ("--dry-run=server", "--validate=strict", "--output=json", f"--namespace={namespace}")
 

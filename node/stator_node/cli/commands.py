@@ -10,6 +10,7 @@ import argparse
 import sys
 from collections.abc import Callable
 from dataclasses import dataclass
+from importlib.util import find_spec
 from typing import Any
 
 from stator_node.cli import arguments, console_flags
@@ -17,6 +18,7 @@ from stator_node.cli.abbreviations import Parser
 from stator_node.cli.access import arguments as access_arguments
 from stator_node.cli.backups import arguments as archive_arguments
 from stator_node.cli.global_tables import arguments as regions_arguments
+from stator_node.cli.migration import arguments as migration_arguments
 from stator_node.cli.settings import (
     ArchiveSettings,
     ClusterSettings,
@@ -31,6 +33,7 @@ from stator_node.cli.settings import (
 )
 from stator_node.cli.triggers import arguments as triggers_arguments
 from stator_node.cli.usage import arguments as usage_arguments
+from stator_node.features.migration.settings import MigrateSettings
 from stator_node.roles.settings import (
     ConsoleSettings,
     GatewaySettings,
@@ -176,6 +179,15 @@ def _triggers(settings: TriggersSettings) -> int:
     return actions.run(settings)
 
 
+def _migrate(settings: MigrateSettings) -> int:
+    if find_spec("boto3") is None:
+        print("stator migrate needs boto3: pip install 'stator[migrate]'", file=sys.stderr)
+        return 1
+    from stator_node.cli.migration import actions
+
+    return actions.run(settings)
+
+
 COMMANDS = {
     "local": Command(
         "serve DynamoDB's API from one folder",
@@ -248,6 +260,12 @@ COMMANDS = {
         triggers_arguments.add,
         triggers_arguments.settings,
         _triggers,
+    ),
+    "migrate": Command(
+        "copy tables that are in use from one DynamoDB endpoint to another",
+        migration_arguments.add,
+        migration_arguments.settings,
+        _migrate,
     ),
     "access": Command(
         "explain why a user or role is allowed or refused",

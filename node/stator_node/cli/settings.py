@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from pathlib import Path
 
+from stator_node.features.migration.settings import MigrateSettings
 from stator_node.roles.settings import ConsoleSettings, ServerSettings
 
 
@@ -131,4 +132,5 @@ Settings = (
     | CostSettings
     | ExplainSettings
     | TriggersSettings
+    | MigrateSettings
 )

@@ -1,0 +1,108 @@
+"""Compares two tables in constant memory while one of them is written.
+
+Each item of the source is looked up at the target. Keys that only the target has are found by
+`KeySums`, which costs the source no second Scan. What differs is a suspect: it may only be late.
+"""
+
+from __future__ import annotations
+
+from array import array
+from collections.abc import Iterable
+from contextlib import suppress
+from dataclasses import dataclass, field
+from enum import StrEnum
+from typing import Final, NamedTuple
+
+import orjson
+from xxhash import xxh3_64_intdigest, xxh3_128_intdigest
+
+from stator_core.errors import DynamoDBError
+from stator_core.features.migration.changes import Key, shown
+from stator_core.model.values.item import Item, validate_item
+
+BUCKETS: Final = 1 << 20  # 8 MB
+EXAMPLES_MAX: Final = 10
+
+
+class Finding(StrEnum):
+    MISSING = "missing at the target"
+    EXTRA = "only at the target"
+    DIFFERENT = "different"
+
+
+class Suspect(NamedTuple):
+    """`digest` is of the source's item. It counts if that is the same at a second look."""
+
+    digest: int
+    seen_at: float
+    is_repaired: bool = False
+
+
+@dataclass(slots=True)
+class Tally:
+    """`changed`: items that differed, and were written at the source before the second look."""
+
+    items: int = 0
+    changed: int = 0
+    repaired: int = 0
+    differences: int = 0
+    examples: list[str] = field(default_factory=list)
+    is_complete: bool = False
+
+    @property
+    def is_equal(self) -> bool:
+        return self.is_complete and not self.differences
+
+    def add(self, key: Key, finding: Finding) -> None:
+        self.differences += 1
+        if len(self.examples) < EXAMPLES_MAX:
+            self.examples.append(f"{finding}: {shown(key)}")
+
+    def __str__(self) -> str:
+        result = f"{self.differences:,} differ" if self.differences else "equal"
+        repaired = f", {self.repaired:,} repaired" if self.repaired else ""
+        changed = f", {self.changed:,} changed meanwhile" if self.changed else ""
+        return f"{self.items:,} items compared: {result}{repaired}{changed}"
+
+
+def digest(item: Item | None) -> int:
+    """The same for any order of members and sets, and any spelling of numbers."""
+    if item is not None:
+        with suppress(DynamoDBError):  # What DynamoDB would not store is compared as it is.
+            validate_item(item)
+    return xxh3_128_intdigest(orjson.dumps(item, option=orjson.OPT_SORT_KEYS))
+
+
+def finding(
+    source: Item | None, target: Item | None, expiry: str | None, now: float
+) -> Finding | None:
+    """None: equal. `expiry` is the attribute of time to live: each side deletes in its own time."""
+    if source == target:
+        return None
+    if source is not None and target is not None:
+        return None if digest(source) == digest(target) else Finding.DIFFERENT
+    expires = (source or target or {}).get(expiry or "", {}).get("N")
+    if expires is not None and float(expires) <= now:
+        return None
+    return Finding.MISSING if target is None else Finding.EXTRA
+
+
+class KeySums:
+    """Add the keys of both sides. A key that both have cancels out; another marks its bucket."""
+
+    def __init__(self, buckets: int = BUCKETS) -> None:
+        self._sums = array("Q", [0]) * buckets
+
+    def add(self, keys: Iterable[Key]) -> None:
+        for hashed in map(_hash, keys):
+            self._sums[hashed % len(self._sums)] ^= hashed
+
+    def may_be_on_one_side(self, key: Key) -> bool:
+        return self._sums[_hash(key) % len(self._sums)] != 0
+
+    def are_equal(self) -> bool:
+        return not any(self._sums)
+
+
+def _hash(key: Key) -> int:
+    return xxh3_64_intdigest(orjson.dumps(key))

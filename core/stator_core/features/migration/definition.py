@@ -1,0 +1,139 @@
+"""What the target gets of the source's description, and what it does not.
+
+In: the `Table` of DescribeTable. Out: requests, and sentences for the user.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any, Final
+
+from stator_core.model.tables.description import ON_DEMAND_WARM_READ_UNITS
+
+Description = dict[str, Any]
+
+_KEYED: Final = ("IndexName", "KeySchema", "Projection")
+_INDEX_MEMBERS: Final = {
+    "LocalSecondaryIndexes": _KEYED,
+    "GlobalSecondaryIndexes": _KEYED,
+    "VectorIndexes": (
+        "IndexName",
+        "VectorAttribute",
+        "Dimensions",
+        "DistanceFunction",
+        "Projection",
+        "SearchSchema",
+    ),
+}
+_NEVER_COPIED: Final = (
+    "resource policy, auto scaling, warm throughput, triggers, Kinesis destinations, "
+    "Contributor Insights, alarms, backups"
+)
+
+
+def creation(source: Description, name: str, tags: list[dict[str, str]]) -> dict[str, Any]:
+    """CreateTable. Stream, time to live, recovery and protection wait for the switch."""
+    is_provisioned = _is_provisioned(source)
+    request: dict[str, Any] = {
+        "TableName": name,
+        "KeySchema": source["KeySchema"],
+        "BillingMode": "PROVISIONED" if is_provisioned else "PAY_PER_REQUEST",
+        **_units(source, is_provisioned),
+    }
+    used = set(key_names(source))
+    for kind, index in _indexes(source):
+        copy = {member: index[member] for member in _INDEX_MEMBERS[kind] if member in index}
+        if kind == "GlobalSecondaryIndexes":
+            copy |= _units(index, is_provisioned)
+        request.setdefault(kind, []).append(copy)
+        elements = (*index.get("KeySchema", ()), *index.get("SearchSchema", ()))
+        used.update(each["AttributeName"] for each in elements)
+    defined = source["AttributeDefinitions"]
+    request["AttributeDefinitions"] = [each for each in defined if each["AttributeName"] in used]
+    if table_class := source.get("TableClassSummary", {}).get("TableClass"):
+        request["TableClass"] = table_class
+    if own_tags := [each for each in tags if not each["Key"].startswith("aws:")]:
+        request["Tags"] = own_tags
+    return request
+
+
+def not_copied(source: Description) -> str:
+    regions = ", ".join(each["RegionName"] for each in source.get("Replicas", ()))
+    replicas = f", the replicas in {regions}" if regions else ""
+    key = ", the KMS key" if source.get("SSEDescription", {}).get("KMSMasterKeyArn") else ""
+    return f"not copied: {_NEVER_COPIED}{replicas}{key}"
+
+
+def key_names(table: Description) -> tuple[str, ...]:
+    ordered = sorted(table["KeySchema"], key=lambda each: each["KeyType"])
+    return tuple(each["AttributeName"] for each in ordered)
+
+
+def key_text(table: Description) -> str:
+    """Such as `id (S), at (N)`. Items fit another table if it has the same."""
+    types = {each["AttributeName"]: each["AttributeType"] for each in table["AttributeDefinitions"]}
+    return ", ".join(f"{name} ({types[name]})" for name in key_names(table))
+
+
+def missing_indexes(source: Description, target: Description) -> list[str]:
+    """The source's indexes that the target lacks, or defines otherwise."""
+    present = [_shape(kind, index) for kind, index in _indexes(target)]
+    return [
+        each["IndexName"] for kind, each in _indexes(source) if _shape(kind, each) not in present
+    ]
+
+
+def is_active(table: Description) -> bool:
+    """With all its indexes."""
+    statuses = {index.get("IndexStatus", "ACTIVE") for _, index in _indexes(table)}
+    return {table["TableStatus"], *statuses} == {"ACTIVE"}
+
+
+def identity(table: Description) -> str:
+    """Differs for a table that was deleted and made again. Not every server gives a TableId."""
+    return f"{table['TableArn']} {table.get('TableId') or table['CreationDateTime']}"
+
+
+def stream_of(table: Description) -> str | None:
+    """The ARN of the stream that is on."""
+    is_on = table.get("StreamSpecification", {}).get("StreamEnabled")
+    return table.get("LatestStreamArn") if is_on else None
+
+
+def read_units(table: Description) -> float:
+    """What a share is a share of: the provisioned units, else the cap, else the warm throughput."""
+    if _is_provisioned(table):
+        return float(table["ProvisionedThroughput"]["ReadCapacityUnits"])
+    if (cap := table.get("OnDemandThroughput", {}).get("MaxReadRequestUnits", 0)) > 0:
+        return float(cap)
+    warm = table.get("WarmThroughput", {}).get("ReadUnitsPerSecond")
+    return float(warm or ON_DEMAND_WARM_READ_UNITS)
+
+
+def _is_provisioned(table: Description) -> bool:
+    mode = table.get("BillingModeSummary", {}).get("BillingMode", "PROVISIONED")
+    units = table.get("ProvisionedThroughput", {}).get("ReadCapacityUnits", 0)
+    return bool(mode == "PROVISIONED" and units > 0)
+
+
+def _units(described: Description, is_provisioned: bool) -> dict[str, Any]:
+    if is_provisioned:
+        units = described["ProvisionedThroughput"]
+        kept = {name: units[name] for name in ("ReadCapacityUnits", "WriteCapacityUnits")}
+        return {"ProvisionedThroughput": kept}
+    caps = {name: cap for name, cap in described.get("OnDemandThroughput", {}).items() if cap > 0}
+    return {"OnDemandThroughput": caps} if caps else {}
+
+
+def _indexes(table: Description) -> Iterator[tuple[str, Description]]:
+    for kind in _INDEX_MEMBERS:
+        for index in table.get(kind) or ():
+            if index.get("IndexStatus") != "DELETING":
+                yield kind, index
+
+
+def _shape(kind: str, index: Description) -> dict[str, Any]:
+    projection = index["Projection"]
+    projected = projection["ProjectionType"], set(projection.get("NonKeyAttributes") or ())
+    shape = {member: index.get(member) for member in _INDEX_MEMBERS[kind]}
+    return shape | {"Projection": projected, "Kind": kind}

@@ -1,0 +1,151 @@
+"""The arguments of `stator migrate`, named in the table of `commands.py`."""
+
+from __future__ import annotations
+
+import argparse
+import math
+from dataclasses import fields
+from functools import partial
+from typing import Any, Final
+
+from stator_core.requests.members.constraints import is_table_name
+from stator_node.cli.options import endpoint_of
+from stator_node.features.migration.settings import Address, MigrateSettings, Names
+
+WORKERS_MAX: Final = 256
+_ACTIONS: Final = {
+    "run": "copy, follow the stream and compare; goes on where an earlier run ended",
+    "status": "show state and lag",
+    "finish": "when the writers have stopped: wait until it is safe to switch, and end the run",
+    "compare": "compare all items of both sides, and change nothing",
+    "forget": "delete the progress, so that the next run begins anew",
+}
+_DEFAULTS: Final = {each.name: each.default for each in fields(MigrateSettings)}
+
+
+def add(parser: argparse.ArgumentParser) -> None:
+    actions = parser.add_subparsers(dest="action", required=True, metavar="ACTION")
+    for name, purpose in _ACTIONS.items():
+        action = actions.add_parser(name, help=purpose)
+        action.add_argument(
+            "tables",
+            nargs="+",
+            type=_names,
+            metavar="TABLE",
+            help="its name, or SOURCE=TARGET where the two differ",
+        )
+        if name in ("run", "compare"):
+            _add_address(action, "source")
+            _add_reading(action)
+        _add_address(action, "target")
+    _add_run(actions.choices["run"])
+    _add_number(actions.choices["finish"], "wait-seconds", "give up after so long")
+    actions.choices["status"].add_argument(
+        "--output", choices=("table", "json"), help="how to print it (table)"
+    )
+
+
+def settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> MigrateSettings:
+    given = {name: value for name, value in vars(parsed).items() if value is not None}
+    del given["command"]
+    given["tables"] = tables = tuple(given["tables"])
+    for side in ("source", "target"):
+        given[side] = Address(*(given.pop(f"{side}_{name}", None) for name in Address._fields))
+    if len({each.target for each in tables}) < len(tables):
+        parser.error("a table of the target is named twice")
+    if "export" in given and len(tables) > 1:
+        parser.error("--export is of one table")
+    if "export_endpoint_url" in given and not given.get("export", "").startswith("s3://"):
+        parser.error("--export-endpoint-url needs --export s3://…")
+    return MigrateSettings(**given)
+
+
+def _add_address(parser: argparse.ArgumentParser, side: str) -> None:
+    parser.add_argument(
+        f"--{side}-endpoint-url",
+        type=endpoint_of,
+        metavar="URL",
+        help=f"where the {side} answers (AWS)",
+    )
+    parser.add_argument(f"--{side}-region", metavar="NAME", help="its Region (boto3's)")
+    parser.add_argument(f"--{side}-profile", metavar="NAME", help="its credentials (boto3's)")
+
+
+def _add_reading(parser: argparse.ArgumentParser) -> None:
+    rate = parser.add_mutually_exclusive_group()
+    _add_number(rate, "share", "of each source table's read units to use", most=1)
+    rate.add_argument(
+        "--read-units", type=_number, metavar="N", help="or so many a second for each table"
+    )
+    parser.add_argument(
+        "--workers",
+        type=_workers,
+        metavar="N",
+        help=f"reads at once for each table, and as many writes ({_DEFAULTS['workers']})",
+    )
+    _add_number(parser, "quiet-seconds", "the longest that a write takes to show in the stream")
+    _add_number(parser, "report-seconds", "between two lines of progress")
+
+
+def _add_run(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument(
+        "--source-streams-endpoint-url",
+        type=endpoint_of,
+        metavar="URL",
+        help="where its streams answer (the source's endpoint)",
+    )
+    origin = parser.add_mutually_exclusive_group()
+    origin.add_argument(
+        "--export",
+        metavar="PLACE",
+        help="copy from the export whose manifests are in this folder or s3://BUCKET/PREFIX",
+    )
+    origin.add_argument(
+        "--back",
+        action="store_true",
+        help="copy nothing, and follow from the end of the migration in the other direction",
+    )
+    parser.add_argument(
+        "--export-endpoint-url", type=endpoint_of, metavar="URL", help="where S3 answers (AWS)"
+    )
+    for flag, purpose in (
+        ("--enable-stream", "switch on the source's stream if it has none"),
+        ("--overwrite", "take a target that has items, and delete or replace what differs"),
+        ("--finish", "finish as soon as the source is quiet: for tables that nobody writes"),
+    ):
+        parser.add_argument(flag, action="store_true", help=purpose)
+    _add_number(parser, "lease-seconds", "for which the next run waits if this one is killed")
+
+
+def _add_number(parser: Any, name: str, purpose: str, most: float = math.inf) -> None:
+    parser.add_argument(
+        f"--{name}",
+        type=partial(_number, most=most),
+        metavar="N",
+        help=f"{purpose} ({_DEFAULTS[name.replace('-', '_')]:g})",
+    )
+
+
+def _number(text: str, most: float = math.inf) -> float:
+    try:
+        number = float(text)
+    except ValueError:
+        number = math.nan
+    if not (0 < number <= most and math.isfinite(number)):
+        limit = f" and at most {most:g}" if math.isfinite(most) else ""
+        raise argparse.ArgumentTypeError(f"write a number above 0{limit}")
+    return number
+
+
+def _workers(text: str) -> int:
+    if not (text.isascii() and text.isdecimal() and 0 < int(text) <= WORKERS_MAX):
+        raise argparse.ArgumentTypeError(f"write a whole number from 1 to {WORKERS_MAX}")
+    return int(text)
+
+
+def _names(text: str) -> Names:
+    source, equals, target = text.partition("=")
+    names = Names(source, target if equals else source)
+    if not all(map(is_table_name, names)):
+        raise argparse.ArgumentTypeError(f"{text!r} is no table's name, nor SOURCE=TARGET")
+    return names

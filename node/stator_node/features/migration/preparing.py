@@ -1,0 +1,104 @@
+"""Checks both sides and makes the target's table, before the first item is written.
+
+Every step can be done again, so a run that is killed here leaves nothing in the next one's way.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Final
+
+from stator_core.features.migration import definition, progress, shards
+from stator_core.features.migration.definition import Description
+from stator_core.features.migration.exports import Export
+from stator_core.features.migration.failure import NeedsDecision
+from stator_core.features.migration.progress import Part, Progress
+from stator_node.features.migration import tables
+from stator_node.features.migration.endpoint import CLOCK_STEP_SECONDS, Endpoint
+from stator_node.features.migration.progress_table import ProgressItem
+from stator_node.features.migration.settings import MigrateSettings, Names
+
+_OVERWRITE: Final = "--overwrite makes it equal to the source, and deletes what only it has"
+
+
+def origin(settings: MigrateSettings, export: Export | None) -> str:
+    return export.arn if export else progress.BACK if settings.back else progress.SCAN
+
+
+def check_pair(source: Description, target: Description) -> None:
+    name = target["TableName"]
+    if definition.identity(source) == definition.identity(target):
+        raise NeedsDecision(f"{name}: source and target are the same table")
+    keys = definition.key_text(source), definition.key_text(target)
+    if keys[0] != keys[1]:
+        raise NeedsDecision(f"{name}: the source's key is {keys[0]}, and the target's {keys[1]}")
+
+
+def prepare(
+    source: Endpoint,
+    target: Endpoint,
+    names: Names,
+    settings: MigrateSettings,
+    export: Export | None,
+    say: Callable[[str], None],
+) -> Progress:
+    table, present = source.table(names.source), target.describe(names.target)
+    if present is not None and not settings.back and not settings.overwrite:
+        _check_empty(target, names.target)
+    switched_at = _switched_at(source, table, present) if settings.back else None
+    # Permissions that the switch needs should be missed now.
+    tables.expiry_attribute(source, names.source)
+    tables.recovery(source, names.source)
+    stream = tables.stream_that_is_on(source, names.source, settings.enable_stream)
+    created = stream["CreationRequestDateTime"]
+    since, parts, expected = source.now(), [Part()] * settings.workers, table.get("ItemCount", 0)
+    if export is not None:
+        export.check_fits(table, created, since)
+        since, parts = export.time, [Part()] * len(export.files)
+        expected = sum(each.items for each in export.files)
+    elif switched_at is not None:
+        if created > switched_at + CLOCK_STEP_SECONDS or since - switched_at > shards.KEPT_SECONDS:
+            raise NeedsDecision(
+                "the source's stream does not reach back to the switch. "
+                f"Leave out --back: {_OVERWRITE}"
+            )
+        since, parts = switched_at, []
+    if present is None:
+        tags = tables.tags(source, table)
+        target.call("CreateTable", definition.creation(table, names.target, tags))
+        say(f"created at the target; {definition.not_copied(table)}")
+    else:
+        say("the target has the table already, and keeps its definition and tags")
+    made = tables.when_active(target, names.target)
+    for each in tables.lacking_indexes(table, made):
+        say(f"warning: {each}")
+    return Progress(
+        definition.identity(table),
+        definition.identity(made),
+        stream["StreamArn"],
+        origin(settings, export),
+        since,
+        parts,
+        expected,
+    )
+
+
+def _check_empty(target: Endpoint, name: str) -> None:
+    tables.when_active(target, name)
+    request = {"TableName": name, "Limit": 1, "ConsistentRead": True}
+    while not (page := target.call("Scan", request))["Items"]:
+        if "LastEvaluatedKey" not in page:
+            return
+        request["ExclusiveStartKey"] = page["LastEvaluatedKey"]
+    raise NeedsDecision(f"the target's table is not empty, and nothing was written. {_OVERWRITE}")
+
+
+def _switched_at(source: Endpoint, table: Description, present: Description | None) -> float:
+    """When the migration in the other direction finished. Two at once would feed each other."""
+    forward = ProgressItem(source, table["TableName"]).read().progress()
+    sides = present and definition.identity(present), definition.identity(table)
+    if forward is None or (forward.source, forward.target) != sides:
+        raise NeedsDecision("--back needs a migration from the target's table into the source's")
+    if forward.finished_at is None:
+        raise NeedsDecision("the migration in the other direction is not finished")
+    return forward.finished_at

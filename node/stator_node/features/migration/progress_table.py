@@ -1,0 +1,196 @@
+"""Keeps progress in a table of the target, and lets one run at a time write to each table.
+
+So a run needs no disk, and `status` and `finish` work from any machine. A run holds a lease, which
+each save renews. Another takes it only after watching `beat` stand still for the lease's seconds,
+so no two clocks are compared.
+"""
+
+from __future__ import annotations
+
+import secrets
+import socket
+from base64 import b64decode, b64encode
+from collections.abc import Callable
+from contextlib import suppress
+from typing import Any, Final, NamedTuple
+
+from stator_core.features.migration import progress as progress_format
+from stator_core.features.migration.failure import BEGIN_AGAIN, MigrationFailed, NeedsDecision
+from stator_core.features.migration.progress import Progress
+from stator_node.clock import SystemClock
+from stator_node.features.migration.endpoint import POLL_SECONDS, Endpoint, Refused
+
+NAME: Final = "stator-migrations"
+FINISH_SECONDS: Final = 15.0
+_CREATION: Final = {
+    "TableName": NAME,
+    "BillingMode": "PAY_PER_REQUEST",
+    "KeySchema": [{"AttributeName": "target", "KeyType": "HASH"}],
+    "AttributeDefinitions": [{"AttributeName": "target", "AttributeType": "S"}],
+}
+
+
+class Entry(NamedTuple):
+    """An item of the table. Its times are the target's."""
+
+    stored: bytes | None = None
+    holder: str | None = None
+    beat: int = 0
+    lease_seconds: float = 0.0
+    saved_at: float = 0.0
+    report: str = ""
+    finish_until: float = 0.0
+
+    def progress(self) -> Progress | None:
+        return None if self.stored is None else progress_format.decode(self.stored)
+
+    def is_running(self, now: float) -> bool:
+        """For people. The lease does not rely on it."""
+        return self.holder is not None and now - self.saved_at < self.lease_seconds + 5
+
+
+def create(endpoint: Endpoint) -> None:
+    if endpoint.describe(NAME) is None:
+        try:
+            endpoint.call("CreateTable", _CREATION)
+        except Refused as error:
+            if error.code != "ResourceInUseException":
+                raise
+    while (table := endpoint.describe(NAME)) is None or table["TableStatus"] == "CREATING":
+        endpoint.wait_because(f"is creating {NAME}")
+
+
+class ProgressItem:
+    """That of one target table."""
+
+    def __init__(self, endpoint: Endpoint, table: str) -> None:
+        self.endpoint = endpoint
+        self._where = {"TableName": NAME, "Key": {"target": {"S": table}}}
+
+    def read(self) -> Entry:
+        try:
+            answer = self.endpoint.call("GetItem", self._where | {"ConsistentRead": True})
+        except Refused as error:
+            if error.code == "ResourceNotFoundException":
+                return Entry()
+            raise
+        return _entry(answer.get("Item", {}))
+
+    def ask_to_finish(self, is_asked: bool) -> None:
+        """It must be asked again and again, so a `finish` that is killed finishes nothing later."""
+        until = round(self.endpoint.now() + FINISH_SECONDS) if is_asked else 0
+        self.update("SET finish_until = :until", "attribute_exists(progress)", {":until": until})
+
+    def delete(self) -> None:
+        self.endpoint.call("DeleteItem", self._where)
+
+    def update(self, change: str, condition: str, values: dict[str, Any]) -> Entry | None:
+        """None: the condition does not hold."""
+        request = self._where | {
+            "UpdateExpression": change,
+            "ConditionExpression": condition,
+            "ExpressionAttributeValues": {name: _value(each) for name, each in values.items()},
+            "ReturnValues": "ALL_NEW",
+        }
+        try:
+            return _entry(self.endpoint.call("UpdateItem", request)["Attributes"])
+        except Refused as error:
+            if error.code == "ConditionalCheckFailedException":
+                return None
+            raise
+
+
+class Lease:
+    """One thread at a time takes, saves and releases. Any may `check`."""
+
+    def __init__(self, item: ProgressItem, seconds: float) -> None:
+        self.item = item
+        self.is_held = False
+        self._seconds = seconds
+        self._holder = f"{socket.gethostname()}/{secrets.token_hex(4)}"
+        self._beat = 0
+        self._valid_until = 0.0
+
+    def take(self, say: Callable[[str], None]) -> Entry:
+        """Raises MigrationFailed if another run is at work."""
+        seen = self.item.read()
+        if seen.holder is not None:
+            say(f"waiting up to {seen.lease_seconds:g} s to see whether {seen.holder} has ended")
+            until = SystemClock.monotonic() + seen.lease_seconds
+            while SystemClock.monotonic() < until and self.item.read().beat == seen.beat:
+                self.item.endpoint.stop.sleep(POLL_SECONDS)
+            if (last := self.item.read()).holder is None:
+                seen = last
+        self._beat = seen.beat
+        entry = self._renew(
+            "", "attribute_not_exists(beat) OR beat = :seen OR holder = :me", {":seen": seen.beat}
+        )
+        if entry is None:
+            raise MigrationFailed(f"another run is at work on it: {self.item.read().holder}")
+        self.is_held = True
+        return entry
+
+    def save(self, progress: Progress | None, report: str) -> Entry:
+        change, values = ", report = :report", dict[str, Any]({":report": report})
+        if progress is not None:
+            change += ", progress = :progress"
+            values[":progress"] = progress_format.encode(progress)
+        if (entry := self._renew(change, "holder = :me AND beat <= :beat", values)) is None:
+            self.is_held = False
+            raise MigrationFailed("another run has taken over, or the progress was deleted")
+        return entry
+
+    def save_if_finish_is_asked(self, progress: Progress) -> bool:
+        """`finish` may have given up, and told its user to go on writing to the source."""
+        values = {":progress": progress_format.encode(progress)}
+        condition = "holder = :me AND finish_until > :now"
+        return self._renew(", progress = :progress", condition, values) is not None
+
+    def release(self) -> None:
+        """If it fails, the next run waits for the lease to end."""
+        self.is_held, self._valid_until = False, 0.0
+        with suppress(MigrationFailed):
+            self.item.update("REMOVE holder", "holder = :me", {":me": self._holder})
+
+    def check(self) -> None:
+        """Returns while the lease holds, and waits for its renewal otherwise."""
+        self.item.endpoint.stop.sleep(0)
+        while SystemClock.monotonic() >= self._valid_until:
+            self.item.endpoint.wait_because("has not confirmed this run's lease")
+
+    def _renew(self, change: str, condition: str, values: dict[str, Any]) -> Entry | None:
+        began = SystemClock.monotonic()
+        self._beat += 1
+        own = {":me": self._holder, ":beat": self._beat, ":seconds": self._seconds}
+        entry = self.item.update(
+            f"SET holder = :me, beat = :beat, lease_seconds = :seconds, saved_at = :now{change}",
+            condition,
+            values | own | {":now": round(self.item.endpoint.now(), 3)},
+        )
+        if entry is not None:  # The rest is for the writes that are under way.
+            self._valid_until = began + self._seconds * 2 / 3
+        return entry
+
+
+def _value(value: bytes | str | float) -> dict[str, Any]:
+    if isinstance(value, bytes):
+        return {"B": b64encode(value).decode()}
+    return {"S": value} if isinstance(value, str) else {"N": str(value)}
+
+
+def _entry(item: dict[str, Any]) -> Entry:
+    def member(name: str, kind: str, default: Any) -> Any:
+        return item[name][kind] if name in item else default
+
+    try:
+        return Entry(
+            b64decode(item["progress"]["B"]) if "progress" in item else None,
+            member("holder", "S", None),
+            int(member("beat", "N", 0)),
+            float(member("lease_seconds", "N", 0)),
+            float(member("saved_at", "N", 0)),
+            member("report", "S", ""),
+            float(member("finish_until", "N", 0)),
+        )
+    except (KeyError, ValueError):
+        raise NeedsDecision(f"its item in {NAME} is damaged. {BEGIN_AGAIN}") from None
