@@ -139,7 +139,7 @@ fuzz: .venv/installed-fuzz ## coverage-guided fuzzing of the parsers, bounded (S
 	$(BIN)/python tests/fuzz/run.py --seconds $(or $(SECONDS_EACH),30)
 
 # One after the other, also under `make -j`. Each replaces its sections of docs/performance.md.
-BENCHMARKS := headline large-pool peers cluster transactions feeds backups large-restore triggers cache console fixture migrate regions capacity metrics encryption access kubernetes
+BENCHMARKS := headline large-pool peers cluster transactions feeds backups bulk-put large-restore triggers cache console fixture migrate regions capacity metrics encryption access kubernetes
 .PHONY: $(addprefix bench-,$(BENCHMARKS))
 
 bench: ## run every benchmark, and write docs/performance.md; the last one needs root
@@ -174,6 +174,9 @@ bench-backups: setup ## recovery, restore, export and import
 	$(BIN)/python benchmarks/backups.py
 	$(BIN)/python benchmarks/backups.py --zones 3 --items 300000
 	PYTHONPATH=tests:tests/kubernetes $(BIN)/python benchmarks/archive_requests.py
+
+bench-bulk-put: setup ## a bulk put beside BatchWriteItem, and under a rate
+	$(BIN)/python benchmarks/bulk_put.py
 
 bench-large-restore: setup ## 5 GB from the archive, and a tenth of it: half an hour and 25 GB of disk
 	$(BIN)/python benchmarks/large_restore.py

@@ -148,7 +148,7 @@ class ArchiveCommand:
         # A table's name means what fills it, or else its rehearsal.
         its = [job for job in jobs if target == job["Id"] or _fills(job, target)]
         if not its and target.startswith("arn:"):
-            raise Refused(f"no export, import or backup is under way as {target}")
+            raise Refused(f"no export, import, bulk put or backup is under way as {target}")
         kind, name = (its[0]["Kind"], its[0]["Id"]) if its else ("restore", target)
         if kind == "pool-restore":
             answer = self._ask("StatorRestoreAll", Owner=name, Cancel=True)

@@ -64,6 +64,7 @@ def test_a_pool_without_an_archive_and_an_interruption_are_said(capsys):
         ("arn:export", ("StatorCancelExport", {"ExportArn": "arn:export"})),
         ("arn:backup", ("DeleteBackup", {"BackupArn": "arn:backup"})),
         ("New", ("StatorCancelImport", {"ImportArn": "arn:import"})),
+        ("arn:bulk", ("CancelBulkOperation", {"BulkOperationArn": "arn:bulk"})),
         ("Music", ("StatorCancelRehearsal", {"TableName": "Music"})),
         ("Copy", ("StatorCancelRestore", {"TableName": "Copy"})),
         ("arn:ended", None),
@@ -74,6 +75,7 @@ def test_each_kind_of_job_is_cancelled_by_its_operation(target, asked):
         {"Kind": "export", "Id": "arn:export", "TableName": "Music"},
         {"Kind": "backup", "Id": "arn:backup", "TableName": "Music"},
         {"Kind": "import", "Id": "arn:import", "TableName": "New"},
+        {"Kind": "bulk", "Id": "arn:bulk", "TableName": "Music"},
         {"Kind": "rehearsal", "Id": "Music", "TableName": "Music"},
     ]
     calls = []

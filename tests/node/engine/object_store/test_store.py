@@ -17,6 +17,7 @@ from stator_node.engine.object_store.bucket import (
     KeyMissing,
     NoSuchBucket,
     NoSuchObject,
+    ObjectChanged,
 )
 from stator_node.engine.object_store.settings import beside, place_of
 from stator_node.engine.object_store.store import open_store
@@ -135,6 +136,12 @@ def test_an_upload_has_its_etag_and_is_read_in_parts(settings, monkeypatch):
         assert await bucket.listed("out/Möwe & 1") == [(name, 6)]
         assert [each.name for each in await bucket.listed("ou")] == [name, "out/other"]
         assert [part async for part in bucket.read(name)] == [b"abcd", b"ef"]
+
+        (listed,) = await bucket.tagged(name)
+        assert [part async for part in bucket.read(name, listed.etag)] == [b"abcd", b"ef"]
+        await bucket.upload(name, b"changed")
+        with pytest.raises(ObjectChanged):
+            await anext(bucket.read(name, listed.etag))
 
     asyncio.run(story())
 

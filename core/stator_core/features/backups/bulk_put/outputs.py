@@ -6,6 +6,7 @@ The names and members are DynamoDB's (captured 2026-10).
 from __future__ import annotations
 
 from collections.abc import Mapping
+from contextlib import suppress
 from typing import Any, Final, NamedTuple
 
 import orjson
@@ -13,6 +14,7 @@ import orjson
 from stator_core.features.backups.bulk_put.requests import CONDITION_CHECK_FAILURE, ERROR
 from stator_core.features.backups.bulk_put.writes import TABLE, Outcome
 from stator_core.features.backups.transfers.members import Members
+from stator_core.requests.members.return_values import CONDITION_FAILED
 
 REMAINDER: Final = "Remainder of the file will not be processed"
 FULLY_PROCESSED: Final = "FULLY_PROCESSED"
@@ -20,8 +22,14 @@ PARTIALLY_PROCESSED: Final = "PARTIALLY_PROCESSED"
 NOT_PROCESSED: Final = "NOT_PROCESSED"
 NOT_AVAILABLE: Final = "NOT_AVAILABLE"
 _FOLDERS: Final = {ERROR: "errors", CONDITION_CHECK_FAILURE: "condition-check-failures"}
-# The errors whose rows show the item.
-_WITH_IMAGE: Final = ("Missing the key", "for Index Key", "secondary index key", "Nesting Levels")
+# The faults whose rows show the item.
+_WITH_IMAGE: Final = (
+    CONDITION_FAILED,
+    "Missing the key",
+    "for Index Key",
+    "secondary index key",
+    "Nesting Levels",
+)
 
 
 def folder_of(output: Members) -> str:
@@ -52,21 +60,23 @@ def source_arn(bucket: str, name: str) -> str:
     return f"arn:aws:s3:::{bucket}/{name}"
 
 
-def row(source: str, index: int | None, item: Any, outcome: Outcome) -> str:
-    """`index` None: the record has stopped its object. `item` None: there is none to show."""
+def image_of(item: Any, fault: str) -> bytes:
+    """A record's item as JSON, if the row of this fault shows it. Else empty."""
+    if any(words in fault for words in _WITH_IMAGE):
+        with suppress(orjson.JSONEncodeError):  # It is nested more than a hundred levels deep.
+            return orjson.dumps({"Item": item})
+    return b""
+
+
+def row(source: str, index: int | None, image: bytes, outcome: Outcome) -> str:
+    """`index` None: the record has stopped its object."""
     location = {"inputSourceArn": source} | ({} if index is None else {"itemIndex": index})
     told: Members = {"itemLocation": location, "errorMessages": [outcome.fault]}
-    images: Members = {}
-    if item is not None and (
-        not outcome.is_error or any(words in outcome.fault for words in _WITH_IMAGE)
-    ):
-        images["newImage"] = {"Item": item}
+    if image:
+        told["newImage"] = orjson.Fragment(image)
     if outcome.old is not None:
-        images["oldImage"] = {"Item": outcome.old}
-    try:
-        return orjson.dumps(told | images).decode()
-    except orjson.JSONEncodeError:  # It is nested more than a hundred levels deep.
-        return orjson.dumps(told).decode()
+        told["oldImage"] = {"Item": outcome.old}
+    return orjson.dumps(told).decode()
 
 
 def manifest_line(source: str, etag: str, status: str, records: int) -> bytes:

@@ -16,7 +16,9 @@ from collections import Counter
 from collections.abc import AsyncGenerator, AsyncIterator
 from contextlib import aclosing
 from functools import partial
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
+
+import orjson
 
 from stator_core.errors import DynamoDBError
 from stator_core.features.backups.bulk_put import outputs, records, writes
@@ -53,8 +55,8 @@ class _Read(NamedTuple):
     """A record: its write, or why there is none."""
 
     put: Put | None
-    item: Any = None
     fault: str = ""
+    image: bytes = b""
     stops: bool = False
 
 
@@ -113,10 +115,9 @@ class _Source:
                 size += put.request.item_size
                 units += 1 + put.request.item_size // WRITE_UNIT_BYTES
                 if put.name:
-                    size += len(writes.encode([put]))  # Its values may be larger than its item.
+                    size += len(orjson.dumps(put.record.get(records.VALUES)))
                     conditions += 1
-            elif read.item is not None:
-                size += pace.BATCH_BYTES // 16  # It was not measured, and may be of any size.
+            size += len(read.image)
             if (
                 pacing.is_full(len(batch), size)
                 or units >= units_max
@@ -147,12 +148,13 @@ class _Source:
         except records.StopsObject as stop:
             return _stop(str(stop))
         except DynamoDBError as error:
-            return _Read(None, record["Item"], records.fault_of(error))
+            fault = records.fault_of(error)
+            return _Read(None, fault, outputs.image_of(record["Item"], fault))
         key, item = keys.item_key(table, request.item), request.item
         if request.condition is None:
-            return _Read(Put(key, request, {"Item": item}), item)
+            return _Read(Put(key, request, {"Item": item}))
         name = writes.name_of(self._operation, self._name, self._index)
-        return _Read(Put(key, request, record, name), item)
+        return _Read(Put(key, request, record, name))
 
 
 def _stop(fault: str) -> _Read:
@@ -181,7 +183,9 @@ class _Tally:
             kind = ERROR if outcome.is_error else CONDITION_CHECK_FAILURE
             if kind in self._wanted:
                 index = None if read.stops else self._rows
-                row = outputs.row(self._source, index, read.item, outcome)
+                item = read.put and read.put.request.item
+                image = outputs.image_of(item, outcome.fault) if item else read.image
+                row = outputs.row(self._source, index, image, outcome)
                 self._found.setdefault(kind, []).append(row)
                 self.found_size += len(row)
         self._rows += 1

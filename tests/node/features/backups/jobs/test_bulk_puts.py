@@ -20,6 +20,7 @@ from support.bulk_putting import (
     with_boats,
 )
 from support.one_node import ACCOUNT
+from support.virtual_regions import in_regions, linked, refusal
 
 
 def test_it_is_described_at_once_and_with_its_counts_at_the_end():
@@ -71,14 +72,14 @@ def test_it_is_described_at_once_and_with_its_counts_at_the_end():
 def test_a_table_must_be_there_and_have_no_other_work():
     @with_boats
     async def _(bulk):
-        refusal = lambda **more: bulk.refusal("StartBulkPutItems", **request(**more))
+        refused = lambda **more: bulk.refusal("StartBulkPutItems", **request(**more))
         await bulk.call("CreateTable", **TABLE | {"TableName": "new"})
         for name in ("new", "none"):
-            said = await refusal(TableName=name)
+            said = await refused(TableName=name)
             assert said.startswith("ResourceNotFoundException") and "not found" in said
 
         bulk.bucket.objects["in/a"] = boats(range(50))
-        first, second = await asyncio.gather(bulk.start(), refusal())
+        first, second = await asyncio.gather(bulk.start(), refused())
         assert first["BulkOperationStatus"] == "IN_PROGRESS"
         assert second.startswith("ResourceInUse") and "Table has ongoing bulk operations" in second
         await bulk.ended()
@@ -91,8 +92,28 @@ def test_a_table_must_be_there_and_have_no_other_work():
             AttributeDefinitions=TABLE["AttributeDefinitions"],
             GlobalSecondaryIndexUpdates=[{"Create": index}],
         )
-        said = await refusal()
+        said = await refused()
         assert said.startswith("ResourceInUseException") and "ongoing index operations" in said
+
+
+@in_regions
+async def test_a_table_with_replicas_is_refused(west, east):
+    await linked(west, east)
+    said = await refusal(west.call("StartBulkPutItems", **request(TableName="Music")))
+    assert said == "ValidationException: Bulk operations are not supported for tables with replicas"
+
+
+def test_a_table_whose_key_is_away_fails_it_and_takes_no_other():
+    @with_boats
+    async def _(bulk):
+        bulk.bucket.objects["in/a"] = boats(range(3000))
+        await bulk.start(**SLOW)
+        await bulk.begun()
+        bulk.process.catalog.keys_away = {""}
+        done = await bulk.ended()
+
+        assert done["FailureCode"] == "ValidationException" and "KMS" in done["FailureMessage"]
+        assert "KMS" in await bulk.refusal("StartBulkPutItems", **request())
 
 
 def test_a_token_names_its_operation_for_eight_hours():
