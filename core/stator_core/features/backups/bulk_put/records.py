@@ -46,7 +46,11 @@ def request_of(record: Record, table_name: str) -> PutItem:
     if type(values := record.get(VALUES)) is dict:
         _check_readable(values.values())
     asked = {"TableName": table_name, "ReturnValuesOnConditionCheckFailure": ALL_OLD}
-    return put_item.parse(record | asked)
+    if size is None:
+        return put_item.parse(record | asked)
+    request = put_item.parse(record | asked | {"Item": {}})  # The item is not checked twice.
+    request.item, request.item_size = item, size
+    return request
 
 
 def fault_of(error: DynamoDBError) -> str:

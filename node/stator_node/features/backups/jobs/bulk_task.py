@@ -92,7 +92,9 @@ class _Source:
     """Checks records against the table without its indexes: a partition knows those of today."""
 
     def __init__(self, context: TaskContext, task: Job, passed_over: int) -> None:
-        self.table = from_json(task.facts["table"]).changed(local_indexes=(), global_indexes=())
+        table = from_json(task.facts["table"])
+        self.table = table.changed(local_indexes=(), global_indexes=())
+        self._copies = 1 + len(table.indexes)
         self.bytes_read = 0
         self._asked = task.facts["shown"][INPUT]
         self._bucket = context.store.bucket(self._asked["S3Bucket"])
@@ -113,7 +115,7 @@ class _Source:
                 break
             if (put := read.put) is not None:
                 size += put.request.item_size
-                units += 1 + put.request.item_size // WRITE_UNIT_BYTES
+                units += self._copies * (1 + put.request.item_size // WRITE_UNIT_BYTES)
                 if put.name:
                     size += len(orjson.dumps(put.record.get(records.VALUES)))
                     conditions += 1
