@@ -61,6 +61,11 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "core/engine/throttling/meter.py": "by what clients get: node/throttling/test_meters",
     "core/engine/transactions/evaluation.py": "the first half of every step: test_steps",
     "core/engine/transactions/messages.py": "test_steps",
+    "core/model/keys/vector_rules.py": "as clients meet it: conformance/test_vector_indexes",
+    "core/requests/tables/vector_index.py": "likewise",
+    "core/requests/vectors/": "as clients meet it: conformance/test_search_vectors",
+    "node/features/vectors/arrays/": "against a search by hand: test_arrays",
+    "node/features/vectors/": "test_held_index, test_hosted, faults/test_vector_graphs",
     "core/features/access/accounts/": (
         "through IAM and declarations: tests/core/features/access/accounts"
     ),

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
-from stator_core.limits import READ_UNIT_BYTES, WRITE_UNIT_BYTES
+from stator_core.limits import READ_UNIT_BYTES, VECTOR_REQUEST_BYTES_MIN, WRITE_UNIT_BYTES
 from stator_core.model.feeds.indexes import IndexChange
 
 _NO_INDEXES: Final[Mapping[str, float]] = {}
@@ -50,10 +50,23 @@ def index_units(changes: Iterable[IndexChange]) -> tuple[dict[str, float], dict[
     local: dict[str, float] = {}
     global_: dict[str, float] = {}
     for change in changes:
+        if change.index.vector is not None:
+            continue
         units = global_ if change.index.is_global else local
         name = change.index.name
         units[name] = units.get(name, 0.0) + index_write_units(change)
     return local, global_
+
+
+def vector_write_bytes(changes: Iterable[IndexChange]) -> dict[str, float]:
+    """By vector index, of one write. Such an index counts bytes, and takes no units."""
+    return {
+        each.index.name: float(
+            max(VECTOR_REQUEST_BYTES_MIN, each.entry_size or each.old_entry_size)
+        )
+        for each in changes
+        if each.index.vector is not None
+    }
 
 
 def consumed(
@@ -62,6 +75,7 @@ def consumed(
     table_units: float,
     local_units: Mapping[str, float] = _NO_INDEXES,
     global_units: Mapping[str, float] = _NO_INDEXES,
+    vector_bytes: Mapping[str, float] = _NO_INDEXES,
 ) -> dict[str, Any] | None:
     """The ConsumedCapacity of one table, or None where the answer has no such member.
 
@@ -79,6 +93,10 @@ def consumed(
             answer["LocalSecondaryIndexes"] = _by_index(local_units)
         if global_units:
             answer["GlobalSecondaryIndexes"] = _by_index(global_units)
+        if vector_bytes:
+            answer["VectorIndexes"] = {
+                name: {"VectorWriteRequestBytes": each} for name, each in vector_bytes.items()
+            }
     return answer
 
 

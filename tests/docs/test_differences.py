@@ -35,6 +35,7 @@ from support.transaction_bodies import ABSENT, ALL_OLD
 from support.transferring import in_a_harbour
 from support.triggering import in_one_process, poisoned
 from support.two_tables import AWAY, BOTH, HOME, add, on_two_tables, put
+from support.vectors import search, vector, vector_index
 from support.virtual_regions import in_regions, linked, refusal, strongly_linked, together
 
 PAGE = (ROOT / "docs" / "differences.md").read_text(encoding="utf-8")
@@ -154,6 +155,29 @@ def test_a_global_index_has_every_answered_write(client: Any, create_table: Any)
             ExpressionAttributeValues={":c": {"S": "red"}},
         )
         assert found["Count"] == number + 1
+
+
+def test_a_search_sees_every_answered_write(client, create_table):
+    table = create_table(VectorIndexes=[vector_index(distance="EUCLIDEAN")])
+
+    for number in range(20):
+        client.put_item(TableName=table, Item={"pk": {"S": str(number)}, "v": vector(number, 0, 0)})
+        found = client.search_vectors(TableName=table, **search(20, 0, 0, top_k=1))
+        assert found["SearchResults"][0]["Item"] == {"pk": {"S": str(number)}}
+
+
+def test_an_older_item_counts_the_digits_of_its_vector(client, create_table):
+    table, key = create_table(), {"pk": {"S": "a"}}
+    put = {"TableName": table, "Item": key | {"v": vector(*["0." + "1" * 38] * 500)}}
+    get = {"TableName": table, "Key": key, "ReturnConsumedCapacity": "TOTAL"}
+    units = lambda: client.get_item(**get)["ConsumedCapacity"]["CapacityUnits"]
+    client.put_item(**put)
+    client.update_table(TableName=table, VectorIndexUpdates=[{"Create": vector_index("near", 500)}])
+    blackbox.wait_until_active(client, table)
+
+    assert units() == 1.5
+    client.put_item(**put)
+    assert units() == 0.5
 
 
 def test_an_eventually_consistent_read_sees_the_last_write(client: Any, create_table: Any) -> None:

@@ -1,26 +1,26 @@
-"""The operations and members that docs/differences.md calls missing, by botocore's model."""
+"""No operation of botocore's model is missing, and no member but those of docs/differences.md."""
 
 from __future__ import annotations
 
 import importlib
 import pkgutil
+from functools import cache
 from typing import Any
 
 import botocore.session
 import pytest
 
 from docs.pages import ROOT, table_rows
-from fuzz.world import World, run
 from stator_core import requests
 from stator_core.features import backups, global_tables
 from stator_core.requests.members.shapes import Structure
-from stator_node.processes.features import Features
 from support.blackbox import Connection
 
 PAGE = (ROOT / "docs" / "differences.md").read_text(encoding="utf-8")
 SERVICES = ("dynamodb", "dynamodbstreams")
 
 
+@cache
 def model(service: str) -> Any:
     return botocore.session.get_session().get_service_model(service)
 
@@ -29,36 +29,15 @@ def service_of(operation: str) -> str:
     return next(each for each in SERVICES if operation in model(each).operation_names)
 
 
-def served() -> frozenset[str]:
-    """The operations of the router."""
-    found: list[frozenset[str]] = []
+def test_every_operation_of_aws_is_served(connection: Connection) -> None:
+    def is_unknown(service: str, operation: str) -> bool:
+        target = {"X-Amz-Target": f"{model(service).metadata['targetPrefix']}.{operation}"}
+        return connection.call(operation, {}, **target).error == "UnknownOperationException"
 
-    async def look() -> None:
-        world = World()
-        found.append(world.router.operations)
-        await world.close()
+    known = [(service, name) for service in SERVICES for name in model(service).operation_names]
 
-    run(look())
-    return found[0] | frozenset(Features().names())
-
-
-def first_cells(head: str) -> list[str]:
-    return [row[0].strip("`") for row in table_rows(PAGE, head)]
-
-
-def test_the_operations_on_the_page_are_all_of_awss_that_are_not_served() -> None:
-    known = {name for service in SERVICES for name in model(service).operation_names}
-
-    assert first_cells("operation") == sorted(known - served())
-
-
-@pytest.mark.parametrize("operation", first_cells("operation"))
-def test_an_operation_that_is_not_there_is_an_unknown_operation(
-    operation: str, connection: Connection
-) -> None:
-    answer = connection.call(operation, {})
-
-    assert (answer.status, answer.error) == (400, "UnknownOperationException")
+    assert [each for each in known if is_unknown(*each)] == []
+    assert is_unknown("dynamodb", "SearchNothing")
 
 
 def known_members() -> dict[str, set[str]]:

@@ -334,7 +334,7 @@ def wait_until_active(client: Any, name: str) -> None:
 
     def look() -> bool | None:
         table = client.describe_table(TableName=name)["Table"]
-        indexes = table.get("GlobalSecondaryIndexes", [])
+        indexes = table.get("GlobalSecondaryIndexes", []) + table.get("VectorIndexes", [])
         statuses = {table["TableStatus"], *(index["IndexStatus"] for index in indexes)}
         return True if statuses == {"ACTIVE"} else None
 

@@ -46,6 +46,7 @@ _OWN = {
 _MORE = {
     "UpdateTable": {"DeletionProtectionEnabled": False},
     "CreateTable": {name: it for name, it in create_body().items() if name != "TableName"},
+    "SearchVectors": {"SearchVector": [{"N": "1"}]},
     "Query": {"KeyConditionExpression": "pk = :a", "ExpressionAttributeValues": {":a": _KEY["pk"]}},
     "RestoreTableToPointInTime": {"UseLatestRestorableTime": True, "SSESpecificationOverride": {}},
     "StatorRestore": {"UseLatestRestorableTime": True, "SSESpecificationOverride": {}},

@@ -16,7 +16,7 @@ from stator_node.processes import cluster_file
 from support.blackbox import Connection, wait_for
 
 READS = ("GetItem", "BatchGetItem", "Query", "Scan", "ExecuteStatement", "BatchExecuteStatement")
-READS += ("GetRecords",)
+READS += ("GetRecords", "SearchVectors")
 IDLE_SECONDS_MAX = 3.0  # a node drops a connection that is silent for ten
 
 

@@ -11,6 +11,7 @@ from stator_node.features.global_tables.feature import GlobalTables
 from stator_node.features.monitoring.feature import Monitoring
 from stator_node.features.operator_api.feature import OperatorApi
 from stator_node.features.triggers.feature import Triggers
+from stator_node.features.vectors.feature import Vectors
 from stator_node.roles.feature import Feature
 from stator_node.roles.settings import ServerSettings
 
@@ -42,6 +43,7 @@ class Features:
             capacity,
             self.encryption,
             self.triggers,
+            Vectors(),
             self.access,
             self.cache,
             operator_api,

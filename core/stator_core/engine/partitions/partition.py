@@ -20,7 +20,7 @@ from stator_core import capacity
 from stator_core.errors import ItemCollectionSizeLimitExceededException, ValidationException
 from stator_core.limits import ITEM_COLLECTION_BYTES_MAX
 from stator_core.model.feeds import expiry
-from stator_core.model.feeds.indexes import IndexChange, index_changes
+from stator_core.model.feeds.indexes import IndexChange, index_changes, size_in_units
 from stator_core.model.feeds.stream import NEW_IMAGES, OLD_IMAGES
 from stator_core.model.formats import change_format, item_format
 from stator_core.model.formats.change_format import ChangeFlag, Version
@@ -113,6 +113,8 @@ def evaluate_write(
         value, unchanged = None, not (is_blind or stored or versions)
     else:
         after_payload, unchanged = orjson.dumps(after), False
+        if table.vector_indexes:
+            evaluated.size = size_in_units(table, after)
         value = item_format.encode(key, after_payload, evaluated.size, stamp, region)
     size = before_size if before_size > evaluated.size else evaluated.size
     if table.is_plain and not report and evaluated.attributes is None:
@@ -142,6 +144,7 @@ def evaluate_write(
             request.return_consumed_capacity,
             capacity.write_units(before_size, evaluated.size),
             *capacity.index_units(changes),
+            capacity.vector_write_bytes(changes),
         )
     if table.local_indexes:
         sizes = before_size, evaluated.size

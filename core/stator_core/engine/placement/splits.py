@@ -30,6 +30,11 @@ def hot_halves(partitions: list[Partition], view: ClusterView) -> list[Partition
     return [p for p in partitions if p.partition_id in halves and view.heat[p.partition_id] > least]
 
 
+def _split_bytes(partition: Partition, view: ClusterView) -> int:
+    table, limits = view.table_of(partition), view.configuration
+    return limits.split_bytes_in_memory if table and table.is_in_memory else limits.split_bytes
+
+
 def _rests(partition: Partition, view: ClusterView, seconds: float) -> bool:
     assert partition.leader is not None
     return view.now - partition.leader.range_since < seconds
@@ -51,7 +56,7 @@ class SplitRules:
         limits = self.view.configuration
         leader = partition.leader
         assert leader is not None
-        is_big = partition.size_bytes >= limits.split_bytes
+        is_big = partition.size_bytes >= _split_bytes(partition, self.view)
         warmth = self.view.heat[partition.partition_id]
         if not is_big and warmth < 1.0:
             return
@@ -129,7 +134,7 @@ def _is_small_and_cold(left: Partition, right: Partition, view: ClusterView) -> 
     limits = view.configuration
     if any(_rests(side, view, limits.merge_rest_seconds) for side in (left, right)):
         return False
-    small = left.size_bytes + right.size_bytes <= limits.merge_fraction * limits.split_bytes
+    small = left.size_bytes + right.size_bytes <= limits.merge_fraction * _split_bytes(left, view)
     heat = view.heat[left.partition_id] + view.heat[right.partition_id]
     return small and heat <= limits.merge_fraction
 

@@ -88,7 +88,8 @@ class TableSpecification:
     """A table as the planner needs it. `pinned`: it must lie in one partition.
 
     `has_shards`: of its stream, or of one that it had a while ago; then no partitions merge, since
-    a shard has one parent. A table with a trigger counts as such.
+    a shard has one parent. A table with a trigger counts as such. `is_in_memory`: it is a vector
+    index, whose replicas each hold their entries' vectors in memory.
     """
 
     name: str
@@ -99,6 +100,7 @@ class TableSpecification:
     has_shards: bool = False
     partitions_on_creation: int = 1  # 0: none is made yet
     recorded: tuple[PartitionDescriptor, ...] = ()  # the CreatePartitions on record
+    is_in_memory: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -121,6 +123,7 @@ class Configuration:
     # AWS: Service quotas: a partition serves 3,000 read and 1,000 write units per second. It also
     # holds 10 GB: AWS, "Partitions and data distribution".
     split_bytes: int = 10 * GIBIBYTE
+    split_bytes_in_memory: int = GIBIBYTE // 2  # It bounds a graph, and the time to load one.
     split_read_units: float = float(PARTITION_READ_UNITS_PER_SECOND)
     split_write_units: float = float(PARTITION_WRITE_UNITS_PER_SECOND)
     hot_key_share_max: float = 0.5  # above, no cut takes half of the traffic away

@@ -155,6 +155,8 @@ class Meter:
         before = _size(view.item(done.key)) if self.enforces and self.table.is_plain else 0
         own, costs = rounds * capacity.write_units(before, done.size), []
         for change in done.index_changes:
+            if change.index.vector is not None:
+                continue
             units = capacity.index_write_units(change)
             if change.index.is_global:
                 budget = self.budgets[self.table.identifier, change.index.name, True]
@@ -190,7 +192,7 @@ def _size(stored: bytes | None) -> int:
 
 def budgets_of(table: Table) -> Iterator[tuple[BucketName, Index | None]]:
     """An index is read at its own partitions, and written through its table's."""
-    for index in (None, *table.global_indexes):
+    for index in (None, *table.global_secondary_indexes):
         name = "" if index is None else index.name
         yield ((index or table).identifier, name, False), index
         yield (table.identifier, name, True), index

@@ -3,7 +3,8 @@
 In: a table and an item before and after one write (None: there is none). Out: a list of
 IndexChange, at most one for each index, which the partition writes in the same batch as the item.
 Called by the partition for each write to a table with indexes, and by the backfill of a new index
-(before is None). What an entry holds besides its keys is the index's projection.
+(before is None). What an entry holds besides its keys is the index's projection. The entry of a
+vector index also has the attributes of its SearchSchema, and the vector's digits as a string.
 
 Pure: the changes follow from the two items alone, so a replay makes the same ones.
 """
@@ -14,7 +15,8 @@ from dataclasses import dataclass
 
 from stator_core.model.keys.keys import can_be_indexed, entry_key
 from stator_core.model.tables.table import Index, Table
-from stator_core.model.values.item import Item, item_size
+from stator_core.model.values.item import Item, item_size, utf8_length
+from stator_core.model.values.vector import ELEMENT_BYTES, digits_of
 
 
 @dataclass(slots=True)
@@ -60,11 +62,7 @@ def index_change(
     table: Table, index: Index, before: Item | None, after: Item | None
 ) -> IndexChange | None:
     """The change of one index, or None."""
-    schema = index.key_schema
-    had = before is not None and can_be_indexed(schema, before)
-    has = after is not None and can_be_indexed(schema, after)
-    old_entry = projected(table, index, before) if had and before is not None else None
-    entry = projected(table, index, after) if has and after is not None else None
+    old_entry, entry = _entry_of(table, index, before), _entry_of(table, index, after)
     if old_entry == entry:
         return None  # The keys are part of the entry: equal entries have equal keys.
     old_key = None if old_entry is None else entry_key(table, index, old_entry)
@@ -74,9 +72,42 @@ def index_change(
         removed_key=None if old_key == put_key else old_key,
         put_key=put_key,
         entry=entry,
-        entry_size=0 if entry is None else item_size(entry),
-        old_entry_size=0 if old_entry is None else item_size(old_entry),
+        entry_size=0 if entry is None else _entry_size(index, entry),
+        old_entry_size=0 if old_entry is None else _entry_size(index, old_entry),
     )
+
+
+def _entry_of(table: Table, index: Index, item: Item | None) -> Item | None:
+    if item is None or not can_be_indexed(index.key_schema, item):
+        return None
+    vector = index.vector
+    if vector is None:
+        return projected(table, index, item)
+    digits = digits_of(item.get(vector.attribute), vector.dimensions)
+    if digits is None:
+        return None
+    filters = {each.name: item[each.name] for each in vector.schema if each.name in item}
+    return {**projected(table, index, item), **filters, vector.attribute: {"S": digits}}
+
+
+def _entry_size(index: Index, entry: Item) -> int:
+    vector = index.vector
+    if vector is None:
+        return item_size(entry)
+    digits = entry[vector.attribute]["S"]
+    return item_size(entry) - len(digits) + ELEMENT_BYTES * vector.dimensions
+
+
+def size_in_units(table: Table, item: Item) -> int:
+    """The bytes that an item is charged and counted by: an indexed vector has four a dimension."""
+    size, rest = 0, dict(item)
+    for index in table.vector_indexes:
+        assert index.vector is not None
+        name, dimensions = index.vector.attribute, index.vector.dimensions
+        if digits_of(rest.get(name), dimensions) is not None:
+            size += utf8_length(name) + ELEMENT_BYTES * dimensions
+            del rest[name]
+    return size + item_size(rest)
 
 
 def projected(table: Table, index: Index, item: Item) -> Item:

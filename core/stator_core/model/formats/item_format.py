@@ -8,8 +8,9 @@ tests/core/model/formats/test_item_format.py pin the layout: DO NOT CHANGE IT, m
     checksum u64 | version u8 | flags u8 | timestamp u64 | origin region u16 | item size u32 | JSON
 
 Integers are big-endian. The timestamp is of `clock.py`. The region is 0 outside global tables.
-The size is DynamoDB's, of capacity and the 400 KB. The checksum is xxh3_64 over the key and all
-that follows it, so an item under a wrong key is as damaged as one with a flipped bit.
+The size is DynamoDB's, of capacity and the 400 KB; for a vector it is that of capacity alone. The
+checksum is xxh3_64 over the key and all that follows it, so an item under a wrong key is as damaged
+as one with a flipped bit.
 """
 
 from __future__ import annotations

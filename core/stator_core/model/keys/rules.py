@@ -14,6 +14,7 @@ from typing import Any, Final
 
 from stator_core.errors import ValidationException
 from stator_core.limits import HASH_KEY_BYTES_MAX, RANGE_KEY_BYTES_MAX
+from stator_core.model.keys.vector_rules import check_vector
 from stator_core.model.tables.table import Index, KeyAttribute, KeySchema, Table
 from stator_core.model.values.item import AttributeValue, Item, type_of, value_size
 
@@ -165,6 +166,20 @@ def _check_index_keys(indexes: Iterable[Index], item: Item) -> None:
                 raise empty_index_key(index, attribute)
         if refusal := _too_large(index.key_schema, item):
             raise ValidationException(refusal)
+        if index.vector is not None:
+            _check_for_search(index, item, {})
+
+
+def _check_for_search(index: Index, item: Item, before: Item) -> None:
+    """The vector and the inline filters, as far as they have changed."""
+    assert index.vector is not None
+    name = index.vector.attribute
+    if (value := item.get(name)) is not None and value != before.get(name):
+        check_vector(index, value)
+    for attribute in index.vector.filters:
+        value = item.get(attribute.name)
+        if value and attribute.type not in value and value != before.get(attribute.name):
+            raise index_key_mismatch(index, attribute, value)
 
 
 def check_given_index_keys(table: Table, given: Item) -> None:
@@ -199,6 +214,8 @@ def check_updated_index_keys(table: Table, before: Item | None, after: Item) -> 
                 raise _updated_to_empty(attribute)
         if changed and _too_large(index.key_schema, after):
             raise ValidationException(UPDATED_BEYOND_SIZE)
+        if index.vector is not None:
+            _check_for_search(index, after, before)
 
 
 def _too_large(schema: KeySchema, item: Item) -> str | None:

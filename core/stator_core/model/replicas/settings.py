@@ -9,14 +9,14 @@ from __future__ import annotations
 from typing import Any
 
 from stator_core.model.replicas.agreement import Agreement
-from stator_core.model.tables.description import key_schema_members
+from stator_core.model.tables.description import index_members, key_schema_members
 from stator_core.model.tables.encryption import MANAGED_ALIAS
 from stator_core.model.tables.table import Index, KeySchema, OnDemandThroughput, Table
 
 Settings = dict[str, Any]
 STREAM_VIEW = "NEW_AND_OLD_IMAGES"
 UNITS = ("read", "write", "max_read", "max_write")
-KINDS = ("mode", "class", "encrypted", "key", "expires_by", "index", *UNITS)
+KINDS = ("mode", "class", "encrypted", "key", "expires_by", "index", "vector", *UNITS)
 OVERRIDES = {
     "read": ("ProvisionedThroughputOverride", "ReadCapacityUnits"),
     "max_read": ("OnDemandThroughputOverride", "MaxReadRequestUnits"),
@@ -39,7 +39,8 @@ def likeness_of(table: Table) -> dict[str, Any]:
 
 
 def settings_of(table: Table) -> Settings:
-    indexes = {each.name: each for each in table.global_indexes if each.status != "DELETING"}
+    staying = [each for each in table.global_indexes if each.status != "DELETING"]
+    indexes = {each.name: each for each in staying if each.vector is None}
     found: Settings = {
         "mode:": table.billing_mode,
         "class:": table.table_class or "STANDARD",
@@ -47,6 +48,7 @@ def settings_of(table: Table) -> Settings:
         "key:": table.sse and table.sse.get("KMSMasterKeyId"),
         "expires_by:": table.expires_by,
         **{f"index:{name}": _index(each) for name, each in indexes.items()},
+        **{f"vector:{each.name}": _index(each) for each in staying if each.vector is not None},
     }
     parts: dict[str, Table | Index] = {"": table, **indexes}
     for name, part in parts.items():
@@ -88,6 +90,9 @@ def desired_settings_of(agreement: Agreement, key: str) -> Settings:
     desired = {name: value for name, value in found.items() if name.split(":")[0] not in UNITS}
     if "encrypted:" not in desired:
         desired.pop("key:", None)
+    for name in index_names(found, "vector"):
+        if found["mode:"] == "PROVISIONED" or f"index:{name}" in found:
+            del desired[f"vector:{name}"]
     for part in ("", *index_names(found)):
         for kind in ("read", "write"):
             if found["mode:"] == "PROVISIONED":
@@ -97,8 +102,8 @@ def desired_settings_of(agreement: Agreement, key: str) -> Settings:
     return desired
 
 
-def index_names(settings: Settings) -> list[str]:
-    return [name.partition(":")[2] for name in settings if name.startswith("index:")]
+def index_names(settings: Settings, kind: str = "index") -> list[str]:
+    return [name.partition(":")[2] for name in settings if name.startswith(f"{kind}:")]
 
 
 def shown_differences(theirs: Settings, own: Settings) -> dict[str, Any]:
@@ -130,6 +135,9 @@ def _keys(schema: KeySchema) -> dict[str, Any]:
 
 
 def _index(index: Index) -> dict[str, Any]:
+    if index.vector is not None:
+        types = {each.name: each.type for each in index.defined_attributes}
+        return {"members": index_members(index), "types": types}
     projection: dict[str, Any] = {"ProjectionType": index.projection.type}
     if index.projection.non_key_attributes:
         projection["NonKeyAttributes"] = sorted(index.projection.non_key_attributes)

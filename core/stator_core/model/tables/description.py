@@ -111,6 +111,26 @@ def key_schema_members(schema: KeySchema) -> list[dict[str, str]]:
     ]
 
 
+def index_members(index: Index) -> dict[str, Any]:
+    """An index of any kind as CreateTable takes it, but for its throughput."""
+    vector, projection = index.vector, _projection(index.projection)
+    if vector is None:
+        schema = key_schema_members(index.key_schema)
+        return {"IndexName": index.name, "KeySchema": schema, "Projection": projection}
+    members: dict[str, Any] = {
+        "IndexName": index.name,
+        "VectorAttribute": {"AttributeName": vector.attribute},
+        "Dimensions": vector.dimensions,
+        "DistanceFunction": vector.distance,
+        "Projection": projection,
+    }
+    for each in vector.schema:
+        role = "HASH" if each.name == vector.hash_name else "INLINE_FILTER"
+        element = {"AttributeName": each.name, "SearchSchemaElementType": role}
+        members.setdefault("SearchSchema", []).append(element)
+    return members
+
+
 def on_demand_members(caps: OnDemandThroughput | None) -> dict[str, int]:
     """The caps that are set; -1, which takes a cap away, is shown as given."""
     if caps is None:
@@ -176,31 +196,36 @@ def _add_indexes(
         shown["LocalSecondaryIndexes"] = [
             _index(table, index, statistics) for index in table.local_indexes
         ]
-    if table.global_indexes:
+    if table.global_secondary_indexes:
         shown["GlobalSecondaryIndexes"] = [
-            _global_index(table, index, statistics, now) for index in table.global_indexes
+            _global_index(table, index, statistics, now) for index in table.global_secondary_indexes
+        ]
+    if table.vector_indexes:
+        shown["VectorIndexes"] = [
+            _index(table, index, statistics) | _state(index) for index in table.vector_indexes
         ]
 
 
 def _index(table: Table, index: Index, statistics: TableStatistics) -> dict[str, Any]:
     counted = statistics.indexes.get(index.name, NO_ENTRIES)
-    return {
-        "IndexName": index.name,
-        "KeySchema": key_schema_members(index.key_schema),
-        "Projection": _projection(index.projection),
+    return index_members(index) | {
         "IndexSizeBytes": counted.size_bytes,
         "ItemCount": counted.item_count,
         "IndexArn": index_arn(table.arn, index.name),
     }
 
 
+def _state(index: Index) -> dict[str, Any]:
+    shown: dict[str, Any] = {"IndexStatus": index.status}
+    if index.backfilling is not None:
+        shown["Backfilling"] = index.backfilling
+    return shown
+
+
 def _global_index(
     table: Table, index: Index, statistics: TableStatistics, now: float | None
 ) -> dict[str, Any]:
-    shown = _index(table, index, statistics)
-    shown["IndexStatus"] = index.status
-    if index.backfilling is not None:
-        shown["Backfilling"] = index.backfilling
+    shown = _index(table, index, statistics) | _state(index)
     shown["ProvisionedThroughput"] = _throughput(index.throughput, now)
     on_demand = on_demand_members(index.on_demand_throughput)
     if on_demand:

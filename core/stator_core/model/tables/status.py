@@ -148,7 +148,7 @@ def index_removed(table: Table, name: str) -> Table:
     rest = tuple(index for index in table.global_indexes if index.name != name)
     used = set(table.key_names)
     for index in table.local_indexes + rest:
-        used.update(index.key_schema.names)
+        used.update(each.name for each in index.defined_attributes)
     definitions = tuple(one for one in table.attribute_definitions if one.name in used)
     return _rested(table.changed(global_indexes=rest, attribute_definitions=definitions))
 
@@ -269,6 +269,11 @@ def check_index_free(table: Table, index: Index, *, delete: bool) -> None:
         raise _in_use(f"Index is being deleted. {tail}")
     if index.status == "UPDATING":
         raise _in_use(f"Index is being updated. {tail}")
+    if _is_being_allocated(index) and index.vector is not None:
+        raise _in_use(
+            "Index creation is in resource allocation phase. Retry deletion during backfilling "
+            f"phase or when the index is active. {tail}"
+        )
     if _is_being_allocated(index) and not delete:
         raise _in_use(f"Index is being created but is not backfilling yet. {tail}")
 

@@ -16,6 +16,7 @@ import orjson
 from stator_core.model.tables.replication import Replication, Strong, replication_of
 
 KeyType = Literal["S", "N", "B"]
+DistanceFunction = Literal["COSINE", "DOT_PRODUCT", "EUCLIDEAN"]
 # What is changing in a table, apart from its indexes: `status.py` refuses changes by it.
 ChangeUnderWay = Literal["THROUGHPUT", "BILLING_MODE", "STREAM", "TABLE_CLASS", "ENCRYPTION"]
 DESCRIPTOR_VERSION = 1
@@ -31,6 +32,7 @@ INSIGHTS_TAG = "aws:insights"  # likewise
 POLICIES_TAG = "aws:policies"  # likewise
 KEY_TAG = "aws:key"  # likewise
 TRIGGERS_TAG = "aws:triggers"  # likewise
+VECTORS_TAG = "aws:vectors"  # likewise: by the names of the indexes
 ALL_KEYS, THROTTLED_KEYS = "ACCESSED_AND_THROTTLED_KEYS", "THROTTLED_KEYS"  # modes of insights
 
 
@@ -90,8 +92,30 @@ class OnDemandThroughput:
 
 
 @dataclass(frozen=True, slots=True)
+class VectorDefinition:
+    """What makes an index a vector index.
+
+    `schema` is its SearchSchema in the given order. `hash_name` names the HASH element of that.
+    """
+
+    attribute: str
+    dimensions: int
+    distance: DistanceFunction
+    schema: tuple[KeyAttribute, ...] = ()
+    hash_name: str | None = None
+
+    @property
+    def filters(self) -> tuple[KeyAttribute, ...]:
+        return tuple(each for each in self.schema if each.name != self.hash_name)
+
+
+@dataclass(frozen=True, slots=True)
 class Index:
-    """A secondary index. `identifier` stands in the keys of its entries."""
+    """A secondary index or a vector index. `identifier` stands in the keys of its entries.
+
+    A vector index is GLOBAL: it has partitions of its own. Its key is its HASH element, or else
+    the table's partition key.
+    """
 
     name: str
     kind: Literal["LOCAL", "GLOBAL"]
@@ -103,6 +127,12 @@ class Index:
     throughput: Throughput = Throughput()
     on_demand_throughput: OnDemandThroughput | None = None
     warm_throughput: tuple[int, int] | None = None  # (read units, write units) per second
+    vector: VectorDefinition | None = None
+
+    @property
+    def defined_attributes(self) -> tuple[KeyAttribute, ...]:
+        """Those that it needs in AttributeDefinitions."""
+        return self.key_schema.attributes if self.vector is None else self.vector.schema
 
     @property
     def is_global(self) -> bool:
@@ -186,7 +216,7 @@ class Table:
     created: float
     status: str = "CREATING"
     local_indexes: tuple[Index, ...] = ()
-    global_indexes: tuple[Index, ...] = ()
+    global_indexes: tuple[Index, ...] = ()  # global secondary indexes and vector indexes
     billing_mode: str = "PROVISIONED"
     # When the table last became PAY_PER_REQUEST; shown as BillingModeSummary. A table that was
     # always PROVISIONED has none (as DynamoDB answers, captured 2026-10).
@@ -223,7 +253,10 @@ class Table:
 
     # Derived values, filled once: the hot path asks for them on every request.
     indexes: tuple[Index, ...] = field(init=False, compare=False, repr=False)
+    global_secondary_indexes: tuple[Index, ...] = field(init=False, compare=False, repr=False)
+    vector_indexes: tuple[Index, ...] = field(init=False, compare=False, repr=False)
     index_key_names: tuple[str, ...] = field(init=False, compare=False, repr=False)
+    indexed_names: tuple[str, ...] = field(init=False, compare=False, repr=False)  # with vectors
     key_attributes: tuple[KeyAttribute, ...] = field(init=False, compare=False, repr=False)
     key_names: tuple[str, ...] = field(init=False, compare=False, repr=False)
     hash_key: KeyAttribute = field(init=False, compare=False, repr=False)
@@ -244,8 +277,13 @@ class Table:
         assert len(self.key_schema.range) <= 1
         set_derived = object.__setattr__  # The class is frozen; these follow from the fields above.
         set_derived(self, "indexes", self.local_indexes + self.global_indexes)
-        index_key_names = (name for index in self.indexes for name in index.key_schema.names)
+        others = self.global_indexes
+        set_derived(self, "global_secondary_indexes", tuple(it for it in others if not it.vector))
+        set_derived(self, "vector_indexes", tuple(it for it in others if it.vector))
+        index_key_names = [each.name for it in self.indexes for each in it.defined_attributes]
         set_derived(self, "index_key_names", tuple(index_key_names))
+        vector_names = [it.vector.attribute for it in others if it.vector]
+        set_derived(self, "indexed_names", (*index_key_names, *vector_names))
         set_derived(self, "key_attributes", self.key_schema.attributes)
         set_derived(self, "key_names", self.key_schema.names)
         set_derived(self, "hash_key", self.key_schema.hash[0])
@@ -350,6 +388,9 @@ def to_json(table: Table) -> dict[str, Any]:
         stored["tags"].append([POLICIES_TAG, orjson.dumps(policies).decode()])
     if triggers := stored.pop("triggers"):
         stored["tags"].append([TRIGGERS_TAG, orjson.dumps(triggers).decode()])
+    indexes = stored["local_indexes"] + stored["global_indexes"]
+    if vectors := {each["name"]: found for each in indexes if (found := each.pop("vector"))}:
+        stored["tags"].append([VECTORS_TAG, orjson.dumps(vectors).decode()])
     line, days = stored.pop("archive_line"), stored.pop("recovery_days")
     if line is not None:
         stored["tags"].append([ARCHIVE_TAG, f"{days} {line}"])
@@ -369,8 +410,9 @@ def from_json(stored: dict[str, Any]) -> Table:
     members["attribute_definitions"] = tuple(
         KeyAttribute(**attribute) for attribute in members["attribute_definitions"]
     )
+    vectors = orjson.loads(dict(stored["tags"]).get(VECTORS_TAG, "{}"))
     for name in ("local_indexes", "global_indexes"):
-        members[name] = tuple(_index(index) for index in members[name])
+        members[name] = tuple(_index(each, vectors.get(each["name"])) for each in members[name])
     members["throughput"] = Throughput(**members["throughput"])
     members["on_demand_throughput"] = _on_demand(members["on_demand_throughput"])
     members["warm_throughput"] = _pair(members["warm_throughput"])
@@ -406,6 +448,7 @@ def from_json(stored: dict[str, Any]) -> Table:
     if triggers := dict(tags).get(TRIGGERS_TAG):
         members["triggers"] = tuple(TableTrigger(**each) for each in orjson.loads(triggers))
         tags = [each for each in tags if each[0] != TRIGGERS_TAG]
+    tags = [each for each in tags if each[0] != VECTORS_TAG]
     members["tags"] = tuple((key, value) for key, value in tags if not key.startswith(STREAM_TAG))
     members["stream_tags"] = tuple(
         (key.removeprefix(STREAM_TAG), value) for key, value in tags if key.startswith(STREAM_TAG)
@@ -420,7 +463,7 @@ def _key_schema(stored: dict[str, Any]) -> KeySchema:
     )
 
 
-def _index(stored: dict[str, Any]) -> Index:
+def _index(stored: dict[str, Any], vector: dict[str, Any] | None) -> Index:
     projection = stored["projection"]
     return Index(
         **{
@@ -432,8 +475,14 @@ def _index(stored: dict[str, Any]) -> Index:
             "throughput": Throughput(**stored["throughput"]),
             "on_demand_throughput": _on_demand(stored["on_demand_throughput"]),
             "warm_throughput": _pair(stored["warm_throughput"]),
+            "vector": None if vector is None else _vector(vector),
         }
     )
+
+
+def _vector(stored: dict[str, Any]) -> VectorDefinition:
+    schema = tuple(KeyAttribute(**attribute) for attribute in stored["schema"])
+    return VectorDefinition(**{**stored, "schema": schema})
 
 
 def _on_demand(stored: dict[str, Any] | None) -> OnDemandThroughput | None:

@@ -30,6 +30,7 @@ from stator_core.model.values.item import (
     validate_value,
     value_size,
 )
+from stator_core.model.values.vector import may_be_vector
 from stator_core.requests.items.evaluated import Evaluated, is_too_large
 from stator_core.requests.items.write_condition import (
     check_conditional_operator,
@@ -156,7 +157,7 @@ class UpdateItem:
             size = _size_after(before, before_size, after, update.target_names)
         if size > ITEM_SIZE_BYTES_MAX or (table.local_indexes and is_too_large(table, after, size)):
             raise ValidationException(UPDATE_TOO_LARGE)
-        if table.indexes and not update.target_names.isdisjoint(table.index_key_names):
+        if table.indexes and not update.target_names.isdisjoint(table.indexed_names):
             keys.check_updated_index_keys(table, before, after)
         if self.return_values == NONE:
             return Evaluated(after, size)
@@ -178,6 +179,9 @@ class UpdateItem:
 
 def _size_after(before: Item, before_size: int, after: Item, names: Iterable[str]) -> int:
     """Bytes of `after`, measuring only the attributes `names`: all others are as before."""
+    for value in before.values():
+        if "L" in value and may_be_vector(value):
+            return item_size(after)  # `before_size` may count four bytes for each element.
     size = before_size
     for name in names:
         old, new = before.get(name), after.get(name)

@@ -53,6 +53,8 @@ def _index_of(table: Table, name: str | None) -> Index | None:
     index = table.index(name)
     if index is None or index.status == "DELETING" or index.backfilling is False:
         raise ValidationException("The table does not have the specified index")
+    if index.vector is not None:
+        raise ValidationException("Scan operation not supported on this index type")
     check_single_keys(index)
     return index
 

@@ -99,7 +99,7 @@ class Query:
 
     def bind(self, table: Table) -> RangeRead:
         """The read of this table. Raises ValidationException for what does not fit its schema."""
-        index = find_index(table, self.index_name, self.consistent_read)
+        index = find_index(table, self.index_name, self.consistent_read, "Query")
         key_schema = table.key_schema if index is None else index.key_schema
         condition = self.key_condition.resolve(key_schema)
         ranges = [keys.bounds(table, index, condition)]

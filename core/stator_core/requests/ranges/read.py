@@ -135,7 +135,9 @@ class RangeRead:
         return capacity.consumed(self.table_name, mode, fetched_units, local_units=by_index)
 
 
-def find_index(table: Table, name: str | None, consistent_read: bool) -> Index | None:
+def find_index(
+    table: Table, name: str | None, consistent_read: bool, operation: str
+) -> Index | None:
     """The index that a Query or Scan names, or None for the table itself.
 
     Raises ValidationException for an index that is not there, does not hold all its entries yet, or
@@ -146,6 +148,8 @@ def find_index(table: Table, name: str | None, consistent_read: bool) -> Index |
     index = table.index(name)
     if index is None or index.status == "DELETING" or index.backfilling is False:
         raise ValidationException(f"The table does not have the specified index: {name}")
+    if index.vector is not None:
+        raise ValidationException(f"{operation} operation not supported on this index type.")
     if index.status == "CREATING":
         raise ValidationException(f"Cannot read from backfilling global secondary index: {name}")
     if consistent_read and index.is_global:

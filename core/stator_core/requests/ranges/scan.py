@@ -90,7 +90,7 @@ class Scan:
 
     def bind(self, table: Table) -> RangeRead:
         """The read of this table. Raises ValidationException for what does not fit its schema."""
-        index = find_index(table, self.index_name, self.consistent_read)
+        index = find_index(table, self.index_name, self.consistent_read, "Scan")
         selection.check_all_attributes(self.select, index)
         ranges = keys.scan_bounds(table, index, self.segment, self.total_segments)
         if self.exclusive_start_key is not None:

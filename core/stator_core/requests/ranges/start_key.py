@@ -36,7 +36,8 @@ def check_schema(start_key: Item, table: Table, index: Index | None, operation: 
     if start_key.keys() != attributes.keys():
         raise ValidationException(INVALID_START)
     # A Scan names an index, if the table has one, even for an attribute that is no key of it.
-    named = (index or table.indexes[0]) if operation == "Scan" and table.indexes else None
+    others = table.local_indexes + table.global_secondary_indexes
+    named = (index or others[0]) if operation == "Scan" and others else None
     for name, attribute in attributes.items():
         if attribute.type not in start_key[name]:
             if named is None:

@@ -26,7 +26,9 @@ STATEMENTS: Final = {
     "BatchExecuteStatement": "Statements",
     "ExecuteTransaction": "TransactStatements",
 }
-OF_ONE_TABLE: Final = frozenset(("GetItem", "PutItem", "UpdateItem", "DeleteItem", "Query", "Scan"))
+OF_ONE_TABLE: Final = frozenset(
+    ("GetItem", "PutItem", "UpdateItem", "DeleteItem", "Query", "Scan", "SearchVectors")
+)
 MEMBERS: Final = (
     *("TableName", "SourceTableName", "TargetTableName", "GlobalTableName", "ResourceId"),
     *("TableArn", "SourceTableArn", "ResourceArn", "StreamArn", "BackupArn", "ExportArn"),

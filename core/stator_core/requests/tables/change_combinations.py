@@ -30,11 +30,18 @@ CHANGES = (
     "BillingMode",
     "StreamSpecification",
     "GlobalSecondaryIndexUpdates",
+    "VectorIndexUpdates",
     "SSESpecification",
     "DeletionProtectionEnabled",
     "OnDemandThroughput",
     "WarmThroughput",
     "TableClass",
+)
+NOTHING_IF_EMPTY = (
+    "OnDemandThroughput",
+    "WarmThroughput",
+    "GlobalSecondaryIndexUpdates",
+    "VectorIndexUpdates",
 )
 
 
@@ -44,7 +51,7 @@ def wanted_changes(body: dict[str, Any]) -> set[str]:
     (DynamoDB answers an empty throughput that is alone with an HTTP 500; here it is no change.)
     """
     members = {name: body.get(name) for name in CHANGES}
-    for name in ("OnDemandThroughput", "WarmThroughput", "GlobalSecondaryIndexUpdates"):
+    for name in NOTHING_IF_EMPTY:
         members[name] = members[name] or None
     return {name for name, member in members.items() if member is not None}
 

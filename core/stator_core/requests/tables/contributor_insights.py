@@ -52,7 +52,7 @@ class Target:
         if self.index_name is None:
             return None
         index = table.index(self.index_name)
-        if index is None or not index.is_global:
+        if index not in table.global_secondary_indexes:
             raise ResourceNotFoundException(
                 f"Requested resource not found: Index: {self.index_name} not found for table: "
                 f"{table.name}"
@@ -94,7 +94,9 @@ class UpdateInsights:
                 "operation."
             )
         identifier = (index or table).identifier
-        others = {table.identifier, *(it.identifier for it in table.global_indexes)} - {identifier}
+        others = {table.identifier, *(it.identifier for it in table.global_secondary_indexes)} - {
+            identifier
+        }
         insights = tuple(each for each in table.insights if each.identifier in others)
         if self.mode is not None:
             insights += (Insight(identifier, self.mode, int(now * 1000)),)
@@ -113,7 +115,7 @@ class ListInsights:
             f"{table.name}/{index.name if index else ''}": (table, index)
             for table in tables
             if table.insights
-            for index in (None, *table.global_indexes)
+            for index in (None, *table.global_secondary_indexes)
             if table.insight(index) is not None
         }
         names = sorted(name for name in found if name > self.after)

@@ -84,6 +84,12 @@ from stator_core.requests.tables.throughput import (
     parse_units,
     parse_warm,
 )
+from stator_core.requests.tables.vector_index import (
+    VECTOR_INDEX_MEMBERS,
+    check_vector_indexes,
+    collect_vector_index,
+    vector_definition_of,
+)
 
 SHAPE = Structure(
     "CreateTableInput",
@@ -92,11 +98,12 @@ SHAPE = Structure(
         "KeySchema": KEY_SCHEMA,
         "LocalSecondaryIndexes": List(Structure("LocalSecondaryIndex", LOCAL_INDEX_MEMBERS)),
         "GlobalSecondaryIndexes": List(Structure("GlobalSecondaryIndex", GLOBAL_INDEX_MEMBERS)),
+        "VectorIndexes": List(Structure("VectorIndex", VECTOR_INDEX_MEMBERS)),
         "Tags": TAG_LIST,
         "ResourcePolicy": STRING,
     },
 )
-UNSUPPORTED = ("GlobalTableSourceArn", "GlobalTableSettingsReplicationMode", "VectorIndexes")
+UNSUPPORTED = ("GlobalTableSourceArn", "GlobalTableSettingsReplicationMode")
 
 
 @dataclass(frozen=True, slots=True)
@@ -105,7 +112,7 @@ class CreateTable:
     key_schema: KeySchema
     attribute_definitions: tuple[KeyAttribute, ...]
     local_indexes: tuple[IndexDefinition, ...]
-    global_indexes: tuple[IndexDefinition, ...]
+    global_indexes: tuple[IndexDefinition, ...]  # vector indexes too
     billing_mode: str
     throughput: Units | None
     on_demand_throughput: OnDemandThroughput | None
@@ -127,7 +134,7 @@ class CreateTable:
         """
         units, policy = self.throughput or Units(0, 0), self.resource_policy
         identifier = next(identifiers)
-        local = tuple(one.index(next(identifiers)) for one in self.local_indexes)
+        local = tuple(one.index(next(identifiers), self.key_schema) for one in self.local_indexes)
         others = tuple(self._global_index(one, next(identifiers)) for one in self.global_indexes)
         return Table(
             name=self.table_name,
@@ -158,7 +165,7 @@ class CreateTable:
 
     def _global_index(self, definition: IndexDefinition, identifier: int) -> Index:
         warm = self._warm(definition.warm_throughput, definition.throughput)
-        return definition.index(identifier, warm)
+        return definition.index(identifier, self.key_schema, warm)
 
     def _warm(self, warm: WarmUnits | None, units: Units | None) -> tuple[int, int] | None:
         if warm is None:
@@ -176,8 +183,12 @@ def parse(body: dict[str, Any]) -> CreateTable:
     units = _billed_units(body, billing_mode)
     definitions = definitions_of(body["AttributeDefinitions"])
     elements = elements_of(body["KeySchema"])
-    _check_keys(body, elements, definitions)
+    vectors = [vector_definition_of(each, definitions) for each in body.get("VectorIndexes", ())]
+    _check_keys(body, elements, definitions, vectors)
     local, others = _indexes(body, elements, definitions, billing_mode)
+    others += tuple(vectors)
+    check_counts(local, others)
+    check_vector_indexes(others, billing_mode, definitions)
     on_demand, warm = _check_caps_and_warm(body, billing_mode, units, others)
     return CreateTable(
         table_name=table_name,
@@ -216,6 +227,8 @@ def _check_members(body: dict[str, Any]) -> None:
         collect_global_index(violations, f"globalSecondaryIndexes.{number}.member", index or {})
     for number, index in enumerate(body.get("LocalSecondaryIndexes") or (), 1):
         collect_local_index(violations, f"localSecondaryIndexes.{number}.member", index or {})
+    for number, index in enumerate(body.get("VectorIndexes") or (), 1):
+        collect_vector_index(violations, f"vectorIndexes.{number}.member", index or {})
     collect_settings(violations, body)
     violations.raise_any()
 
@@ -235,7 +248,12 @@ def _billed_units(body: dict[str, Any], billing_mode: str) -> Units | None:
     return parse_units(members)
 
 
-def _check_keys(body: dict[str, Any], elements: Elements, definitions: Definitions) -> None:
+def _check_keys(
+    body: dict[str, Any],
+    elements: Elements,
+    definitions: Definitions,
+    vectors: list[IndexDefinition],
+) -> None:
     """The table's key, that index lists are not empty, then every key against the definitions."""
     check_defined(elements, definitions)
     check_simple_key(elements)
@@ -254,13 +272,14 @@ def _check_keys(body: dict[str, Any], elements: Elements, definitions: Definitio
         schemas.extend(elements_of(index["KeySchema"]) for index in members)
     for schema in schemas:
         check_defined(schema, definitions)
+    schemas += [[(each.name, "HASH") for each in it.defined_attributes] for it in vectors]
     check_used(definitions, elements, schemas)
 
 
 def _indexes(
     body: dict[str, Any], elements: Elements, definitions: Definitions, billing_mode: str
 ) -> tuple[tuple[IndexDefinition, ...], tuple[IndexDefinition, ...]]:
-    """The local and the global indexes."""
+    """The local and the global secondary indexes."""
     local: list[IndexDefinition] = []
     for members in body.get("LocalSecondaryIndexes") or ():
         check_local_key(members["IndexName"], elements_of(members["KeySchema"]), elements)
@@ -271,7 +290,6 @@ def _indexes(
         definition = definition_of(members, "GLOBAL", definitions)
         _check_index_units(definition, billing_mode)
         others.append(definition)
-    check_counts(local, others)
     return tuple(local), tuple(others)
 
 

@@ -23,6 +23,7 @@ LEFT_OUT = (
     "CreationDateTime",
     "LocalSecondaryIndexes",
     "GlobalSecondaryIndexes",
+    "VectorIndexes",
 )
 
 

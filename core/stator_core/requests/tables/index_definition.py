@@ -18,6 +18,7 @@ from stator_core.limits import (
     INDEX_RANGE_ATTRIBUTES_MAX,
     LOCAL_INDEXES_MAX,
     PROJECTED_ATTRIBUTES_PER_TABLE_MAX,
+    VECTOR_INDEXES_MAX,
 )
 from stator_core.model.tables.table import (
     Index,
@@ -27,6 +28,7 @@ from stator_core.model.tables.table import (
     KeyType,
     OnDemandThroughput,
     Throughput,
+    VectorDefinition,
 )
 from stator_core.requests.members.java_hash_order import of_growing_set, of_sized_map
 from stator_core.requests.tables.throughput import (
@@ -44,7 +46,10 @@ Elements = Sequence[tuple[str, str]]  # (attribute name, HASH or RANGE) in the o
 
 @dataclass(frozen=True, slots=True)
 class IndexDefinition:
-    """An index as a client asks for it; `index` makes it one of a table."""
+    """An index as a client asks for it; `index` makes it one of a table.
+
+    `key_schema` is empty for a vector index without a HASH element.
+    """
 
     name: str
     kind: Literal["LOCAL", "GLOBAL"]
@@ -53,9 +58,18 @@ class IndexDefinition:
     throughput: Units | None = None
     on_demand_throughput: OnDemandThroughput | None = None
     warm_throughput: WarmUnits | None = None
+    vector: VectorDefinition | None = None
+
+    @property
+    def defined_attributes(self) -> tuple[KeyAttribute, ...]:
+        return self.key_schema.attributes if self.vector is None else self.vector.schema
 
     def index(
-        self, identifier: int, warm: tuple[int, int] | None = None, backfilling: bool | None = None
+        self,
+        identifier: int,
+        table_keys: KeySchema,
+        warm: tuple[int, int] | None = None,
+        backfilling: bool | None = None,
     ) -> Index:
         """The index in CREATING. `warm`: its warm units, where the client set any."""
         units = self.throughput or Units(0, 0)
@@ -63,13 +77,14 @@ class IndexDefinition:
             name=self.name,
             kind=self.kind,
             identifier=identifier,
-            key_schema=self.key_schema,
+            key_schema=self.key_schema if self.key_schema.hash else KeySchema(table_keys.hash),
             projection=self.projection,
             status="CREATING",
             backfilling=backfilling,
             throughput=Throughput(units.read, units.write),
             on_demand_throughput=self.on_demand_throughput,
             warm_throughput=warm,
+            vector=self.vector,
         )
 
 
@@ -217,7 +232,7 @@ def definition_of(
 
 
 def check_counts(local: Sequence[IndexDefinition], others: Sequence[IndexDefinition]) -> None:
-    """CreateTable: names of indexes are unique over both kinds, and there are not too many."""
+    """CreateTable: names of indexes are unique over all kinds, and there are not too many."""
     seen: set[str] = set()
     for definition in (*local, *others):
         if definition.name in seen:
@@ -228,17 +243,28 @@ def check_counts(local: Sequence[IndexDefinition], others: Sequence[IndexDefinit
             f"{INVALID}Number of LocalSecondaryIndexes exceeds per-table limit of "
             f"{LOCAL_INDEXES_MAX}"
         )
-    if len(others) > GLOBAL_INDEXES_MAX:
+    vectors = sum(each.vector is not None for each in others)
+    if vectors > VECTOR_INDEXES_MAX:
+        raise ValidationException(
+            f"{INVALID}VectorIndex count exceeds the per-table limit of {VECTOR_INDEXES_MAX}"
+        )
+    if len(others) - vectors > GLOBAL_INDEXES_MAX:
         raise ValidationException(
             f"{INVALID}GlobalSecondaryIndex count exceeds the per-table limit of "
             f"{GLOBAL_INDEXES_MAX}"
         )
-    check_projected_count(definition.projection for definition in (*local, *others))
+    check_projected_count((*local, *others))
 
 
-def check_projected_count(projections: Iterable[IndexProjection]) -> None:
+def projected_count(index: Index | IndexDefinition) -> int:
+    """A vector and each inline filter count as projected attributes."""
+    own = 0 if index.vector is None else 1 + len(index.vector.filters)
+    return own + len(index.projection.non_key_attributes)
+
+
+def check_projected_count(indexes: Iterable[Index | IndexDefinition]) -> None:
     """At most a hundred projected attributes over all indexes."""
-    projected = sum(len(projection.non_key_attributes) for projection in projections)
+    projected = sum(map(projected_count, indexes))
     if projected > PROJECTED_ATTRIBUTES_PER_TABLE_MAX:
         raise ValidationException(
             f"{INVALID}Number of projected attributes in all indexes exceeds limit of "

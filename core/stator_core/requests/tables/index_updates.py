@@ -1,4 +1,4 @@
-"""GlobalSecondaryIndexUpdates: to create, change or delete one index of an existing table.
+"""GlobalSecondaryIndexUpdates and VectorIndexUpdates: to create, change or delete one index.
 
 In: the entries of an UpdateTable request, then the table. Out: typed changes, then the table with
 its indexes changed. `update_table.py` parses with `parse_index_updates`, asks
@@ -17,7 +17,7 @@ from stator_core.errors import (
     ResourceNotFoundException,
     ValidationException,
 )
-from stator_core.limits import GLOBAL_INDEXES_MAX, ONLINE_INDEX_CHANGES_MAX
+from stator_core.limits import GLOBAL_INDEXES_MAX, ONLINE_INDEX_CHANGES_MAX, VECTOR_INDEXES_MAX
 from stator_core.model.tables.description import effective_warm_throughput
 from stator_core.model.tables.status import INDEX_TRANSITIONS, check_index_free, with_index
 from stator_core.model.tables.table import Index, OnDemandThroughput, Table, Throughput
@@ -55,6 +55,12 @@ from stator_core.requests.tables.throughput import (
     parse_units,
     parse_warm,
 )
+from stator_core.requests.tables.vector_index import (
+    VECTOR_INDEX_MEMBERS,
+    check_vector_indexes,
+    collect_vector_index,
+    vector_definition_of,
+)
 
 INDEX_UPDATES = List(
     Structure(
@@ -65,6 +71,15 @@ INDEX_UPDATES = List(
             ),
             "Create": Structure("CreateGlobalSecondaryIndexAction", GLOBAL_INDEX_MEMBERS),
             "Delete": Structure("DeleteGlobalSecondaryIndexAction", {"IndexName": STRING}),
+        },
+    )
+)
+VECTOR_INDEX_UPDATES = List(
+    Structure(
+        "VectorIndexUpdate",
+        {
+            "Create": Structure("CreateVectorIndexAction", VECTOR_INDEX_MEMBERS),
+            "Delete": Structure("DeleteVectorIndexAction", {"IndexName": STRING}),
         },
     )
 )
@@ -91,6 +106,7 @@ class UpdateIndex:
 @dataclass(frozen=True, slots=True)
 class DeleteIndex:
     name: str
+    is_vector: bool = False
 
 
 IndexUpdate = CreateIndex | UpdateIndex | DeleteIndex
@@ -109,6 +125,32 @@ def collect_index_updates(violations: Violations, entries: list[Any] | None) -> 
             collect_global_index(violations, f"{path}.create", create)
         if (delete := members.get("Delete")) is not None:
             collect_index_name(violations, f"{path}.delete", delete)
+
+
+def collect_vector_index_updates(violations: Violations, entries: list[Any] | None) -> None:
+    for number, entry in enumerate(entries or (), 1):
+        path, members = f"vectorIndexUpdates.{number}.member", entry or {}
+        if (create := members.get("Create")) is not None:
+            collect_vector_index(violations, f"{path}.create", create)
+        if (delete := members.get("Delete")) is not None:
+            collect_index_name(violations, f"{path}.delete", delete)
+
+
+def parse_vector_index_updates(
+    entries: list[Any], definitions: list[Any] | None
+) -> Iterator[IndexUpdate]:
+    """`definitions`: the request's AttributeDefinitions, which a SearchSchema must be in."""
+    for entry in entries:
+        create, delete = (entry or {}).get("Create"), (entry or {}).get("Delete")
+        if create is not None and delete is None:
+            yield CreateIndex(vector_definition_of(create, definitions_of(definitions or ())))
+        elif delete is not None and create is None:
+            yield DeleteIndex(delete["IndexName"], is_vector=True)
+        else:  # UNCONFIRMED
+            raise ValidationException(
+                f"{INVALID}Exactly one of VectorIndexUpdate.Create, VectorIndexUpdate.Delete must "
+                "be specified"
+            )
 
 
 def parse_index_updates(
@@ -157,7 +199,7 @@ def check_index_updates(table: Table, updates: Sequence[IndexUpdate]) -> None:
         index = table.index(update.name)
         if isinstance(update, CreateIndex):
             _check_name_free(table, index)
-        elif index is None:
+        elif index is None or (index.vector is not None) != _is_of_vector_index(update):
             raise ResourceNotFoundException(
                 f"Requested resource not found: Index {update.name} for table {table.name}"
             )
@@ -223,6 +265,12 @@ def _parse(action: str, members: dict[str, Any], definitions: list[Any] | None) 
     )
 
 
+def _is_of_vector_index(update: IndexUpdate) -> bool:
+    if isinstance(update, CreateIndex):
+        return update.definition.vector is not None
+    return isinstance(update, DeleteIndex) and update.is_vector
+
+
 def _check_name_free(table: Table, index: Index | None) -> None:
     if index is None:
         return
@@ -232,7 +280,7 @@ def _check_name_free(table: Table, index: Index | None) -> None:
 
 
 def _check_one_online(table: Table, updates: Sequence[IndexUpdate]) -> None:
-    """One index is created or deleted at a time, over all calls; and there are twenty at most."""
+    """One index is created or deleted at a time, over all calls; and there are not too many."""
     changes = creates_or_deletes(updates)
     if changes == 0:
         return
@@ -247,17 +295,27 @@ def _check_one_online(table: Table, updates: Sequence[IndexUpdate]) -> None:
             f"Subscriber limit exceeded: Only {ONLINE_INDEX_CHANGES_MAX} online index can be "
             "created or deleted simultaneously per table"
         )
-    created = any(isinstance(update, CreateIndex) for update in updates)
-    if created and len(table.global_indexes) >= GLOBAL_INDEXES_MAX:
-        raise LimitExceededException(
-            "Subscriber limit exceeded: Number of global secondary indexes exceeds per-table limit "
-            f"of {GLOBAL_INDEXES_MAX}"
-        )
+    for update in updates:
+        if _is_of_vector_index(update):  # UNCONFIRMED
+            kind, present, limit = "vector", table.vector_indexes, VECTOR_INDEXES_MAX
+        else:
+            kind, present, limit = (
+                "global secondary",
+                table.global_secondary_indexes,
+                GLOBAL_INDEXES_MAX,
+            )
+        if isinstance(update, CreateIndex) and len(present) >= limit:
+            raise LimitExceededException(
+                f"Subscriber limit exceeded: Number of {kind} indexes exceeds per-table limit "
+                f"of {limit}"
+            )
 
 
 def _with_new_index(table: Table, definition: IndexDefinition, identifier: int) -> Table:
     """The table with the index in CREATING and its attributes among the definitions."""
     name = definition.name
+    defined = {each.name for each in table.attribute_definitions + definition.defined_attributes}
+    check_vector_indexes((*table.vector_indexes, definition), table.billing_mode, defined)
     if table.billing_mode == "PROVISIONED" and definition.throughput is None:
         raise ValidationException(
             f"{INVALID}Both ReadCapacityUnits and WriteCapacityUnits must be specified for index: "
@@ -275,17 +333,16 @@ def _with_new_index(table: Table, definition: IndexDefinition, identifier: int) 
     )
     warm = definition.warm_throughput
     check_initial_warm(warm, begins_with, table.billing_mode, f"index {name}")
-    check_projected_count([definition.projection, *(index.projection for index in table.indexes)])
+    check_projected_count((definition, *table.indexes))
     known = {attribute.name: attribute for attribute in table.attribute_definitions}
-    for attribute in definition.key_schema.attributes:
+    for attribute in definition.defined_attributes:
         if (stored := known.setdefault(attribute.name, attribute)).type != attribute.type:
             raise ValidationException(  # All but "cannot be redefined" is UNCONFIRMED.
                 f"{INVALID}Attributes cannot be redefined. The table has {stored.name} with type "
                 f"{stored.type}, and index {name} declares {attribute.type}"
             )
-    index = definition.index(
-        identifier, None if warm is None else warm.over(begins_with), backfilling=False
-    )
+    raised = None if warm is None else warm.over(begins_with)
+    index = definition.index(identifier, table.key_schema, raised, backfilling=False)
     return table.changed(
         global_indexes=(*table.global_indexes, index),
         attribute_definitions=tuple(known[name] for name in sorted(known)),

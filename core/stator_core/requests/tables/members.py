@@ -149,7 +149,7 @@ def collect_attribute_definitions(
         attribute_type = members.get("AttributeType")
         violations.require(f"{path}.attributeType", attribute_type)
         violations.enum(f"{path}.attributeType", attribute_type, ATTRIBUTE_TYPE)
-        _collect_attribute_name(violations, f"{path}.attributeName", members.get("AttributeName"))
+        collect_attribute_name(violations, f"{path}.attributeName", members.get("AttributeName"))
 
 
 def collect_key_schema(
@@ -166,7 +166,7 @@ def collect_key_schema(
     for number, element in enumerate(schema, 1):
         member = f"{path}.{number}.member"
         members = element or {}
-        _collect_attribute_name(violations, f"{member}.attributeName", members.get("AttributeName"))
+        collect_attribute_name(violations, f"{member}.attributeName", members.get("AttributeName"))
         key_type = members.get("KeyType")
         violations.require(f"{member}.keyType", key_type)
         violations.enum(f"{member}.keyType", key_type, KEY_TYPE)
@@ -177,14 +177,14 @@ def collect_local_index(violations: Violations, path: str, members: dict[str, An
     collect_key_schema(
         violations, f"{path}.keySchema", members.get("KeySchema"), TABLE_KEY_ATTRIBUTES_MAX
     )
-    _collect_projection(violations, f"{path}.projection", members.get("Projection"))
+    collect_projection(violations, f"{path}.projection", members.get("Projection"))
 
 
 def collect_global_index(violations: Violations, path: str, members: dict[str, Any]) -> None:
     collect_key_schema(
         violations, f"{path}.keySchema", members.get("KeySchema"), INDEX_KEY_ATTRIBUTES_MAX
     )
-    _collect_projection(violations, f"{path}.projection", members.get("Projection"))
+    collect_projection(violations, f"{path}.projection", members.get("Projection"))
     collect_index_name(violations, path, members)
     collect_throughput(
         violations, f"{path}.provisionedThroughput", members.get("ProvisionedThroughput")
@@ -234,7 +234,7 @@ def refuse_unsupported(body: dict[str, Any], members: tuple[str, ...]) -> None:
             raise ValidationException(f"{INVALID}{member} is not supported yet")
 
 
-def _collect_projection(violations: Violations, path: str, projection: Any) -> None:
+def collect_projection(violations: Violations, path: str, projection: Any) -> None:
     violations.require(path, projection)
     if projection is None:
         return
@@ -242,10 +242,10 @@ def _collect_projection(violations: Violations, path: str, projection: Any) -> N
     names = projection.get("NonKeyAttributes")
     violations.length(f"{path}.nonKeyAttributes", names, 1, PROJECTED_ATTRIBUTES_PER_INDEX_MAX)
     for number, name in enumerate(names or (), 1):
-        _collect_attribute_name(violations, f"{path}.nonKeyAttributes.{number}.member", name)
+        collect_attribute_name(violations, f"{path}.nonKeyAttributes.{number}.member", name)
 
 
-def _collect_attribute_name(violations: Violations, path: str, name: str | None) -> None:
+def collect_attribute_name(violations: Violations, path: str, name: str | None) -> None:
     violations.require(path, name)
     violations.length(path, name, 1, KEY_ATTRIBUTE_NAME_BYTES_MAX)
 

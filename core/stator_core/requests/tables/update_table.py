@@ -49,12 +49,15 @@ from stator_core.requests.tables.change_combinations import (
 )
 from stator_core.requests.tables.index_updates import (
     INDEX_UPDATES,
+    VECTOR_INDEX_UPDATES,
     IndexUpdate,
     UpdateIndex,
     check_index_updates,
     collect_index_updates,
+    collect_vector_index_updates,
     creates_or_deletes,
     parse_index_updates,
+    parse_vector_index_updates,
     updated_indexes,
 )
 from stator_core.requests.tables.members import (
@@ -94,12 +97,18 @@ from stator_core.requests.tables.throughput import (
     parse_units,
     parse_warm,
 )
+from stator_core.requests.tables.vector_index import check_vector_indexes
 
 SHAPE = Structure(
     "UpdateTableInput",
-    {**TABLE_MEMBERS, **REPLICA_MEMBERS, "GlobalSecondaryIndexUpdates": INDEX_UPDATES},
+    {
+        **TABLE_MEMBERS,
+        **REPLICA_MEMBERS,
+        "GlobalSecondaryIndexUpdates": INDEX_UPDATES,
+        "VectorIndexUpdates": VECTOR_INDEX_UPDATES,
+    },
 )
-UNSUPPORTED = ("GlobalTableSettingsReplicationMode", "VectorIndexUpdates")
+UNSUPPORTED = ("GlobalTableSettingsReplicationMode",)
 
 ON_DEMAND_START = Units(ON_DEMAND_WARM_READ_UNITS, ON_DEMAND_WARM_WRITE_UNITS)
 
@@ -180,6 +189,7 @@ class UpdateTable:
     def _check_fits(self, table: Table) -> None:
         """The members against the billing mode, before anything that is under way."""
         mode = self.billing_mode or table.billing_mode
+        check_vector_indexes(table.vector_indexes, mode, ())
         if mode == "PAY_PER_REQUEST" and self.throughput is not None:
             raise ValidationException(
                 f"{INVALID}Neither ReadCapacityUnits nor WriteCapacityUnits can be specified when "
@@ -311,7 +321,11 @@ def parse(body: dict[str, Any]) -> UpdateTable:
     warm = parse_warm(body.get("WarmThroughput"))
     wanted = wanted_changes(body)
     entries = body.get("GlobalSecondaryIndexUpdates")
-    index_updates = parse_index_updates(entries or [], body.get("AttributeDefinitions"))
+    definitions = body.get("AttributeDefinitions")
+    index_updates = (
+        *parse_index_updates(entries or [], definitions),
+        *parse_vector_index_updates(body.get("VectorIndexUpdates", []), definitions),
+    )
     if not wanted and not replicas and body.get("OnDemandThroughput") is None:
         raise ValidationException(NO_CHANGE)
     if entries == []:
@@ -341,6 +355,7 @@ def _check_members(body: dict[str, Any]) -> None:
     collect_billing_mode(violations, body)
     collect_throughput(violations, "provisionedThroughput", body.get("ProvisionedThroughput"))
     collect_index_updates(violations, body.get("GlobalSecondaryIndexUpdates"))
+    collect_vector_index_updates(violations, body.get("VectorIndexUpdates"))
     collect_settings(violations, body)
     violations.raise_any()
 

@@ -10,7 +10,7 @@ from collections.abc import Iterable
 from math import ceil
 from typing import Any, Final
 
-from stator_core.capacity import read_units
+from stator_core.capacity import merge_consumed, read_units
 from stator_core.limits import READ_UNIT_BYTES, WRITE_UNIT_BYTES
 from stator_core.requests.members.constraints import table_name_of
 from stator_core.requests.members.return_values import NONE
@@ -38,6 +38,10 @@ def consumed_by_writes(mode: str, written: Written) -> list[Consumed]:
         for kind in ("LocalSecondaryIndexes", "GlobalSecondaryIndexes"):
             for index, charged in single.get(kind, {}).items():
                 bill.add(name, charged["CapacityUnits"], kind, index)
+        if mode == "INDEXES" and "VectorIndexes" in single:
+            entry = bill.tables[table_name_of(name)]
+            both = entry.get("VectorIndexes", {}), single["VectorIndexes"]
+            entry["VectorIndexes"] = merge_consumed(both)
     return list(bill.tables.values())
 
 

@@ -88,6 +88,7 @@ class OperationCode(IntEnum):
     ARCHIVE_SETTLE = 98
     CACHE_WATCH = 104  # these two: `cache/messages.py`
     CACHE_TELL = 105
+    SEARCH_VECTORS = 112  # its body: `stator_core.requests.vectors.search`
 
 
 NAMES: dict[int, str] = {

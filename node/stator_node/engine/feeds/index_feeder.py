@@ -40,11 +40,13 @@ from stator_node.engine.cluster.view import ClusterView
 from stator_node.engine.replicas.host import PartitionHost
 from stator_node.engine.replicas.hosted import HostedPartition
 from stator_node.interfaces import Clock, StorageFailed
+from stator_node.loop_share import LoopShare
 from stator_node.pending import wait
 
 logger = logging.getLogger(__name__)
 
 SLICE_RECORDS = 64  # a few milliseconds of the loop
+FILL_VECTORS = 8  # in a slice: each takes long to make, and is large
 BATCH_BYTES_MAX = 512 * 1024
 FOLLOW_SECONDS = 1.0  # from one cursor in the log to the next, at least
 CALL_SECONDS = 2.0  # for one batch, until the cluster is looked at anew
@@ -83,6 +85,7 @@ class IndexFeeder:
         self._lag_seconds_max = lag_seconds_max
         self._feeds: dict[tuple[int, str], Feed] = {}
         self._looked_at = -LOOK_SECONDS
+        self.share = LoopShare(clock.monotonic)
 
     def wake(self, hosted: HostedPartition) -> None:
         """Something followed was applied to this partition, or it is led, or described, anew."""
@@ -288,12 +291,16 @@ class Feed:
         if state is None or described is None:
             return False
         end = place_key(state.descriptor.table_identifier, state.descriptor.range.end)
-        found = self.hosted.commit.store.cursor("items", self._fill_at, end).take(SLICE_RECORDS)
+        is_of_vectors = described[1].vector is not None
+        count = FILL_VECTORS if is_of_vectors else SLICE_RECORDS
+        found = self.hosted.commit.store.cursor("items", self._fill_at, end).take(count)
         entries: list[IndexEntry] = []
         for key, value in found:
             entries += index_entries.entries_of_item(*described, key, value, self._cursor)
+            if is_of_vectors and self._feeder.share.is_used_up():
+                await self._feeder.share.next_slice()
         if await self._deliver(entries):
-            self._fill_at = found[-1][0] + b"\x00" if len(found) == SLICE_RECORDS else None
+            self._fill_at = found[-1][0] + b"\x00" if len(found) == count else None
         return True
 
     async def _deliver(self, entries: list[IndexEntry]) -> bool:

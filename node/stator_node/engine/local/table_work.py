@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import time
 
 import orjson
 
@@ -29,6 +30,7 @@ from stator_node.engine.commit.sync_pace import STALL_SECONDS_MAX
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.statistics import TableCounter
 from stator_node.interfaces import StorageFailed
+from stator_node.loop_share import LoopShare
 
 logger = logging.getLogger(__name__)
 
@@ -40,6 +42,7 @@ class LocalTableWork:
         self._catalog = catalog
         self._replica = replica
         self._counter = counter
+        self._share = LoopShare(time.monotonic)  # A vector's entry takes long to make.
 
     def statistics(self, table: Table) -> TableStatistics:
         """As the counter knows it."""
@@ -95,7 +98,10 @@ class LocalTableWork:
             position: bytes | None = start
             while position is not None:
                 before, position = position, self._fill_slice(name, index.name, position, end)
-                await asyncio.sleep(STALL_SECONDS_MAX if position == before else 0)
+                if position == before:
+                    await asyncio.sleep(STALL_SECONDS_MAX)
+                else:
+                    await self._share.next_slice()
                 if self._is_deleting(name, index.name):
                     return
         await self._replica.commit.drain()
@@ -112,7 +118,7 @@ class LocalTableWork:
         index = table.index(index_name)
         assert index is not None
         for count, (key, stored) in enumerate(self._replica.store.cursor("items", start, end)):
-            if count == SLICE_ENTRIES:
+            if count == SLICE_ENTRIES or (count and index.vector and self._share.is_used_up()):
                 return key
             # As stored, not as in flight: a write in flight carries its own change of the entry,
             # and its batch comes after this one.

@@ -18,7 +18,9 @@ from stator_core.model.feeds.stream import read_iterator
 
 Body = dict[str, Any]
 
-OF_ONE_TABLE: Final = ("GetItem", "PutItem", "UpdateItem", "DeleteItem", "Query", "Scan")
+OF_ONE_TABLE: Final = (
+    "GetItem", "PutItem", "UpdateItem", "DeleteItem", "Query", "Scan", "SearchVectors",
+)  # fmt: skip
 STATEMENTS_KEPT: Final = 256
 SHORT_STATEMENT_CHARACTERS: Final = 1_024
 _COMMENT = r"--[^\r\n]*+|/\*.*?(?:\*/|\Z)"

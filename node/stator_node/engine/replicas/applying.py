@@ -49,7 +49,7 @@ class AppliedTo(Protocol):
     configuration: Configuration
     range_since: int | None
     rebuilding: bool
-    on_stored: Callable[[list[Operation]], None] | None
+    on_stored: dict[str, Callable[[list[Operation]], None]]
 
     def record(self) -> Operation: ...
 
@@ -200,8 +200,9 @@ class Applying(Generic[Hosted]):
         if hosted.state is not before:
             self._note_change_of_state(before)
         hosted.raft.applied(self._around.now(), last)
-        if hosted.on_stored is not None:
-            hosted.on_stored(batch.operations)
+        if hosted.on_stored:
+            for tell in tuple(hosted.on_stored.values()):
+                tell(batch.operations)
         for group in batch.groups:
             hosted.commit.applied(group)
         hosted.commit.applied_up_to(last, batch.term)

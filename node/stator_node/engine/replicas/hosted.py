@@ -75,7 +75,7 @@ class HostedPartition:
         self.scrubbed: Scrubbed | None = None  # the newest digest of what is held here
         self.stopped = False
         self.bundled = 0  # The archive has its changes up to here, though its cursor is behind.
-        self.on_stored: Callable[[list[Operation]], None] | None = None  # of applied entries
+        self.on_stored: dict[str, Callable[[list[Operation]], None]] = {}  # by feature
         self.writing = 0  # Ready writes under way
         self.range_since: int | None = (
             None  # when its range last changed, if since this process started

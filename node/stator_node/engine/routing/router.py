@@ -176,7 +176,7 @@ class ClusterRouter:
         async def walk() -> bytes:
             place = start
             while not pages.full:
-                partition = await self._partition(holder, place)
+                partition = await partition_holding(self._view, holder, place)
                 behind = partition.range.end
                 answer = self._calls.send(
                     holder,
@@ -303,14 +303,15 @@ class ClusterRouter:
 
         return await (answer_of(entries) if len(parts) == 1 else joined([*parts.values()]))
 
-    async def _partition(self, identifier: int, place: int) -> PartitionDescriptor:
-        """The partition that holds a hash; waits a while for one to be heard of."""
-        for _ in range(PARTITION_TRIES_MAX):
-            partition = self._view.partition_of(identifier, place)
-            if partition is not None:
-                return partition
-            await asyncio.sleep(PARTITION_RETRY_SECONDS)
-        raise ServiceUnavailable(NO_LEADER)
+
+async def partition_holding(view: ClusterView, identifier: int, place: int) -> PartitionDescriptor:
+    """Waits a while for one to be heard of. Raises ServiceUnavailable."""
+    for _ in range(PARTITION_TRIES_MAX):
+        partition = view.partition_of(identifier, place)
+        if partition is not None:
+            return partition
+        await asyncio.sleep(PARTITION_RETRY_SECONDS)
+    raise ServiceUnavailable(NO_LEADER)
 
 
 def holder_of(table: Table, read: RangeRead) -> int:

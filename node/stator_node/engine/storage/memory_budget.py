@@ -8,6 +8,7 @@ other programs may live under it too; the setting may raise them.
 from __future__ import annotations
 
 import contextlib
+import os
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
@@ -36,6 +37,15 @@ def allowance(setting: int | None, processes: int = 1, proc: Path = Path("/proc/
     """The bytes for each of so many processes that share the setting, or else the limit."""
     together = setting or min([DEFAULT_BYTES * processes, *_limits(proc)])
     return max(together // processes, PROCESS_BYTES)
+
+
+def vector_allowance(setting: int | None, proc: Path = Path("/proc/self")) -> int:
+    """The bytes for vectors: half of what the rest leaves, since a graph grows in a copy."""
+    machine = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
+    limit = setting or min([machine // 2, *_limits(proc)])
+    budget = MemoryBudget.of(allowance(setting, proc=proc))
+    left = limit - PROCESS_BYTES - budget.cache_bytes - budget.write_buffers_bytes
+    return max(left, SPARE_BYTES_MIN) // 2
 
 
 def _limits(proc: Path) -> list[int]:

@@ -62,9 +62,17 @@ HAND_OVER_MILLISECONDS = 2_000
 OF_CLIENTS = frozenset(NAMES) | {
     *(OperationCode.PLAIN_GET, OperationCode.PLAIN_PUT, OperationCode.WRITE_ONCE),
     *(OperationCode.PREPARE, OperationCode.DECIDE, OperationCode.READ_TOGETHER),
-    *(OperationCode.READ_CHANGES, OperationCode.BULK_PUT),
+    *(OperationCode.READ_CHANGES, OperationCode.BULK_PUT, OperationCode.SEARCH_VECTORS),
 }
 OfBytes = Callable[[bytes], Answer]
+
+
+class AskAnother(Exception):
+    """This replica cannot answer a read now. The client gets `error` if most of them say so."""
+
+    def __init__(self, error: DynamoDBError) -> None:
+        super().__init__(error)
+        self.error = error
 
 
 @dataclass(frozen=True, slots=True)
@@ -262,6 +270,8 @@ class PartitionRequests:
         match error:
             case BatchRefused():
                 request.answer(Status.UNAVAILABLE, b"")
+            case AskAnother():
+                request.answer(Status.UNAVAILABLE, refusal(error.error))
             case OutsideRange() | NotLeading():
                 request.answer(Status.REDIRECT, redirect(hosted))
             case OutcomeUnknown():

@@ -34,6 +34,7 @@ def specified_tables(
     recorded: dict[int, list[PartitionDescriptor]] = {}
     for descriptor in record.recorded.values():
         recorded.setdefault(descriptor.table_identifier, []).append(descriptor)
+    of_vectors = {it.identifier for each in catalog.tables.values() for it in each.vector_indexes}
     tables = [SYSTEM] if is_replicated else []
     for name, identifier, status, partitions in _wanted(catalog, record.leaving):
         assert status in ("CREATING", "ACTIVE", "UPDATING", "DELETING")
@@ -44,6 +45,7 @@ def specified_tables(
             recorded=tuple(recorded.get(identifier, ())),
             has_shards=identifier in with_shards,
             partitions_on_creation=partitions,
+            is_in_memory=identifier in of_vectors,
         )
         tables.append(wanted)
     return tuple(tables)

@@ -154,6 +154,8 @@ class TableLifecycle:
         self.before_deletion: Callable[[Table], Awaitable[None]] | None = None
         # What a change becomes for a global table. Raises DynamoDBError.
         self.amend: Callable[[Change, Caller], Change] = lambda change, _: change
+        # Raises DynamoDBError while the cluster cannot hold a vector index.
+        self.check_vectors: Callable[[], None] = lambda: None
         self.statistics = work.statistics
         self.storage_failed = work.storage_failed
 
@@ -199,7 +201,7 @@ class TableLifecycle:
 
     def new_table(self, body: dict[str, Any], caller: Caller) -> Table:
         """The table of a CreateTable, for `save`. Raises DynamoDBError."""
-        return self._creation(body, caller, self._catalog.identifiers()).after
+        return self._possible(self._creation(body, caller, self._catalog.identifiers())).after
 
     def prepare(self, operation: str, body: dict[str, Any], caller: Caller) -> Change:
         """What one of `CHANGES` would do now: nothing is done, or given away, by asking.
@@ -241,10 +243,15 @@ class TableLifecycle:
         }
 
         def prepared(body: dict[str, Any], caller: Caller, identifiers: Iterator[int]) -> Change:
-            change = preparing[operation](body, caller, identifiers)
+            change = self._possible(preparing[operation](body, caller, identifiers))
             return self.amend(self._within_quotas(change, caller), caller)
 
         return prepared
+
+    def _possible(self, change: Change) -> Change:
+        if change.after.vector_indexes and not (change.before and change.before.vector_indexes):
+            self.check_vectors()
+        return change
 
     def shown(self, table: Table) -> TableStatistics:
         """What a description says beyond the descriptor."""

@@ -147,7 +147,7 @@ class Subscribers:
         subscriber.granted[partition_id] = Granted(grant, hosted, term, descriptor.range_epoch, now)
         of_partition = self._of_partition.setdefault(partition_id, [])
         of_partition.append(subscriber)
-        hosted.on_stored = partial(self._stored, of_partition)
+        hosted.on_stored["cache"] = partial(self._stored, of_partition)
         return grant
 
     def _revoke(self, subscriber: Subscriber, partition_id: int) -> None:
@@ -156,7 +156,7 @@ class Subscribers:
         self._of_partition[partition_id].remove(subscriber)
         if not self._of_partition[partition_id]:
             del self._of_partition[partition_id]
-            hosted.on_stored = None
+            hosted.on_stored.pop("cache", None)
 
     def _changed(self, hosted: HostedPartition) -> None:
         """A cache need not wait for its next renewal to hear that another replica leads."""

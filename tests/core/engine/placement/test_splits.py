@@ -46,6 +46,15 @@ def test_ten_gigabytes_are_cut_at_the_byte_median() -> None:
     assert (action.at_hash, action.child_id) == (2**63, 2)
 
 
+def test_a_vector_index_is_cut_at_half_a_gigabyte() -> None:
+    world, group = one_partition(is_in_memory=True)
+    group.size_bytes = GIB // 2 - 1
+    assert not any(isinstance(each, SplitPartition) for each in planned(world))
+
+    group.size_bytes += 1
+    assert any(isinstance(each, SplitPartition) for each in planned(world))
+
+
 @pytest.mark.parametrize(
     "reads, writes, splits",
     [(2_999, 0, 0), (3_000, 0, 1), (0, 1_000, 1), (0, 999, 0), (1_500, 500, 1)],

@@ -378,11 +378,6 @@ def test_each_rule_of_a_new_table_has_its_own_refusal(body: dict[str, Any], mess
             id="a policy is a JSON object",
         ),
         pytest.param(
-            create_body(VectorIndexes=[{}]),
-            P + "VectorIndexes is not supported yet",
-            id="vector indexes are refused, not ignored",
-        ),
-        pytest.param(
             create_body(GlobalTableSourceArn="arn:aws:dynamodb:eu-west-2:1:table/T"),
             P + "GlobalTableSourceArn is not supported yet",
             id="global tables are refused, not ignored",

@@ -14,6 +14,7 @@ from stator_core.model.tables.table import (
     OnDemandThroughput,
 )
 from stator_core.requests.tables.index_definition import (
+    IndexDefinition,
     check_counts,
     check_defined,
     check_global_key,
@@ -112,7 +113,7 @@ def test_a_definition_becomes_an_index_in_creating() -> None:
         WarmThroughput={"WriteUnitsPerSecond": 2},
     )
     definition = definition_of(members, "GLOBAL", {"a": "S"})
-    made = definition.index(7, warm=(1, 2), backfilling=False)
+    made = definition.index(7, KeySchema(()), warm=(1, 2), backfilling=False)
 
     assert definition.throughput == Units(5, 5)
     assert definition.warm_throughput == WarmUnits(None, 2)
@@ -124,9 +125,10 @@ def test_a_definition_becomes_an_index_in_creating() -> None:
 
 def test_projected_attributes_are_counted_over_both_kinds() -> None:
     projection = IndexProjection("INCLUDE", tuple(f"n{number}" for number in range(20)))
-    check_projected_count([projection] * 5)
+    included = IndexDefinition("included", "GLOBAL", KeySchema(()), projection)
+    check_projected_count([included] * 5)
 
-    assert refusal(check_projected_count, [projection] * 6) == (
+    assert refusal(check_projected_count, [included] * 6) == (
         P + "Number of projected attributes in all indexes exceeds limit of 100, number of "
         "projected attributes:120"
     )

@@ -243,9 +243,9 @@ def test_the_fifth_decrease_within_an_hour_of_the_fourth_waits() -> None:
         ),
         pytest.param(
             ON_DEMAND,
-            {"VectorIndexUpdates": [], "DeletionProtectionEnabled": True},
-            "VectorIndexUpdates is not supported yet",
-            id="vector indexes are refused, not ignored",
+            {"GlobalTableSettingsReplicationMode": "ENABLED", "DeletionProtectionEnabled": True},
+            "GlobalTableSettingsReplicationMode is not supported yet",
+            id="what is not served is refused, not ignored",
         ),
     ],
 )

@@ -18,17 +18,20 @@ from stator_core.requests.references.members import PARTS_MAX, structures
 _PLAIN_NAMES: Final = """
 TableName IndexName Select Limit ConsistentRead ScanIndexForward Segment TotalSegments ReturnValues
 ReturnConsumedCapacity ReturnItemCollectionMetrics ReturnValuesOnConditionCheckFailure
-ConditionalOperator StreamArn ShardId ShardIteratorType SequenceNumber
+ConditionalOperator StreamArn ShardId ShardIteratorType SequenceNumber TopK
 """
 _PLAIN: Final = frozenset(_PLAIN_NAMES.split())
 _EXPRESSIONS: Final = frozenset(
-    f"{kind}Expression" for kind in ("Condition", "Update", "Projection", "Filter", "KeyCondition")
+    f"{kind}Expression"
+    for kind in ("Condition", "Update", "Projection", "Filter", "KeyCondition", "SearchCondition")
 )
 _BY_ATTRIBUTE: Final = frozenset(
     ("Item", "Expected", "AttributeUpdates", "KeyConditions", "QueryFilter", "ScanFilter")
 )
 _KEYS: Final = frozenset(("Key", "ExclusiveStartKey"))
-_OF_VALUES: Final = frozenset(("Keys", "Statement", "Parameters", "ExpressionAttributeValues"))
+_OF_VALUES: Final = frozenset(
+    ("Keys", "Statement", "Parameters", "ExpressionAttributeValues", "SearchVector")
+)
 _WITH_VALUES: Final = _EXPRESSIONS | _BY_ATTRIBUTE | _KEYS | _OF_VALUES
 _ACTIONS: Final = {name: name for name in ("Get", "Put", "Update", "Delete", "ConditionCheck")} | {
     "PutRequest": "Put",

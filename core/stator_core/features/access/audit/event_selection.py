@@ -13,7 +13,9 @@ from stator_core.services import STS
 Body = dict[str, Any]
 
 OF_STREAMS: Final = frozenset(("GetRecords", "GetShardIterator"))
-READS: Final = OF_STREAMS | {"GetItem", "BatchGetItem", "TransactGetItems", "Query", "Scan"}
+READS: Final = OF_STREAMS.union(
+    ("GetItem", "BatchGetItem", "TransactGetItems", "Query", "Scan", "SearchVectors")
+)
 WRITES: Final = frozenset(
     ("PutItem", "UpdateItem", "DeleteItem", "BatchWriteItem", "TransactWriteItems")
 )

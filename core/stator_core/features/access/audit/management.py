@@ -31,7 +31,7 @@ RestoreDateTime S3Bucket S3BucketOwner S3BucketSource S3Prefix S3SseAlgorithm S3
 SSESpecification SSESpecificationOverride ShardFilter SourceTableArn SourceTableName StreamArn
 StreamSpecification TableArn TableClass TableCreationParameters TableName TagKeys Tags
 TargetTableName TimeRangeLowerBound TimeRangeUpperBound TimeToLiveSpecification
-UseLatestRestorableTime WarmThroughput
+UseLatestRestorableTime VectorIndexOverride VectorIndexUpdates VectorIndexes WarmThroughput
 """
 _OF_BULK_PUTS: Final = """
 BulkOperationArn InputS3Configuration MaxWriteRequestUnits OutputS3Configuration PerformanceTier

@@ -26,7 +26,7 @@ from stator_core.requests.tables.replica_updates import ReplicaUpdate
 _SHARED: Final = frozenset(
     (
         *("BillingMode", "ProvisionedThroughput", "OnDemandThroughput"),
-        *("GlobalSecondaryIndexUpdates", "SSESpecification", "TableClass"),
+        *("GlobalSecondaryIndexUpdates", "VectorIndexUpdates", "SSESpecification", "TableClass"),
     )
 )
 

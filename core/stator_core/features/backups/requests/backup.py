@@ -22,7 +22,12 @@ from stator_core.limits import (
     SYSTEM_BACKUP_SECONDS,
 )
 from stator_core.model.tables.arn import dated_arn, parse_dated_arn
-from stator_core.model.tables.description import TableStatistics, description, milliseconds
+from stator_core.model.tables.description import (
+    TableStatistics,
+    description,
+    index_members,
+    milliseconds,
+)
 from stator_core.model.tables.table import Table
 from stator_core.requests.members.constraints import Violations
 from stator_core.requests.members.shapes import STRING, Structure, check
@@ -163,6 +168,8 @@ def features_of(table: Table) -> Members:
             if index.get("IndexStatus") != "DELETING":
                 told = only(index, "IndexName", "KeySchema", "Projection") | throughput_of(index)
                 features.setdefault(kind, []).append(told)
+    if vectors := [index_members(it) for it in table.vector_indexes if it.status != "DELETING"]:
+        features["VectorIndexes"] = vectors
     if "StreamSpecification" in shown:
         features["StreamDescription"] = shown["StreamSpecification"]
     if table.expires_by is not None:

@@ -17,17 +17,22 @@ from stator_core.requests.tables.members import (
     collect_global_index,
     collect_local_index,
     collect_throughput,
-    refuse_unsupported,
+)
+from stator_core.requests.tables.vector_index import (
+    ROLE,
+    VECTOR_INDEX_MEMBERS,
+    collect_vector_index,
 )
 
 UNITS, MAXIMA = "ProvisionedThroughput", "OnDemandThroughput"
-LOCAL, GLOBAL = "LocalSecondaryIndexes", "GlobalSecondaryIndexes"
+LOCAL, GLOBAL, VECTOR = "LocalSecondaryIndexes", "GlobalSecondaryIndexes", "VectorIndexes"
 OVERRIDDEN = {
     "BillingModeOverride": "BillingMode",
     "ProvisionedThroughputOverride": UNITS,
     "OnDemandThroughputOverride": MAXIMA,
     "LocalSecondaryIndexOverride": LOCAL,
     "GlobalSecondaryIndexOverride": GLOBAL,
+    "VectorIndexOverride": VECTOR,
     "SSESpecificationOverride": "SSESpecification",
 }
 MEMBERS = {name: create_table.SHAPE.members[member] for name, member in OVERRIDDEN.items()}
@@ -44,8 +49,8 @@ def collect(violations: Violations, body: Members) -> None:
         collect_local_index(violations, f"localSecondaryIndexOverride.{number}.member", index or {})
     encryption = asked.get("SSESpecification", {})
     violations.enum("sSESpecificationOverride.sSEType", encryption.get("SSEType"), SSE_TYPE)
-    if body.get("VectorIndexOverride"):
-        refuse_unsupported(body, ("VectorIndexOverride",))
+    for number, index in enumerate(asked.get(VECTOR, ()), 1):
+        collect_vector_index(violations, f"vectorIndexOverride.{number}.member", index or {})
 
 
 def definition(source: Table, body: Members) -> Members:
@@ -62,7 +67,7 @@ def definition(source: Table, body: Members) -> Members:
     table = {"TableName": body["TargetTableName"], "KeySchema": shown["KeySchema"]}
     table |= {"BillingMode": mode, **throughput(throughput_of(shown), asked)}
     used = set(source.key_names)
-    for kind in (LOCAL, GLOBAL):
+    for kind in (LOCAL, GLOBAL, VECTOR):
         present = features.get(kind, [])
         for wanted in asked.get(kind, map(_bare, present)):
             had = _match(wanted, present)
@@ -70,7 +75,7 @@ def definition(source: Table, body: Members) -> Members:
             if kind == GLOBAL:
                 index |= throughput(had, wanted, f" for index {wanted['IndexName']}")
             table.setdefault(kind, []).append(index)
-            used.update(each["AttributeName"] for each in index["KeySchema"])
+            used.update(each["AttributeName"] for each in _elements(index))
     attributes = shown["AttributeDefinitions"]
     table["AttributeDefinitions"] = [each for each in attributes if each["AttributeName"] in used]
     # A key that it named before anything was encrypted is not the one that it has.
@@ -85,7 +90,12 @@ def _asked(body: Members) -> Members:
 
 
 def _bare(index: Members) -> Members:
-    return only(index, "IndexName", "KeySchema", "Projection")
+    return only(index, "KeySchema", *VECTOR_INDEX_MEMBERS)
+
+
+def _elements(index: Members) -> list[Members]:
+    elements: list[Members] = index.get("KeySchema") or index.get("SearchSchema", [])
+    return elements
 
 
 def _match(wanted: Members, present: list[Members]) -> Members:
@@ -101,9 +111,11 @@ def _match(wanted: Members, present: list[Members]) -> Members:
 
 
 def _form(index: Members) -> tuple[object, ...]:
-    keys = [(each["AttributeName"], each["KeyType"]) for each in index["KeySchema"]]
+    keys = [(it["AttributeName"], it.get("KeyType") or it[ROLE]) for it in _elements(index)]
+    vector = only(index, "VectorAttribute", "Dimensions", "DistanceFunction")
     projection = index["Projection"]
-    return keys, projection.get("ProjectionType"), set(projection.get("NonKeyAttributes", ()))
+    names = set(projection.get("NonKeyAttributes", ()))
+    return keys, vector, projection.get("ProjectionType"), names
 
 
 def _check_units(has_units: bool, mode: str, override: str | None, tail: str) -> None:

@@ -16,13 +16,13 @@ from stator_core.features.backups.transfers.members import (
 from stator_core.requests.members.constraints import Violations
 from stator_core.requests.members.shapes import STRING, STRING_LIST, Structure, check
 from stator_core.requests.tables import create_table
-from stator_core.requests.tables.members import collect_name, refuse_unsupported
+from stator_core.requests.tables.members import collect_name
 
 TABLE: Final = "TableCreationParameters"
 HEADER_NAMES_MAX: Final = 255
 _TABLE_MEMBERS: Final = (
     "TableName", "AttributeDefinitions", "KeySchema", "BillingMode", "ProvisionedThroughput",
-    "OnDemandThroughput", "SSESpecification", "GlobalSecondaryIndexes",
+    "OnDemandThroughput", "SSESpecification", "GlobalSecondaryIndexes", "VectorIndexes",
 )  # fmt: skip
 SHAPE = Structure(
     "ImportTableInput",
@@ -66,7 +66,6 @@ def parse(body: Members) -> Members:
     names = (csv or {}).get("HeaderList", ())
     if len(set(names)) < len(names):  # UNCONFIRMED; one of the columns would be lost.
         raise invalid("HeaderList has a name twice")
-    refuse_unsupported(body[TABLE], ("VectorIndexes",))
     create_table.parse(asked[TABLE])
     return asked
 

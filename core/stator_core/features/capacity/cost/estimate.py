@@ -61,7 +61,7 @@ def estimate(table: Table, size: TableStatistics, loads: Loads, prices: Prices) 
             of.replicated_write_capacity_unit_hour,
         )
     lines = []
-    for index in (None, *table.global_indexes):
+    for index in (None, *table.global_secondary_indexes):
         read, write = loads[index.name if index else None]
         units = (index or table).throughput
         lines.append(_line(read, units.read_capacity_units, *reads))

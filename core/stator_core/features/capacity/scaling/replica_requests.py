@@ -132,7 +132,7 @@ def described(table: Table, agreement: Agreement) -> Members:
             "ReplicaStatus": replica_status(agreement, member),
             "GlobalSecondaryIndexes": [
                 {"IndexName": it.name, "IndexStatus": it.status, **both("", it.name, member.key)}
-                for it in table.global_indexes
+                for it in table.global_secondary_indexes
             ],
             **both("Replica", "", member.key),
         }

@@ -44,7 +44,7 @@ def members_of(agreement: Agreement) -> list[Member]:
 
 
 def keys_of(table: Table) -> Iterator[Key]:
-    for index in ("", *(each.name for each in table.global_indexes)):
+    for index in ("", *(each.name for each in table.global_secondary_indexes)):
         for direction in DIRECTIONS:
             yield Key(table.name, index, direction)
 

@@ -44,7 +44,7 @@ def setting_of(target: Target) -> Setting:
 def check_scalable(key: Key, table: Table | None) -> Table:
     if table is None:
         raise ValidationException(f"DynamoDB table does not exist: table/{key.table}")
-    if key.index and not any(each.name == key.index for each in table.global_indexes):
+    if key.index and not any(each.name == key.index for each in table.global_secondary_indexes):
         raise ValidationException(f"DynamoDB index does not exist: {key.resource_id}")
     if key.throughput(table) is None:
         raise ValidationException(NOT_SCALABLE)

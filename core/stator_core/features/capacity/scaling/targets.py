@@ -72,7 +72,7 @@ class Key:
         if not self.index:
             return table.throughput
         index = table.index(self.index)
-        return index.throughput if index and index.is_global else None
+        return index.throughput if index and index in table.global_secondary_indexes else None
 
     def units(self, throughput: Throughput) -> int:
         is_read = self.direction == "read"

@@ -44,7 +44,7 @@ class Direction:
 
     def total(self, table: Table | None) -> int:
         """Provisioned for a table and its global indexes."""
-        indexes = () if table is None else table.global_indexes
+        indexes = () if table is None else table.global_secondary_indexes
         return self.provisioned(table) + sum(self.provisioned(index) for index in indexes)
 
 
@@ -58,7 +58,7 @@ def check(before: Table | None, after: Table, tables: Iterable[Table]) -> None:
     neighbours = [table for table in tables if region_of(table.arn) == region]
     for direction in (READ, WRITE):
         _check_part(direction, before, after, region)
-        for index in after.global_indexes:
+        for index in after.global_secondary_indexes:
             _check_part(direction, before.index(index.name) if before else None, index, region)
     for direction in (READ, WRITE):
         _check_account(direction, before, after, neighbours, region)

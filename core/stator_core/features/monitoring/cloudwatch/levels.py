@@ -44,7 +44,7 @@ class Levels:
 def _holders(table: Table) -> Iterator[tuple[str | None, Table | Index]]:
     if not table.is_witness:
         yield None, table
-        yield from ((index.name, index) for index in table.global_indexes)
+        yield from ((index.name, index) for index in table.global_secondary_indexes)
 
 
 def _provisioned(holder: Table | Index) -> tuple[int, int]:

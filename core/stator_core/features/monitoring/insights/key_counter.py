@@ -60,7 +60,7 @@ class Subject:
 def subjects_of(table: Table) -> list[Subject]:
     if not table.insights:
         return []
-    found = ((index, table.insight(index)) for index in (None, *table.global_indexes))
+    found = ((index, table.insight(index)) for index in (None, *table.global_secondary_indexes))
     return [Subject(table, index, insight) for index, insight in found if insight is not None]
 
 

@@ -16,6 +16,7 @@ from stator_core.errors import ValidationException
 from stator_core.features.capacity.scaling import specs
 from stator_core.features.capacity.scaling.targets import DIRECTIONS, Key
 from stator_core.features.operator_api.specs import settings
+from stator_core.model.tables.description import index_members
 from stator_core.model.tables.table import Index, KeySchema, Table, Throughput
 from stator_core.requests.tables import create_table
 from stator_core.requests.tables.create_table import CreateTable
@@ -34,6 +35,7 @@ MEMBERS = frozenset(
         "KeySchema",
         "LocalSecondaryIndexes",
         "GlobalSecondaryIndexes",
+        "VectorIndexes",
         "BillingMode",
         "ProvisionedThroughput",
         "StreamSpecification",
@@ -155,14 +157,16 @@ def body_of(table: Table, *, with_warm: bool = False) -> Members:
         "BillingMode": table.billing_mode,
     }
     if table.local_indexes:
-        body["LocalSecondaryIndexes"] = [_index(each) for each in table.local_indexes]
-    if indexes:
+        body["LocalSecondaryIndexes"] = [index_members(each) for each in table.local_indexes]
+    if secondary := [each for each in indexes if each.vector is None]:
         body["GlobalSecondaryIndexes"] = [
-            _index(each)
+            index_members(each)
             | _units(table, each.throughput)
             | settings.members_of_capacity(each, with_warm=with_warm)
-            for each in indexes
+            for each in secondary
         ]
+    if vectors := [index_members(each) for each in indexes if each.vector is not None]:
+        body["VectorIndexes"] = vectors
     body |= _units(table, table.throughput) | settings.members_of_table(table)
     body |= settings.members_of_capacity(table, with_warm=with_warm)
     if table.stream_view is not None:
@@ -187,23 +191,12 @@ def _definitions(table: Table, indexes: list[Index]) -> list[Members]:
     """The attributes of the keys that stay: CreateTable takes no others."""
     used = {*table.key_names}
     for index in (*table.local_indexes, *indexes):
-        used.update(index.key_schema.names)
+        used.update(each.name for each in index.defined_attributes)
     return [
         {"AttributeName": each.name, "AttributeType": each.type}
         for each in table.attribute_definitions
         if each.name in used
     ]
-
-
-def _index(index: Index) -> Members:
-    projection: Members = {"ProjectionType": index.projection.type}
-    if index.projection.non_key_attributes:
-        projection["NonKeyAttributes"] = list(index.projection.non_key_attributes)
-    return {
-        "IndexName": index.name,
-        "KeySchema": key_elements(index.key_schema),
-        "Projection": projection,
-    }
 
 
 def _units(table: Table, throughput: Throughput) -> Members:

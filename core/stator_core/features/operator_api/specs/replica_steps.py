@@ -43,6 +43,9 @@ def creation(name: str, agreement: Agreement) -> Members:
                 {"IndexName": index, "KeySchema": told["schema"], "Projection": told["projection"]}
                 | _throughput(wanted, index)
             )
+    for told in (wanted[f"vector:{each}"] for each in index_names(wanted, "vector")):
+        types = told["types"] | types
+        body.setdefault("VectorIndexes", []).append(told["members"])
     definitions = [{"AttributeName": each, "AttributeType": it} for each, it in types.items()]
     return body | {"AttributeDefinitions": definitions}
 

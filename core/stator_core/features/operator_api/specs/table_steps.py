@@ -150,7 +150,7 @@ def _deleted_index(desired: DesiredTable, present: Table) -> Step | None:
         definition = wanted.get(index.name)
         if definition is None or _shape(definition) != _shape(index):
             updates = [{"Delete": {"IndexName": index.name}}]
-            return _update(present, {"GlobalSecondaryIndexUpdates": updates})
+            return _update(present, {f"{_kind(index)}IndexUpdates": updates})
     return None
 
 
@@ -192,7 +192,7 @@ def _capacity(desired: DesiredTable, present: Table) -> Step | None:
     mode = present.billing_mode
     if change := settings.capacity_change(desired.capacity[""], mode, present):
         return _update(present, change)
-    for index in present.global_indexes:
+    for index in present.global_secondary_indexes:
         if change := settings.capacity_change(desired.capacity[index.name], mode, index):
             updates = [{"Update": {"IndexName": index.name, **change}}]
             return _update(present, {"GlobalSecondaryIndexUpdates": updates})
@@ -208,19 +208,17 @@ def _created_index(desired: DesiredTable, present: Table) -> Step | None:
     for definition in desired.create.global_indexes:
         if present.index(definition.name) is not None:
             continue
+        kind = _kind(definition)
         members = next(
-            each
-            for each in desired.body["GlobalSecondaryIndexes"]
-            if each["IndexName"] == definition.name
+            each for each in desired.body[f"{kind}Indexes"] if each["IndexName"] == definition.name
         )
         attributes = [
             {"AttributeName": each.name, "AttributeType": each.type}
-            for each in definition.key_schema.attributes
+            for each in definition.defined_attributes
         ]
         updates = [{"Create": members}]
         return _update(
-            present,
-            {"AttributeDefinitions": attributes, "GlobalSecondaryIndexUpdates": updates},
+            present, {"AttributeDefinitions": attributes, f"{kind}IndexUpdates": updates}
         )
     return None
 
@@ -247,7 +245,12 @@ def _units_of(throughput: Throughput) -> Units:
 
 def _shape(index: Index | IndexDefinition) -> tuple[object, ...]:
     """What of an index cannot be changed."""
-    return index.name, index.key_schema, _projected(index.projection)
+    return index.name, index.vector or index.key_schema, _projected(index.projection)
+
+
+def _kind(index: Index | IndexDefinition) -> str:
+    """How the members of requests begin that have such indexes."""
+    return "GlobalSecondary" if index.vector is None else "Vector"
 
 
 def _projected(projection: IndexProjection) -> tuple[str, frozenset[str]]:

@@ -159,7 +159,7 @@ class Costs:
         start = max(table.created, spans[0][0] if spans else self._clock.now())
         time = load.measured(spans, start)
         loads: dict[str | None, tuple[Load, Load]] = {}
-        for index in (None, *(each.name for each in table.global_indexes)):
+        for index in (None, *(each.name for each in table.global_secondary_indexes)):
             reads, writes = [
                 await self._load(samples.of_table(metric, table.name, index), start, time)
                 for metric in ("ConsumedReadCapacityUnits", "ConsumedWriteCapacityUnits")

@@ -82,7 +82,9 @@ class StrictExecutor:
             return
         if replicas is None or replicas.kind != "Create":
             return
-        indexes = (("GSI", "index", f"/index/{each.name}") for each in table.global_indexes)
+        indexes = (
+            ("GSI", "index", f"/index/{each.name}") for each in table.global_secondary_indexes
+        )
         for word, kind, path in (("Table", "table", ""), *indexes):
             asked = {
                 "ServiceNamespace": "dynamodb",

@@ -35,7 +35,7 @@ OVERLOADED: Final = "Too many requests for this table are waiting. Nothing was b
 THROTTLED_CODES: Final = ("ProvisionedThroughputExceeded", "ThrottlingError")
 OF_ITEMS: Final = frozenset({
     "GetItem", "PutItem", "UpdateItem", "DeleteItem", "Query", "Scan", "BatchGetItem",
-    "BatchWriteItem", "TransactGetItems", "TransactWriteItems",
+    "BatchWriteItem", "TransactGetItems", "TransactWriteItems", "SearchVectors",
     "ExecuteStatement", "BatchExecuteStatement", "ExecuteTransaction",
 })  # fmt: skip
 

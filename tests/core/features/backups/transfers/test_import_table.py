@@ -28,7 +28,7 @@ def csv(**options):
         (csv(HeaderList=["a", "a"]), "a name twice"),
         ({TABLE: BOATS | {"BillingMode": None}}, "must both be specified"),
         ({TABLE: BOATS | {"TableName": "a/b"}}, "tableCreationParameters.tableName"),
-        ({TABLE: BOATS | {"VectorIndexes": [{}]}}, "not supported yet"),
+        ({TABLE: BOATS | {"VectorIndexes": [{}]}}, "vectorIndexes.1.member.dimensions"),
     ],
 )
 def test_refusals(members, said):

@@ -47,11 +47,12 @@ OF_TABLES = [
     and (":" not in each or re.match(r"application-autoscaling:(?!.*Tag|Untag)", each))
 ]
 # A table's own policy is not that of what is made from it, nor of a new table of its name.
+# Nor is it that of an index that the table lacks: vectors/test_with_other_features.py has one.
 UNDER_ITS_POLICY = [
     each
     for each in OF_TABLES
     if not re.search("(?<!Create)Backup$|Stream(?!ing)|Shard|Records|Describe..port|^Import", each)
-    and each not in ("CreateTable", "ListBackups")
+    and each not in ("CreateTable", "ListBackups", "SearchVectors")
 ]
 RESTORES = ("RestoreTableFromBackup", "RestoreTableToPointInTime", "StatorRestore")
 

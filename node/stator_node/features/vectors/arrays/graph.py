@@ -1,0 +1,94 @@
+"""An HNSW graph of FAISS, which finds candidates for the nearest among many vectors.
+
+FAISS releases the interpreter while it works. It cannot add beside a search, and cannot remove. So
+a graph grows in a copy, and a search is told which nodes count. For COSINE it holds the vectors at
+length one.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from typing import Any, Final
+
+import faiss
+import numpy as np
+from numpy.typing import NDArray
+
+from stator_core.model.tables.table import VectorDefinition
+from stator_node.features.vectors.arrays.links import WIDTH, Links
+from stator_node.features.vectors.arrays.scores import Numbers, Vectors, of_length_one
+
+BUILD_BREADTH: Final = 100  # HNSW's efConstruction
+ADDED_AT_ONCE: Final = 256  # A build can be given up between two such steps.
+
+
+class GivenUp(Exception):
+    """Nobody wants the graph any more."""
+
+
+class Graph:
+    def __init__(self, definition: VectorDefinition, index: Any = None, lost: int = 0) -> None:
+        """Without an `index` of FAISS it is empty. `lost` is as `Links` has it."""
+        if index is None:
+            is_distance = definition.distance == "EUCLIDEAN"
+            metric = faiss.METRIC_L2 if is_distance else faiss.METRIC_INNER_PRODUCT
+            index = faiss.IndexHNSWFlat(definition.dimensions, WIDTH, metric)
+            index.hnsw.efConstruction = BUILD_BREADTH
+        self._definition = definition
+        self._index = index
+        self.lost = lost
+
+    @staticmethod
+    def of_links(definition: VectorDefinition, links: Links, vectors: Iterable[Vectors]) -> Graph:
+        """With a vector for each node, of which there is at least one."""
+        graph = Graph(definition, lost=links.lost)
+        index, hnsw = graph._index, graph._index.hnsw
+        for some in vectors:
+            index.storage.add(graph._as_held(some))
+        index.ntotal = len(links.levels)
+        offsets = np.append(0, (links.levels + 1).cumsum()) * WIDTH
+        faiss.copy_array_to_vector(offsets.astype(np.uint64), hnsw.offsets)
+        faiss.copy_array_to_vector(links.levels.astype(np.int32), hnsw.levels)
+        faiss.copy_array_to_vector(links.neighbours.astype(np.int32).ravel(), hnsw.neighbors)
+        hnsw.entry_point, hnsw.max_level = int(links.levels.argmax()), int(links.levels.max()) - 1
+        return graph
+
+    def links(self, fingerprints: NDArray[np.uint64]) -> Links:
+        hnsw = self._index.hnsw
+        neighbours = faiss.vector_to_array(hnsw.neighbors).reshape(-1, WIDTH)
+        return Links(fingerprints, faiss.vector_to_array(hnsw.levels), neighbours, self.lost)
+
+    def vectors(self) -> Vectors:
+        """FAISS's own memory: keep the graph for as long as these are used."""
+        storage = faiss.downcast_index(self._index.storage)
+        elements: Vectors = faiss.rev_swig_ptr(storage.get_xb(), storage.ntotal * storage.d)
+        return elements.reshape(-1, storage.d)
+
+    def copy(self) -> Graph:
+        return Graph(self._definition, faiss.clone_index(self._index), self.lost)
+
+    def add(self, vectors: Vectors, rows: Numbers, is_wanted: Callable[[], bool]) -> None:
+        """Only while nobody searches it. Raises GivenUp."""
+        faiss.omp_set_num_threads(1)  # It holds for the calling thread.
+        for at in range(0, len(rows), ADDED_AT_ONCE):
+            if not is_wanted():
+                raise GivenUp
+            self._index.add(self._as_held(vectors[rows[at : at + ADDED_AT_ONCE]]))
+
+    def candidates(
+        self, query: Vectors, count: int, breadth: int, selected: NDArray[np.bool_] | None
+    ) -> Numbers:
+        """Up to `count` of the `selected` nodes; None selects all. `breadth` is efSearch."""
+        faiss.omp_set_num_threads(1)
+        parameters = faiss.SearchParametersHNSW()
+        parameters.efSearch = breadth
+        if selected is not None:
+            # FAISS has only pointers to these two, so they have names until it has searched.
+            bits = np.packbits(selected, bitorder="little")
+            selector = faiss.IDSelectorBitmap(bits)
+            parameters.sel = selector
+        found: Numbers = self._index.search(self._as_held(query), count, params=parameters)[1][0]
+        return found[found >= 0]
+
+    def _as_held(self, vectors: Vectors) -> Vectors:
+        return of_length_one(vectors) if self._definition.distance == "COSINE" else vectors

@@ -1,0 +1,161 @@
+"""Which parts to merge, and the merges: small parts into one, and parts into a graph.
+
+A merge runs in a thread, on the parts as they were at its start. Rows that have died since are
+found by `Merged.as_now`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from typing import Final
+
+import numpy as np
+
+from stator_core.model.tables.table import VectorDefinition
+from stator_node.features.vectors.arrays.graph import ADDED_AT_ONCE, Graph
+from stator_node.features.vectors.arrays.links import Links
+from stator_node.features.vectors.arrays.parts import Part, exact_rows
+from stator_node.features.vectors.arrays.scores import Numbers, Vectors
+from stator_node.features.vectors.rows import FINGERPRINT
+
+PLAIN_PARTS_MAX: Final = 3  # without a graph
+WORN_SHARE: Final = 0.25  # of a graph's nodes, dead or lost: it is built anew
+# So many rows are worth a copy of the graph: while writes go on, and once they have paused.
+GROWTH_ROWS: Final = 256
+GROWTH_SHARE: Final = 0.01
+GROWTH_ROWS_AT_REST: Final = 32
+
+
+@dataclass(frozen=True, slots=True)
+class Merged:
+    """`sources`: for each row of `part`, its number among all rows of the parts `before`.
+
+    `linked` rows were added to a graph.
+    """
+
+    before: Sequence[Part]
+    part: Part
+    sources: Numbers
+    linked: int = 0
+
+    def as_now(self, parts: Sequence[Part]) -> list[Part]:
+        """The present `parts`, with this one in place of those that it was made of."""
+        present = {id(each.keys): each for each in parts}
+        taken = [present.pop(id(each.keys)) for each in self.before]
+        part = self.part
+        if any(now.alive is not then.alive for now, then in zip(taken, self.before, strict=True)):
+            part = part.having(np.concatenate([each.alive for each in taken])[self.sources])
+        at = min(map(parts.index, taken))
+        others = list(present.values())
+        return others[:at] + [part] * bool(part.alive_count) + others[at:]
+
+
+def to_join(parts: Sequence[Part]) -> list[Part]:
+    """Of these, the newest without a graph, and older ones that are not much larger or half dead.
+
+    So a row is copied a logarithmic number of times.
+    """
+    plain = [each for each in parts if each.graph is None]
+    chosen: list[Part] = []
+    rows = 0
+    while plain and (not chosen or plain[-1].alive_count <= 2 * rows):
+        chosen.insert(0, plain.pop())
+        rows += len(chosen[0])
+    wasted = [each for each in plain if 2 * each.alive_count < len(each)]
+    return wasted + chosen if wasted or len(chosen) > PLAIN_PARTS_MAX else []
+
+
+def joined(parts: Sequence[Part]) -> Merged:
+    """The rows that are alive, without a graph."""
+    sources = np.concatenate([each.alive for each in parts]).nonzero()[0]
+    keys = np.concatenate([each.keys[each.alive] for each in parts])
+    facts = np.concatenate([each.facts[each.alive] for each in parts])
+    vectors, at = np.empty((len(sources), parts[0].vectors.shape[1]), np.float32), 0
+    for each in parts:
+        rows = each.alive.nonzero()[0]
+        each.vectors.take(rows, 0, vectors[at : at + len(rows)], "clip")  # "raise" would copy.
+        at += len(rows)
+    return Merged(parts, Part.of(keys, facts, vectors), sources)
+
+
+def needs_graph(definition: VectorDefinition, parts: Sequence[Part], *, is_at_rest: bool) -> bool:
+    """Whether `with_graph` has work."""
+    graphed = next((each for each in parts if each.graph is not None), None)
+    others = sum(each.alive_count for each in parts if each is not graphed)
+    if graphed is None:
+        return others > exact_rows(definition)
+    growth = GROWTH_ROWS_AT_REST if is_at_rest else max(GROWTH_ROWS, GROWTH_SHARE * len(graphed))
+    return others >= growth or _is_worn(graphed)
+
+
+def with_graph(
+    definition: VectorDefinition,
+    parts: Sequence[Part],
+    saved: Callable[[], Links | None],
+    is_wanted: Callable[[], bool],
+) -> Merged:
+    """All parts as one, with a graph unless few rows are left. Raises GivenUp.
+
+    It grows from the graph that there is, or else from the `saved` links, unless those are worn.
+    """
+    if sum(each.alive_count for each in parts) <= exact_rows(definition):
+        return joined(parts)
+    parts = sorted(parts, key=lambda each: each.graph is None)
+    first, graph, kept = parts[0], None, np.arange(0)
+    keys, facts = (
+        np.concatenate([each.keys for each in parts]),
+        np.concatenate([each.facts for each in parts]),
+    )
+    alive = np.concatenate([each.alive for each in parts])
+    starts = np.cumsum([0, *map(len, parts)])
+    if first.graph is not None and not _is_worn(first):
+        graph, kept = first.graph.copy(), np.arange(len(first))
+    elif first.graph is None and (links := saved()) is not None:
+        graph, kept = _restored(definition, parts, links)
+    graph = graph or Graph(definition)
+    is_new = alive.copy()
+    is_new[kept] = False
+    for part, start in zip(parts, starts, strict=False):
+        graph.add(part.vectors, is_new[start : start + len(part)].nonzero()[0], is_wanted)
+    sources = np.append(kept, is_new.nonzero()[0])
+    part = Part.of(keys[sources], facts[sources], graph.vectors(), graph, alive[sources])
+    return Merged(parts, part, sources, len(sources) - len(kept))
+
+
+def links_of(part: Part) -> Links:
+    assert part.graph is not None
+    return part.graph.links(part.facts[:, FINGERPRINT]).only(part.alive)
+
+
+def _is_worn(part: Part) -> bool:
+    assert part.graph is not None
+    return len(part) - part.alive_count + part.graph.lost > WORN_SHARE * len(part)
+
+
+def _restored(
+    definition: VectorDefinition, parts: Sequence[Part], links: Links
+) -> tuple[Graph | None, Numbers]:
+    """The saved graph with the nodes that are still there, and which rows those are."""
+    rows = np.concatenate([each.alive for each in parts]).nonzero()[0]
+    prints = np.concatenate([each.facts[:, FINGERPRINT] for each in parts])[rows]
+    _, nodes, found = np.intersect1d(links.fingerprints, prints, return_indices=True)
+    if len(links.levels) - len(nodes) + links.lost > WORN_SHARE * len(nodes):
+        return None, np.arange(0)
+    is_kept = np.zeros(len(links.levels), bool)
+    is_kept[nodes] = True
+    kept = rows[found[nodes.argsort()]]
+    starts = np.cumsum([0, *map(len, parts)])
+
+    def vectors_of(some: Numbers) -> Vectors:
+        vectors = np.empty((len(some), definition.dimensions), np.float32)
+        numbers = starts.searchsorted(some, "right") - 1
+        for number in np.unique(numbers):
+            is_its = numbers == number
+            vectors[is_its] = parts[number].vectors[some[is_its] - starts[number]]
+        return vectors
+
+    chunks = (
+        vectors_of(kept[at : at + ADDED_AT_ONCE]) for at in range(0, len(kept), ADDED_AT_ONCE)
+    )
+    return Graph.of_links(definition, links.only(is_kept), chunks), kept

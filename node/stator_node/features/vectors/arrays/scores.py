@@ -1,0 +1,68 @@
+"""DynamoDB's scores, exactly: elements have 32 bits, and sums are made in 64."""
+
+from __future__ import annotations
+
+from typing import Final
+
+import numpy as np
+from numpy.typing import NDArray
+
+from stator_core.model.tables.table import DistanceFunction
+
+Vectors = NDArray[np.float32]
+Numbers = NDArray[np.intp]  # of rows
+Scores = NDArray[np.float64]
+
+SCORE_MAX: Final = float(np.finfo(np.float32).max)
+CHUNK_ELEMENTS: Final = 1 << 16  # widened at a time, so that they stay in the processor's cache
+
+
+def unpacked(vectors: bytes, dimensions: int) -> Vectors:
+    return np.frombuffer(vectors, "<f4").reshape(-1, dimensions)
+
+
+def scores_of(
+    distance: DistanceFunction, vectors: Vectors, rows: Numbers, query: Vectors
+) -> Scores:
+    """Of these rows. `query` has one."""
+    wide, step = query[0].astype(np.float64), max(1, CHUNK_ELEMENTS // query.size)
+    scores = np.empty(len(rows))
+    for at in range(0, len(rows), step):
+        chunk = vectors[rows[at : at + step]].astype(np.float64)
+        scores[at : at + step] = _scores(distance, chunk, wide)
+    return scores
+
+
+def nearest(distance: DistanceFunction, scores: Scores, count: int) -> Numbers:
+    """Where the nearest stand, in no order."""
+    if len(scores) <= count:
+        return np.arange(len(scores))
+    return np.argpartition(-scores if distance == "DOT_PRODUCT" else scores, count)[:count]
+
+
+def of_length_one(vectors: Vectors) -> Vectors:
+    """A zero vector stays."""
+    wide = vectors.astype(np.float64)
+    lengths = np.sqrt(_squares(wide))
+    lengths[lengths == 0] = 1
+    scaled: Vectors = (wide / lengths[:, None]).astype(np.float32)
+    return scaled
+
+
+def _scores(distance: DistanceFunction, chunk: Scores, query: Scores) -> Scores:
+    # einsum, since `@` would start the threads of BLAS.
+    if distance == "EUCLIDEAN":
+        chunk -= query
+        return np.minimum(np.sqrt(_squares(chunk)), SCORE_MAX)
+    products: Scores = np.einsum("ij,j->i", chunk, query)
+    if distance == "DOT_PRODUCT":
+        return products.clip(-SCORE_MAX, SCORE_MAX)
+    lengths = np.sqrt(_squares(chunk) * np.einsum("j,j->", query, query))
+    lengths[lengths == 0] = 1  # The product is 0, and the score 1.
+    cosines: Scores = products / lengths
+    return (1 - cosines).clip(0, 2)
+
+
+def _squares(vectors: Scores) -> Scores:
+    squares: Scores = np.einsum("ij,ij->i", vectors, vectors)
+    return squares

@@ -1,0 +1,59 @@
+"""What vector indexes add to each role: gateways take searches, and storage nodes answer them."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from stator_core.errors import ServiceUnavailable
+from stator_node.engine.storage.memory_budget import vector_allowance
+from stator_node.roles.feature import Feature
+from stator_node.roles.settings import LocalSettings, NodeSettings, ServerSettings
+
+if TYPE_CHECKING:
+    from stator_node.features.vectors.local import LocalIndexes
+    from stator_node.roles.control import ControlRole
+    from stator_node.roles.gateway import GatewayRole
+    from stator_node.roles.storage import StorageRole
+
+VECTORS: Final = "vectors"  # in the report of every node that knows vector indexes
+OLDER_NODES: Final = "A vector index can be made once all storage nodes run this release."
+
+
+class Vectors(Feature):
+    def __init__(self) -> None:
+        self._memory: int | None = None  # `--memory`
+        self._local: LocalIndexes | None = None  # where the items are in this process
+
+    def prepare(self, settings: ServerSettings) -> None:
+        if isinstance(settings, LocalSettings | NodeSettings):
+            self._memory = settings.memory
+
+    def control(self, role: ControlRole) -> None:
+        from stator_node.features.vectors.local import LocalIndexes
+        from stator_node.roles.control import LocalData
+
+        data = role.data
+        if isinstance(data, LocalData):
+            self._local = LocalIndexes(role, data, vector_allowance(self._memory))
+            return
+
+        def check() -> None:
+            if not data.view.all_know(VECTORS):
+                raise ServiceUnavailable(OLDER_NODES)
+
+        role.life.check_vectors = check
+
+    def gateway(self, role: GatewayRole) -> None:
+        from stator_node.features.vectors.searches import Searches, in_partitions
+
+        calls, local = role.partition_calls, self._local
+        if calls is not None:
+            role.operations["SearchVectors"] = Searches(role.known.serving, in_partitions(calls))
+        elif local is not None:
+            role.operations["SearchVectors"] = Searches(role.known.serving, local.find)
+
+    def storage(self, role: StorageRole) -> None:
+        from stator_node.features.vectors.hosted import HostedIndexes
+
+        role.node.requests.reported[VECTORS] = lambda: 1
+        HostedIndexes(role, vector_allowance(self._memory))

@@ -1,0 +1,171 @@
+"""What one replica holds of a vector index, and a search of it.
+
+An index without a HASH element is one range, loaded from the start. One with it has a range for
+each HASH value that was searched lately. Memory gives only candidates: each result is read from the
+store, so none is an entry that is not there or does not meet the condition.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Iterable
+from contextlib import suppress
+from functools import partial
+from typing import TYPE_CHECKING, Final
+
+from stator_core.errors import LimitExceededException, ServiceUnavailable
+from stator_core.model.keys.key_format import hash_of
+from stator_core.model.tables.table import Index
+from stator_core.model.values.item import Item
+from stator_core.requests.vectors.search import Search
+from stator_node.features.vectors import rows
+from stator_node.features.vectors.graph_files import Hashes
+from stator_node.features.vectors.loaded_range import LoadedRange, NoMemory
+from stator_node.features.vectors.memory import NEVER, VectorMemory
+from stator_node.interfaces import ItemStore, Operation
+
+if TYPE_CHECKING:
+    from stator_node.features.vectors.arrays.parts import Candidate
+
+LOADING_SECONDS: Final = 2.5  # a search waits so long for its range
+NO_MEMORY_SECONDS: Final = 30.0  # until a range that did not fit is tried again
+SPARE_CANDIDATES: Final = 6  # for those that are deleted while a search runs
+
+
+class HeldIndex:
+    """Its owner tells it of every write to its entries, or else closes it."""
+
+    def __init__(
+        self, memory: VectorMemory, store: ItemStore, index: Index, start: int, end: int
+    ) -> None:
+        assert index.vector is not None
+        self._memory = memory
+        self._store = store
+        self._index = index
+        self._definition = index.vector
+        self._is_hashed = index.vector.hash_name is not None
+        self._ranges: dict[int, LoadedRange] = {}  # by their first hash
+        self._too_large_until: dict[int, float] = {}  # likewise
+        self.hashes = Hashes(index.identifier, start, end)
+        self.is_closed = False
+
+    def load(self) -> None:
+        """Begin to load what every search will need."""
+        if not self._is_hashed:
+            self._range_at(self.hashes.start)
+
+    def take_from(self, whole: HeldIndex) -> None:
+        """What that one has loaded of these hashes. Its partition has just been split."""
+        for start, loaded in whole._ranges.items():
+            if not self._is_hashed or self.hashes.covers(loaded.hashes):
+                own = self._new_range(start if self._is_hashed else self.hashes.start)
+                if not own.take_from(loaded):
+                    own.close()
+
+    def stored(self, operations: Iterable[Operation]) -> None:
+        """Of the family `items`, these are all entries of this index."""
+        ranges, start = self._ranges, self.hashes.start
+        for family, key, value in operations if ranges else ():
+            if family == "items":
+                if loaded := ranges.get(hash_of(key) if self._is_hashed else start):
+                    loaded.note(key, value)
+
+    def close(self) -> None:
+        self.is_closed = True
+        for loaded in tuple(self._ranges.values()):
+            loaded.close()
+
+    async def search(self, search: Search) -> Callable[[], bytes]:
+        """What reads its results from the store. Call it only while this is not closed.
+
+        Both raise DynamoDBError, Damaged and StorageFailed.
+        """
+        loaded = await self._loaded(search.start if self._is_hashed else self.hashes.start)
+        from stator_node.features.vectors.arrays import parts
+
+        held = loaded.parts()
+        self._check_open(loaded)
+        digests = [
+            (rows.SCHEMA + number, rows.digest(search.equalities[each.name]))
+            for number, each in enumerate(self._definition.schema)
+            if each.name in search.equalities and each.name != self._definition.hash_name
+        ]
+        places = (
+            None if (search.start, search.end) == loaded.hashes[1:] else (search.start, search.end)
+        )
+        wanted = parts.Wanted(search.vector, search.top_k + SPARE_CANDIDATES, digests, places)
+        work = partial(parts.search, self._definition, held, wanted)
+        return partial(self._results, search, *await self._memory.threads.search(work))
+
+    def _results(self, search: Search, candidates: list[Candidate], examined: int) -> bytes:
+        from stator_node.features.vectors.arrays.parts import score_of
+
+        definition, unchanged = self._definition, 0
+        scored: list[tuple[float, Item]] = []
+        for key, fingerprint, score in candidates:
+            stored = self._store.get(key)
+            if stored is None or not search.matches(entry := rows.entry_of(key, stored)):
+                continue
+            if rows.fingerprint(definition, key, entry) == fingerprint:
+                unchanged += 1
+            else:
+                vector = rows.row_of(definition, key, entry).vector
+                score = score_of(definition, vector, search.vector)
+            scored.append((score, entry))
+            if unchanged == search.top_k:
+                break
+        return search.found(definition, scored, examined)
+
+    async def _loaded(self, start: int) -> LoadedRange:
+        if self._too_large_until.get(start, 0) > self._memory.clock.monotonic():
+            raise self._too_large()
+        loaded = self._range_at(start)
+        self._memory.searched(loaded)
+        if not loaded.settled.is_set():
+            with suppress(TimeoutError):
+                async with asyncio.timeout(LOADING_SECONDS):
+                    await loaded.settled.wait()
+        self._check_open(loaded)
+        return loaded
+
+    def _check_open(self, loaded: LoadedRange) -> None:
+        if isinstance(loaded.failure, NoMemory):
+            raise self._too_large()
+        if loaded.failure is not None:
+            raise loaded.failure
+        if loaded.is_closed or not loaded.settled.is_set():
+            raise ServiceUnavailable(
+                f"Vector index {self._index.name} is being loaded into memory; "
+                f"{loaded.counts()[0]} vectors are there. Try again."
+            )
+
+    def _too_large(self) -> LimitExceededException:
+        self._memory.refusals += 1
+        return LimitExceededException(
+            f"Vector index {self._index.name} does not fit in the {self._memory.bytes_max >> 20} "
+            "MiB that a storage node has for all vectors. Give the nodes more memory (--memory), "
+            "or add nodes."
+        )
+
+    def _range_at(self, start: int) -> LoadedRange:
+        loaded = self._ranges.get(start)
+        if loaded is None:
+            loaded = self._new_range(start)
+            loaded.load(self._store)
+        return loaded
+
+    def _new_range(self, start: int) -> LoadedRange:
+        hashes = (
+            self.hashes._replace(start=start, end=start + 1) if self._is_hashed else self.hashes
+        )
+        loaded = LoadedRange(self._memory, self._definition, hashes, self._closed)
+        self._ranges[start] = loaded
+        return loaded
+
+    def _closed(self, loaded: LoadedRange) -> None:
+        del self._ranges[loaded.hashes.start]
+        if isinstance(loaded.failure, NoMemory) and loaded.searched_at != NEVER:
+            now, known = self._memory.clock.monotonic(), self._too_large_until
+            while known and known[first := next(iter(known))] <= now:
+                del known[first]
+            known[loaded.hashes.start] = now + NO_MEMORY_SECONDS

@@ -1,0 +1,116 @@
+"""The vector indexes of a process that holds all items itself.
+
+An index is held once it is ACTIVE: from then on, all of its entries are written through the commit.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from typing import Final
+
+from stator_core.errors import InternalServerError, ServiceUnavailable
+from stator_core.model.keys.key_format import HASH_SPACE, identifier_of
+from stator_core.model.tables.table import Index, Table
+from stator_core.requests.vectors.search import Search
+from stator_node.clock import SystemClock
+from stator_node.engine.commit.group_commit import Group
+from stator_node.engine.commit.storage_errors import STORAGE_ERRORS, STORAGE_FAILED, for_client
+from stator_node.features.vectors.graph_files import Hashes
+from stator_node.features.vectors.held_index import HeldIndex
+from stator_node.features.vectors.memory import VectorMemory
+from stator_node.interfaces import Operation
+from stator_node.pending import wait
+from stator_node.roles.control import ControlRole, LocalData
+
+LOOK_SECONDS: Final = 1.0
+
+
+class LocalIndexes:
+    def __init__(self, role: ControlRole, data: LocalData, bytes_max: int) -> None:
+        self._catalog = role.catalog
+        self._commit = data.commit
+        self._failures = data.commit.failures
+        self._memory = VectorMemory(bytes_max, data.folder, SystemClock())
+        self._held: dict[int, HeldIndex] = {}  # by identifier
+        role.run(self._follow_catalog)
+        role.at_stop(self._close)
+        role.add_metrics(self._memory.families)
+
+    async def find(self, table: Table, index: Index, search: Search) -> list[bytes]:
+        commit = self._commit
+        self._mind_failures()
+        if commit.failed is not None:
+            raise InternalServerError(STORAGE_FAILED)
+        held = self._held.get(index.identifier) or self._hold(index)
+
+        def results() -> bytes:
+            if held.is_closed:
+                raise ServiceUnavailable(f"Vector index {index.name} has changed. Try again.")
+            return read()
+
+        try:
+            read = await held.search(search)
+            if commit.syncing is None and not commit.reads_failed:
+                return [results()]
+            if commit.syncing is None:
+                raise InternalServerError(STORAGE_FAILED)
+            return [await wait(commit.read_after(commit.syncing, results))]
+        except STORAGE_ERRORS as error:
+            raise for_client(error, (table,)) from None
+
+    async def _follow_catalog(self) -> None:
+        has_strays = self._memory.files.exist()
+        while True:
+            self._mind_failures()
+            tables = self._catalog.tables.values()
+            active = {
+                index.identifier: index
+                for table in tables
+                for index in table.vector_indexes
+                if table.is_served and index.status == "ACTIVE"
+            }
+            for identifier in self._held.keys() - active.keys():
+                self._release(identifier)
+                has_strays = True
+            for identifier in active.keys() - self._held.keys():
+                if self._commit.failed is None:
+                    self._hold(active[identifier])
+            if has_strays:
+                has_strays = False
+                self._memory.keep_files([Hashes(each, 0, HASH_SPACE) for each in active])
+            await asyncio.sleep(LOOK_SECONDS)
+
+    def _mind_failures(self) -> None:
+        if self._failures != self._commit.failures:
+            self._failures = self._commit.failures
+            for identifier in tuple(self._held):
+                self._release(identifier)
+
+    def _hold(self, index: Index) -> HeldIndex:
+        if not self._held:
+            self._commit.on_written.append(self._written)
+        held = HeldIndex(self._memory, self._commit.store, index, 0, HASH_SPACE)
+        self._held[index.identifier] = held
+        held.load()
+        return held
+
+    def _release(self, identifier: int) -> None:
+        self._held.pop(identifier).close()
+        if not self._held:
+            self._commit.on_written.remove(self._written)
+
+    def _written(self, group: Group) -> None:
+        entries: dict[int, list[Operation]] = {}
+        for operation in group.operations:
+            if (
+                operation[0] == "items"
+                and (identifier := identifier_of(operation[1])) in self._held
+            ):
+                entries.setdefault(identifier, []).append(operation)
+        for identifier, operations in entries.items():
+            self._held[identifier].stored(operations)
+
+    def _close(self) -> None:
+        for identifier in tuple(self._held):
+            self._release(identifier)
+        self._memory.threads.close()

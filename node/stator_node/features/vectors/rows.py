@@ -1,0 +1,49 @@
+"""What a search needs of an index's entry. The rest is read from the store for the results."""
+
+from __future__ import annotations
+
+from typing import Final, NamedTuple
+
+import orjson
+from xxhash import xxh3_64_intdigest
+
+from stator_core.model.formats.item_format import payload_of
+from stator_core.model.keys.key_format import hash_of
+from stator_core.model.tables.table import VectorDefinition
+from stator_core.model.values.item import AttributeValue, Item
+from stator_core.model.values.vector import packed
+
+# The columns of `Row.facts`. The digests of the SearchSchema's values follow, in its order.
+KEY, FINGERPRINT, PLACE, SCHEMA = range(4)
+_ABSENT: Final = 0
+
+
+class Row(NamedTuple):
+    facts: tuple[int, ...]  # 64 bits each
+    vector: bytes  # packed
+
+
+def entry_of(key: bytes, stored: bytes) -> Item:
+    """Raises Damaged."""
+    entry: Item = orjson.loads(payload_of(key, stored))
+    return entry
+
+
+def row_of(definition: VectorDefinition, key: bytes, entry: Item) -> Row:
+    digests = [digest(entry.get(each.name)) for each in definition.schema]
+    facts = key_digest(key), fingerprint(definition, key, entry), hash_of(key), *digests
+    return Row(facts, packed(entry[definition.attribute]["S"]))
+
+
+def fingerprint(definition: VectorDefinition, key: bytes, entry: Item) -> int:
+    """It stays while the key, the vector and the SearchSchema's values do. Saved graphs have it."""
+    values = orjson.dumps([entry.get(each.name) for each in definition.schema])
+    return xxh3_64_intdigest(key + values + entry[definition.attribute]["S"].encode())
+
+
+def key_digest(key: bytes) -> int:
+    return xxh3_64_intdigest(key)
+
+
+def digest(value: AttributeValue | None) -> int:
+    return _ABSENT if value is None else xxh3_64_intdigest(orjson.dumps(value))

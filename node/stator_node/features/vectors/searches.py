@@ -1,0 +1,68 @@
+"""SearchVectors at a gateway: checks the request, asks who holds the index, and answers.
+
+An index with a HASH element is asked at one partition. Any other is asked at all of them at once,
+each for its hashes. A partition that holds less by now has its share divided again.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable
+from dataclasses import replace
+from typing import Any
+
+from stator_core.model.tables.table import Index, Table
+from stator_core.requests.vectors import search_vectors
+from stator_core.requests.vectors.search import Search
+from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster.partition_call import PartitionCalls, Scattered
+from stator_node.engine.routing.router import partition_holding
+from stator_node.interfaces import Caller
+from stator_node.pending import Pending, Tasks, wait
+
+# What each partition has found. Raises DynamoDBError.
+Find = Callable[[Table, Index, Search], Awaitable[list[bytes]]]
+
+
+class Searches:
+    """The operation."""
+
+    def __init__(self, serving: Callable[[str], Table], find: Find) -> None:
+        self._serving = serving
+        self._find = find
+        self._tasks = Tasks()
+
+    def __call__(self, body: dict[str, Any], _caller: Caller) -> Pending[bytes]:
+        request = search_vectors.parse(body)
+        table = self._serving(request.table_name)
+        index, search = request.bind(table)
+
+        async def answer() -> bytes:
+            assert index.vector is not None
+            found = await self._find(table, index, search)
+            return search.answer(index.vector, found, reports_capacity=request.reports_capacity)
+
+        return self._tasks.start(answer())
+
+
+def in_partitions(calls: PartitionCalls) -> Find:
+    async def find(table: Table, index: Index, search: Search) -> list[bytes]:
+        shares, start = [], search.start
+        while start < search.end:
+            partition = await partition_holding(calls.view, index.identifier, start)
+            shares.append(replace(search, start=start, end=min(search.end, partition.range.end)))
+            start = shares[-1].end
+        if len(shares) == 1:
+            return await ask(table, index, search)
+        found = await asyncio.gather(*(ask(table, index, each) for each in shares))
+        return [each for of_share in found for each in of_share]
+
+    async def ask(table: Table, index: Index, search: Search) -> list[bytes]:
+        places, code = (search.start, search.end - 1), OperationCode.SEARCH_VECTORS
+        call = calls.send(index.identifier, places, code, search.encode(), eventual=True)
+        try:
+            return [await wait(call)]
+        except Scattered:
+            return await find(table, index, search)
+
+    return find

@@ -1,0 +1,71 @@
+"""The threads of a process for searches and merges, and the one that builds graphs.
+
+None starts before its first work.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import importlib
+import os
+import sys
+import threading
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from typing import Final, TypeVar
+
+from stator_core.errors import ThrottlingException
+
+T = TypeVar("T")
+
+SEARCH_THREADS_MAX: Final = 4
+SEARCHES_WAITING_MAX: Final = 256
+BUILD_NICENESS: Final = 10
+TOO_MANY: Final = "Too many searches are waiting at this node. Try again."
+
+
+class Threads:
+    def __init__(self) -> None:
+        count = max(2, min(SEARCH_THREADS_MAX, os.cpu_count() or 1))
+        self._quick = ThreadPoolExecutor(count, "vector-search")
+        self._slow = ThreadPoolExecutor(1, "vector-graph", _lower_priority)
+        self._searches = 0
+        self._has_libraries = False
+
+    async def import_libraries(self) -> None:
+        """Before anything of `arrays/` is imported: that would hold the event loop for long."""
+        if not self._has_libraries:
+            await self.run(lambda: importlib.import_module(f"{__package__}.arrays.merging"))
+            self._has_libraries = True
+
+    async def search(self, work: Callable[[], T]) -> T:
+        """Raises ThrottlingException."""
+        if self._searches >= SEARCHES_WAITING_MAX:
+            raise ThrottlingException(TOO_MANY)
+        self._searches += 1
+        try:
+            return await self.run(work)
+        finally:
+            self._searches -= 1
+
+    async def run(self, work: Callable[[], T]) -> T:
+        return await asyncio.get_running_loop().run_in_executor(self._quick, work)
+
+    async def build(self, work: Callable[[], T]) -> T:
+        """One after the other, and behind all else that wants the processor."""
+        return await asyncio.get_running_loop().run_in_executor(self._slow, work)
+
+    def later(self, work: Callable[[], None]) -> None:
+        """In turn with the builds."""
+        asyncio.get_running_loop().run_in_executor(self._slow, work)
+
+    def close(self) -> None:
+        for each in (self._quick, self._slow):
+            each.shutdown(wait=False, cancel_futures=True)
+
+
+def _lower_priority() -> None:
+    if sys.platform == "linux":  # Elsewhere it would hold for the whole process.
+        with suppress(OSError):
+            os.setpriority(os.PRIO_PROCESS, threading.get_native_id(), BUILD_NICENESS)

@@ -1,0 +1,202 @@
+"""Searches of a cluster in virtual time: through splits, merges, snapshots and lost pods."""
+
+from __future__ import annotations
+
+import asyncio
+from dataclasses import replace
+from types import SimpleNamespace
+
+import orjson
+import pytest
+
+from stator_core.errors import LimitExceededException, ServiceUnavailable
+from stator_core.model.keys.key_format import HASH_SPACE
+from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.features.vectors import feature, loaded_range
+from stator_node.features.vectors.arrays import parts
+from stator_node.features.vectors.searches import Searches, in_partitions
+from stator_node.pending import wait
+from support import small_cluster, virtual_hosts
+from support.control_plane import attributes
+from support.small_cluster import CALLER, CONFIGURATION, FAST, SmallCluster
+from support.vectors import keys_of, nearest_by_hand, random_vectors, search, vector, vector_index
+
+QUERY = [1, 0, -1, 0.5]
+MERGING = {"merges": True, "split_rest_seconds": 5.0, "merge_rest_seconds": 5.0}
+TENANTS = "abcd"
+INDEXES = [
+    vector_index("all", 4, "EUCLIDEAN"),
+    vector_index("by-tenant", 4, "EUCLIDEAN", hash_="tenant"),
+]
+
+
+@pytest.fixture(autouse=True)
+def small_limits(monkeypatch):
+    monkeypatch.setattr(parts, "EXACT_ROWS", 20)
+    monkeypatch.setattr(parts, "EXACT_BYTES", 0)
+
+
+@pytest.fixture
+def loads(monkeypatch):
+    """The hashes of each range that is read from a store."""
+    seen, load = [], loaded_range.LoadedRange.load
+    noting = lambda loaded, store: (seen.append(loaded.hashes), load(loaded, store))
+    monkeypatch.setattr(loaded_range.LoadedRange, "load", noting)
+    return seen
+
+
+def tenant_of(name):
+    return TENANTS[int(name.rpartition("-")[2]) % len(TENANTS)]
+
+
+class Things(SmallCluster):
+    async def begin(self):
+        self.vectors = {}
+        self._search = Searches(self.view.serving, in_partitions(self.partition_calls))
+        definitions = attributes(pk="S", tenant="S")
+        await self.create_table(AttributeDefinitions=definitions, VectorIndexes=INDEXES)
+        await self.write(random_vectors(120, 4, seed=1))
+
+    async def write(self, vectors):
+        for name, each in vectors.items():
+            key = {"pk": {"S": name}}
+            if each is None:
+                await self.execute("DeleteItem", TableName="Music", Key=key)
+            else:
+                item = key | {"v": vector(*each), "tenant": {"S": tenant_of(name)}}
+                await self.execute("PutItem", TableName="Music", Item=item)
+        self.vectors = {name: it for name, it in (self.vectors | vectors).items() if it}
+        await asyncio.sleep(3)
+
+    async def churn(self, seed):
+        """The nearest go, and others come."""
+        gone = dict.fromkeys(nearest_by_hand("EUCLIDEAN", self.vectors, QUERY, 5))
+        await self.write(gone | random_vectors(20, 4, seed))
+
+    async def search(self, **members):
+        answer = await wait(self._search(search(*QUERY, TableName="Music", **members), CALLER))
+        return keys_of(orjson.loads(answer))
+
+    async def check(self):
+        everything = await self.search(index="all", top_k=100)
+        assert everything == nearest_by_hand("EUCLIDEAN", self.vectors, QUERY, 100)
+        for tenant in TENANTS:
+            own = {name: it for name, it in self.vectors.items() if tenant_of(name) == tenant}
+            found = await self.search(index="by-tenant", where={"tenant": {"S": tenant}})
+            assert found == nearest_by_hand("EUCLIDEAN", own, QUERY)
+
+    def partitions_of(self, name):
+        identifier = self.catalog.tables["Music"].index(name).identifier
+        return self.view.partitions_of(identifier, 0, HASH_SPACE)
+
+    async def split(self, name, child_id):
+        (whole,) = self.partitions_of(name)
+        body = {"at_hash": f"{HASH_SPACE // 2:017x}", "child_id": child_id}
+        leader = self.leader(whole.partition_id).node_id
+        await self.ask(leader, whole.partition_id, OperationCode.SPLIT, body)
+
+
+def test_a_split_loads_nothing_and_both_halves_follow_their_writes(loads):
+    async def main():
+        async with Things() as cluster:
+            await cluster.begin()
+            await cluster.check()
+            loads.clear()
+            await cluster.split("all", 100)
+            await cluster.split("by-tenant", 101)
+            await cluster.check()  # The gateway has not heard of it yet.
+            await cluster.churn(seed=2)
+            await cluster.check()
+            assert [len(cluster.partitions_of(each["IndexName"])) for each in INDEXES] == [2, 2]
+            assert loads == []
+
+    virtual_hosts.run(main())
+
+
+def test_halves_that_are_merged_answer_for_both(monkeypatch):
+    monkeypatch.setattr(small_cluster, "CONFIGURATION", replace(CONFIGURATION, **MERGING))
+
+    async def main():
+        async with Things() as cluster:
+            await cluster.begin()
+            await cluster.split("all", 100)
+            await cluster.until(lambda: len(cluster.partitions_of("all")) == 2)
+            for _ in range(60):
+                await cluster.check()
+                if len(cluster.partitions_of("all")) == 1:
+                    break
+                await asyncio.sleep(1)
+            assert len(cluster.partitions_of("all")) == 1
+            await cluster.churn(seed=2)
+            await cluster.check()
+
+    virtual_hosts.run(main())
+
+
+@pytest.mark.parametrize("fault", ["killed", "rebuilt"])
+def test_the_nearest_replica_answers_rightly_after_it_has_missed_writes(fault):
+    async def main():
+        async with Things(settings=replace(FAST, compact_every=5, log_entries_kept=2)) as cluster:
+            await cluster.begin()
+            await cluster.check()
+            nearest = cluster.pods[0]
+            if fault == "killed":
+                await nearest.kill()
+                await asyncio.sleep(0.8)
+            else:
+                for hosted in tuple(nearest.partitions.values()):
+                    if hosted.state.is_of_index:
+                        nearest.node.host.rebuild(hosted)
+            await cluster.churn(seed=2)
+            await cluster.check()
+            if fault == "killed":
+                await nearest.start()
+            await asyncio.sleep(3)
+            await cluster.churn(seed=3)
+            for other in cluster.pods[1:]:
+                await other.kill()
+            await cluster.check()
+
+    virtual_hosts.run(main())
+
+
+def test_a_deleted_index_leaves_nothing_in_memory():
+    async def main():
+        async with Things() as cluster:
+            await cluster.begin()
+            await cluster.check()
+            await cluster.execute("DeleteTable", TableName="Music")
+            await asyncio.sleep(5)
+            for pod in cluster.pods:
+                figures = {each.name: list(each.samples) for each in pod.role.families()}
+                assert figures["stator_vectors_memory_bytes"][0][-1] == 0
+
+    virtual_hosts.run(main())
+
+
+def test_a_client_hears_that_no_replica_has_the_memory(monkeypatch):
+    monkeypatch.setattr(feature, "vector_allowance", lambda _: 10_000)
+
+    async def main():
+        async with Things() as cluster:
+            await cluster.begin()
+            with pytest.raises(LimitExceededException, match="index all does not fit"):
+                await cluster.search(index="all")
+
+    virtual_hosts.run(main())
+
+
+def test_no_vector_index_is_made_while_a_node_would_not_know_it():
+    async def main():
+        async with Things() as cluster:
+            role = SimpleNamespace(data=SimpleNamespace(view=cluster.view), life=cluster.tables)
+            feature.Vectors().control(role)
+            told = cluster.pods[1].node.requests.reported.pop(feature.VECTORS)
+            await cluster.create_table("Plain")
+            with pytest.raises(ServiceUnavailable, match="once all storage nodes run this release"):
+                await cluster.begin()
+            cluster.pods[1].node.requests.reported[feature.VECTORS] = told
+            await asyncio.sleep(1)
+            await cluster.begin()
+
+    virtual_hosts.run(main())
