@@ -14,6 +14,7 @@ from support import blackbox
 from support.blackbox import boto3_client, wait_for, wait_until_active
 from support.bulk_putting import IS_NEW, TABLE, boat, counts, lines, request
 from support.encrypted_stores import files_showing
+from support.vectors import keys_of, search, vector, vector_index
 
 pytestmark = pytest.mark.long
 
@@ -29,7 +30,7 @@ def test_all_that_follows_a_put_item_follows_a_bulk_put(tmp_path, zones):
         stack.callback(server.start().stop)
         client = stack.enter_context(closing(boto3_client(server.url)))
         cached = stack.enter_context(closing(boto3_client(server.cache_url)))
-        client.create_table(**TABLE)
+        client.create_table(**TABLE, VectorIndexes=[vector_index()])
         wait_until_active(client, "boats")
         on, expiry = {"TableName": "boats"}, {"Enabled": True, "AttributeName": "ends"}
         client.update_time_to_live(**on, TimeToLiveSpecification=expiry)
@@ -37,7 +38,9 @@ def test_all_that_follows_a_put_item_follows_a_bulk_put(tmp_path, zones):
         client.update_continuous_backups(**on, PointInTimeRecoverySpecification=recovery)
         client.put_item(**on, Item=boat("cached"))
         assert cached.get_item(**on, Key=boat("cached"))["Item"] == boat("cached")
-        new = boat("cached", port="Kiel", text=VALUE)
+        new = boat("cached", port="Kiel", text=VALUE) | {"v": vector(1, 2, 3)}
+        found = lambda: keys_of(client.search_vectors(**on, **search(1, 2, 3)))
+        assert found() == []
         records = lines(
             {"Item": new},
             {"Item": boat("cached", text=VALUE), **IS_NEW},
@@ -59,6 +62,7 @@ def test_all_that_follows_a_put_item_follows_a_bulk_put(tmp_path, zones):
         items = lambda **of: client.scan(**on | of)["Items"]
         wait_for(lambda: items() == items(IndexName="by-port") == [new] or None, "expiry and index")
         wait_for(lambda: cached.get_item(**on, Key=boat("cached"))["Item"] == new or None, "cache")
+        wait_for(lambda: found() == ["cached"] or None, "the vector index")
         backup = client.create_backup(**on, BackupName="after")["BackupDetails"]["BackupArn"]
         wait_for(lambda: "AVAILABLE" in str(client.describe_backup(BackupArn=backup)) or None, "it")
         client.restore_table_from_backup(BackupArn=backup, TargetTableName="again")

@@ -12,7 +12,7 @@ from typing import Any, Final, NamedTuple
 import orjson
 
 from stator_core.features.backups.bulk_put.requests import CONDITION_CHECK_FAILURE, ERROR
-from stator_core.features.backups.bulk_put.writes import TABLE, Outcome
+from stator_core.features.backups.bulk_put.writes import TABLE, VECTORS, Outcome
 from stator_core.features.backups.transfers.members import Members
 from stator_core.requests.members.return_values import CONDITION_FAILED
 
@@ -88,10 +88,12 @@ def manifest_line(source: str, etag: str, status: str, records: int) -> bytes:
 
 def usage_shown(table_name: str, usage: Mapping[str, int]) -> list[Members]:
     """BulkOperationUsage."""
-    shown: Members = {"TableName": table_name, "BulkPutBytes": sum(usage.values())}
+    total = sum(size for part, size in usage.items() if not part.startswith(VECTORS))
+    shown: Members = {"TableName": table_name, "BulkPutBytes": total}
     shown[TABLE] = {"BulkPutBytes": usage.get(TABLE, 0)}
     for part, size in sorted(usage.items()):
         if part != TABLE:
             member, index_name = part.split(" ")
-            shown.setdefault(member, {})[index_name] = {"BulkPutBytes": size}
+            unit = "BulkPutVectorBytes" if member == VECTORS else "BulkPutBytes"
+            shown.setdefault(member, {})[index_name] = {unit: size}
     return [shown]

@@ -115,6 +115,10 @@ def checked_table(asked: Members, table: Table | None, busy: Iterable[str]) -> T
         raise status.not_found(asked["TableName"])
     if table.replication is not None:
         raise ValidationException("Bulk operations are not supported for tables with replicas")
+    if table.vector_indexes and asked["PerformanceTier"] == "ACCELERATED":
+        raise invalid(
+            "The ACCELERATED PerformanceTier is not supported for tables with vector indexes"
+        )
     if table.table_id in busy:
         raise ResourceInUseException(f"{_IN_USE}Table has ongoing bulk operations: {table.name}")
     if any(index.status == "CREATING" for index in table.indexes):

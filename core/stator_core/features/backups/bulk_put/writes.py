@@ -26,18 +26,19 @@ from stator_core.errors import (
 )
 from stator_core.features.backups.bulk_put.records import Record, fault_of, request_of
 from stator_core.limits import WRITE_UNIT_BYTES
-from stator_core.model.feeds.indexes import IndexChange
+from stator_core.model.feeds.indexes import IndexChange, size_in_units
 from stator_core.model.formats.entry_format import StoredWrite
 from stator_core.model.formats.transaction_format import ANCHOR_BYTES, DIGEST_BYTES, MEMO
 from stator_core.model.keys.keys import item_key
 from stator_core.model.tables.table import Table
-from stator_core.model.values.item import Item, item_size
+from stator_core.model.values.item import Item
 from stator_core.requests.items.put_item import PutItem
 from stator_core.requests.members.return_values import CONDITION_FAILED
 
 VERSION: Final = 1
 ANSWER_BYTES_MAX: Final = 1 << 20  # of old items. The one that passes it is the last.
 TABLE: Final = "Table"
+VECTORS: Final = "VectorIndexes"
 
 # Bytes by `TABLE`, or by BulkOperationUsage's member for a kind of index, a space and its name.
 Usage = dict[str, int]
@@ -116,20 +117,25 @@ def _write(
         evaluation = evaluate_write(table, request, write_view.view, write_view.stamp())
     except ConditionalCheckFailedException as failure:
         old = failure.members.get("Item")
-        size = 0 if old is None else max(item_size(old), request.item_size)
+        size = 0 if old is None else max(size_in_units(table, each) for each in (old, request.item))
         return orjson.dumps((*_used(size, ()), CONDITION_FAILED, old))
     except (ValidationException, ItemCollectionSizeLimitExceededException) as error:
         return orjson.dumps((0, {}, fault_of(error)))
-    answer = orjson.dumps(_used(request.item_size, evaluation.index_changes))
+    size = size_in_units(table, request.item) if table.vector_indexes else request.item_size
+    answer = orjson.dumps(_used(size, evaluation.index_changes))
     writes = steps.writes_of(evaluation)
     stage([*writes, steps.remembering(memo_key, answer, write_view)] if put.name else writes)
     return answer
 
 
-def _used(size: int, changes: Iterable[IndexChange]) -> tuple[int, Usage]:
+def _used(size: int, changes: Sequence[IndexChange]) -> tuple[int, Usage]:
     """Bytes are not rounded to a KB, but each write counts at least one."""
     units, usage = capacity.write_units(0, size), {TABLE: max(size, WRITE_UNIT_BYTES)}
     for change in changes:
+        if change.index.vector is not None:  # It takes no units.
+            for name, used in capacity.vector_write_bytes([change]).items():
+                usage[f"{VECTORS} {name}"] = int(used)
+            continue
         kind = "GlobalSecondaryIndexes" if change.index.is_global else "LocalSecondaryIndexes"
         written = max(change.entry_size or change.old_entry_size, WRITE_UNIT_BYTES)
         removed = max(change.old_entry_size, WRITE_UNIT_BYTES) if change.key_changed else 0

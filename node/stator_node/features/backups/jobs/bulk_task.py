@@ -94,7 +94,7 @@ class _Source:
     def __init__(self, context: TaskContext, task: Job, passed_over: int) -> None:
         table = from_json(task.facts["table"])
         self.table = table.changed(local_indexes=(), global_indexes=())
-        self._copies = 1 + len(table.indexes)
+        self._copies = 1 + len(table.indexes) - len(table.vector_indexes)
         self.bytes_read = 0
         self._asked = task.facts["shown"][INPUT]
         self._bucket = context.store.bucket(self._asked["S3Bucket"])

@@ -20,6 +20,7 @@ from support.bulk_putting import (
     with_boats,
 )
 from support.one_node import ACCOUNT
+from support.vectors import vector_index
 from support.virtual_regions import in_regions, linked, refusal
 
 
@@ -101,6 +102,21 @@ async def test_a_table_with_replicas_is_refused(west, east):
     await linked(west, east)
     said = await refusal(west.call("StartBulkPutItems", **request(TableName="Music")))
     assert said == "ValidationException: Bulk operations are not supported for tables with replicas"
+
+
+def test_a_vector_index_must_be_built_and_takes_no_acceleration():
+    @with_boats
+    async def _(bulk):
+        creation = [{"Create": vector_index()}]
+        await bulk.call("UpdateTable", TableName="boats", VectorIndexUpdates=creation)
+        said = await bulk.refusal("StartBulkPutItems", **request())
+        assert said.startswith("ResourceInUseException") and "ongoing index operations" in said
+
+        await bulk.until(lambda: bulk.tables["boats"].index("near").status == "ACTIVE")
+        said = await bulk.refusal("StartBulkPutItems", **request(PerformanceTier="ACCELERATED"))
+        assert said.startswith("ValidationException")
+        assert "PerformanceTier is not supported for tables with vector indexes" in said
+        assert counts(await bulk.put({})) == ("COMPLETED", 0, 0)
 
 
 def test_a_table_whose_key_is_away_fails_it_and_takes_no_other():

@@ -18,6 +18,7 @@ from support.bulk_putting import (
     lines,
     with_boats,
 )
+from support.vectors import vector, vector_index
 
 REMAINDER = "Remainder of the file will not be processed"
 
@@ -190,6 +191,26 @@ def test_usage_is_in_bytes_of_at_least_a_kilobyte_for_each_write():
         assert await used(large("Kiel")) == [1500, 1500, 1024]
         assert await used(large("Oslo")) == [1500, 3000, 2048]
         assert await used(large("Riga"), **IS_NEW) == [1500]
+
+
+def test_vectors_are_checked_and_their_index_has_bytes_of_its_own():
+    @with_boats
+    async def _(bulk):
+        await bulk.create(TableName="vectors", VectorIndexes=[vector_index(dimensions=300)])
+        good, short = ({"Item": boat("a") | {"v": vector(*[0.123456] * n)}} for n in (300, 2))
+        done = await bulk.put(lines(good, short), TableName="vectors")
+
+        assert counts(done) == ("COMPLETED_WITH_ERRORS", 2, 1)
+        assert "Invalid size for parameter v" in bulk.rows()[0]["errorMessages"][0]
+        size = len("pka") + len("v") + 4 * 300
+        assert done["BulkOperationUsage"] == [
+            {
+                "TableName": "vectors",
+                "BulkPutBytes": size,
+                "Table": {"BulkPutBytes": size},
+                "VectorIndexes": {"near": {"BulkPutVectorBytes": size}},
+            }
+        ]
 
 
 @pytest.mark.parametrize("tier", ["STANDARD", "ACCELERATED"])
