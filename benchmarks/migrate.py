@@ -106,9 +106,9 @@ def migrate(source: Server, target: Server, name: str, items: int) -> Migrated:
         assert process.stdout is not None
         for line in process.stdout:
             said += line
-            state = line.removeprefix(f"{name}: ").split(":")[0].split(";")[0]
+            state = line.removeprefix(f"{name}: ").split(":")[0].strip()
             began.setdefault(state, time.perf_counter())
-            if state == "ready":
+            if state.endswith("compared"):
                 status = Path(f"/proc/{process.pid}/status").read_text()
                 peak = int(status.split("VmHWM:")[1].split()[0]) * 1024
     assert process.returncode == 0 and f"{items:,} items compared: equal" in said, said

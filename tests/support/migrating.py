@@ -165,11 +165,9 @@ class Run:
     def __init__(self, command, log, environment):
         self._log = log
         others = {k: v for k, v in os.environ.items() if not k.startswith("AWS_")}
-        given = {k: v for k, v in (ENVIRONMENT | environment).items() if v is not None}
+        given = {k: v for k, v in (others | ENVIRONMENT | environment).items() if v is not None}
         with log.open("wb") as output:
-            self.process = subprocess.Popen(
-                command, stdout=output, stderr=output, env=others | given
-            )
+            self.process = subprocess.Popen(command, stdout=output, stderr=output, env=given)
 
     @property
     def said(self):

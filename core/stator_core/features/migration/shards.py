@@ -96,7 +96,9 @@ def check_kept(until: float, now: float) -> None:
         raise NeedsDecision(TRIMMED)
 
 
-def after_page(shard: Shard, records: Sequence[Record], since: float) -> tuple[Shard, list[Record]]:
+def after_page(
+    shard: Shard, records: Sequence[Record], since: float, asked_at: float
+) -> tuple[Shard, list[Record]]:
     """The shard once the page is written, and the records to write: those that the copy may lack.
 
     Only a beginning is skipped, so no key gets a change without all that follow it.
@@ -109,7 +111,7 @@ def after_page(shard: Shard, records: Sequence[Record], since: float) -> tuple[S
         first = next((n for n, each in enumerate(records) if _time(each) >= begin), len(records))
     after = replace(
         shard,
-        read_until=max(shard.read_until, _time(records[-1])),
+        read_until=max(shard.read_until, min(_time(records[-1]), asked_at)),
         is_skipping=first == len(records),
         sequence=records[-1]["dynamodb"]["SequenceNumber"],
         sequence_time=_time(records[-1]),

@@ -1,28 +1,25 @@
-"""One side of a migration: its calls, its clock, and what is tried again.
-
-boto3 finds credentials, signs and sends. It does not build or parse the JSON: that would cost more
-than everything else together, and drop the members that its version does not know.
-"""
+"""One side of a migration: its calls, its clock, and what is tried again."""
 
 from __future__ import annotations
 
 import random
 import threading
 import time
-import zlib
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from email.utils import parsedate_to_datetime
 from typing import Any, Final, TypeVar
 
 import boto3
+import botocore.session
 import orjson
-from botocore import exceptions, xform_name
+from botocore import exceptions
 from botocore.config import Config
 
 from stator_core.features.migration.definition import Description
 from stator_core.features.migration.failure import MigrationFailed
 from stator_node.clock import SystemClock
+from stator_node.features.migration.json_client import ANSWER_SECONDS, CONNECT_SECONDS, JsonClient
 from stator_node.features.migration.settings import Address
 
 T = TypeVar("T")
@@ -53,7 +50,6 @@ _PASSING: Final = (
     exceptions.ConnectionError,
     exceptions.HTTPClientError,
     exceptions.IncompleteReadError,
-    exceptions.ChecksumError,
 )
 _RENEW: Final = "Renew them and run the same command again; the progress is kept"
 
@@ -93,17 +89,20 @@ class Endpoint:
         self.stop = stop
         self._config = Config(
             retries={"mode": "standard", "total_max_attempts": 1},
-            parameter_validation=False,
             max_pool_connections=connections,
-            connect_timeout=5,
-            read_timeout=30,
+            connect_timeout=CONNECT_SECONDS,
+            read_timeout=ANSWER_SECONDS,
             ignore_configured_endpoint_urls=True,  # AWS_ENDPOINT_URL would name both sides.
         )
         with self._explained():
-            self._session = boto3.Session(region_name=address.region, profile_name=address.profile)
-        self._tables = self._json_client("dynamodb", address.endpoint_url)
-        streams_url = address.streams_endpoint_url or address.endpoint_url
-        self._streams = self._json_client("dynamodbstreams", streams_url)
+            self._session = botocore.session.Session(profile=address.profile)
+            self._boto3 = boto3.Session(region_name=address.region, botocore_session=self._session)
+            streams_url = address.streams_endpoint_url or address.endpoint_url
+            self._tables, self._streams = (
+                JsonClient(self._session, self.client(*each), connections)
+                for each in (("dynamodb", address.endpoint_url), ("dynamodbstreams", streams_url))
+            )
+        self._date = ""
         self._offset = SystemClock.now() - SystemClock.monotonic()
         self._has_answered = False
         self._trouble = "", 0.0
@@ -128,24 +127,21 @@ class Endpoint:
 
     def client(self, service: str, url: str | None) -> Any:
         with self._explained():
-            return self._session.client(service, endpoint_url=url, config=self._config)
+            return self._boto3.client(service, endpoint_url=url, config=self._config)
 
     def call(
         self, operation: str, body: dict[str, Any], check: Callable[[], None] = lambda: None
     ) -> dict[str, Any]:
         """`check` runs before each try."""
-        method = getattr(
-            self._streams if operation in _STREAMS else self._tables, xform_name(operation)
-        )
-        members: dict[str, Any] = {"Json": orjson.dumps(body)}
-        if "RequestItems" in body:  # botocore's rules for endpoints look into it.
-            members["RequestItems"] = {}
+        client = self._streams if operation in _STREAMS else self._tables
+        text = orjson.dumps(body)
 
         def send() -> dict[str, Any]:
             check()
-            answer: dict[str, Any] = method(**members)
-            if date := answer["ResponseMetadata"]["HTTPHeaders"].get("date"):
-                self._set_clock(date)
+            sent_at = SystemClock.monotonic()
+            answer, date = client.send(operation, text)
+            if date and date != self._date:
+                self._set_clock(date, sent_at)
             return answer
 
         return self.patiently(operation, send)
@@ -162,8 +158,8 @@ class Endpoint:
     def table(self, name: str) -> Description:
         if (table := self.describe(name)) is None:
             raise MigrationFailed(
-                f"the {self.side} has no table {name} in {self._tables.meta.region_name} "
-                f"at {self._tables.meta.endpoint_url}"
+                f"the {self.side} has no table {name} in {self._tables.region} "
+                f"at {self._tables.url}"
             )
         return table
 
@@ -222,42 +218,13 @@ class Endpoint:
                 raise
             raise MigrationFailed(f"the {self.side}'s credentials have ended. {_RENEW}") from None
 
-    def _set_clock(self, date: str) -> None:
+    def _set_clock(self, date: str, sent_at: float) -> None:
+        """Only where the date cannot be of any moment between the request and its answer."""
+        self._date = date
         try:
-            ahead = parsedate_to_datetime(date).timestamp() - self.now()
+            said = parsedate_to_datetime(date).timestamp()
         except ValueError:
             return
-        if abs(ahead) > CLOCK_STEP_SECONDS:
-            self._offset += ahead
-
-    def _json_client(self, service: str, url: str | None) -> Any:
-        client = self.client(service, url)
-        client.meta.events.register("provide-client-params", _take_json)
-        client.meta.events.register("before-call", _send_json)
-        client.meta.events.register("before-parse", _parse_json)
-        return client
-
-
-def _take_json(params: dict[str, Any], context: dict[str, Any], **_: Any) -> None:
-    context["json"] = params.pop("Json")
-
-
-def _send_json(params: dict[str, Any], context: dict[str, Any], **_: Any) -> None:
-    params["body"] = context["json"]
-
-
-def _parse_json(
-    response_dict: dict[str, Any], customized_response_dict: dict[str, Any], **_: Any
-) -> None:
-    if response_dict["status_code"] != 200:
-        return
-    body, response_dict["body"] = response_dict["body"], b"{}"
-    expected, actual = response_dict["headers"].get("x-amz-crc32"), str(zlib.crc32(body))
-    if expected not in (None, actual):
-        raise exceptions.ChecksumError(
-            checksum_type="crc32", expected_checksum=expected, actual_checksum=actual
-        )
-    try:
-        customized_response_dict.update(orjson.loads(body or b"{}"))
-    except (ValueError, TypeError):
-        raise exceptions.HTTPClientError(error="the answer is not DynamoDB's JSON") from None
+        least, most = said - SystemClock.monotonic(), said - sent_at
+        if not least <= self._offset <= most + CLOCK_STEP_SECONDS:
+            self._offset = min(max(self._offset, least), most)

@@ -120,7 +120,9 @@ class Follower:
 
     def _take(self, name: str, iterator: _Iterator, page: dict[str, Any], asked_at: float) -> None:
         progress = self._progress
-        shard, records = shards.after_page(progress.shards[name], page["Records"], progress.since)
+        shard, records = shards.after_page(
+            progress.shards[name], page["Records"], progress.since, asked_at
+        )
         self._apply(records)
         if not (text := page.get("NextShardIterator")):
             shard = replace(shard, has_ended=True)

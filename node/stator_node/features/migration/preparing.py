@@ -66,9 +66,11 @@ def prepare(
     if present is None:
         tags = tables.tags(source, table)
         target.call("CreateTable", definition.creation(table, names.target, tags))
-        say(f"created at the target; {definition.not_copied(table)}")
+        say("created at the target")
     else:
         say("the target has the table already, and keeps its definition and tags")
+    if not settings.back:
+        say(definition.not_copied(table))
     made = tables.when_active(target, names.target)
     for each in tables.lacking_indexes(table, made):
         say(f"warning: {each}")

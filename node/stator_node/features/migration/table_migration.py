@@ -64,7 +64,9 @@ class TableMigration:
 
     def report(self) -> str:
         line = self.progress.line(self._source.now()) if self.progress else "preparing"
-        return "; ".join(filter(None, (line, self._source.trouble, self._target.trouble)))
+        others = "quiet, and waiting for the run's other tables"
+        waits = others if self.is_safe and not self._are_all_safe() else ""
+        return "; ".join(filter(None, (line, waits, self._source.trouble, self._target.trouble)))
 
     def save(self, failure: str | None = None) -> None:
         with self._saving:
@@ -141,12 +143,14 @@ class TableMigration:
                 progress.comparison, is_busy = self._comparison.tally, True
             elif self._comparison is not None:
                 is_busy = self._compare(progress, self._comparison)
-            elif progress.state is State.READY and self._asked_at is not None and not has_settings:
+            elif progress.state is not State.READY or self._asked_at is None:
+                has_settings = self.is_safe = False
+            elif not has_settings:
                 progress.notes = tables.copy_settings(
                     self._source, source.name, self._target, target.name
                 )
                 has_settings = is_busy = True
-            elif has_settings:
+            else:
                 self._finish_if_safe(progress, follower)
             self._source.stop.sleep(0 if is_busy else POLL_SECONDS)
 

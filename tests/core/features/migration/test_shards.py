@@ -11,6 +11,7 @@ from stator_core.features.migration.failure import NeedsDecision
 from stator_core.features.migration.shards import Shard
 
 SINCE, DAY = 1_000_000.0, 86_400
+NOW = SINCE + 60
 
 
 def listed(name, parent=None, *, closed=False):
@@ -56,13 +57,17 @@ def test_an_ended_shard_is_forgotten_only_when_no_listing_can_bring_it_back():
 
 
 def test_only_a_beginning_of_old_records_is_skipped():
-    shard, kept = shards.after_page(Shard(None, SINCE), records(-900, -800), SINCE)
+    shard, kept = shards.after_page(Shard(None, SINCE), records(-900, -800), SINCE, NOW)
     assert (kept, shard.sequence, shard.read_until) == ([], "1", SINCE)
 
-    shard, kept = shards.after_page(shard, page := records(-400, -200, -700, 3), SINCE)
+    shard, kept = shards.after_page(shard, page := records(-400, -200, -700, 3), SINCE, NOW)
     assert (kept, shard.read_until) == (page[1:], SINCE + 3)
 
-    assert shards.after_page(shard, records(-900), SINCE)[1] == records(-900)
+    assert shards.after_page(shard, records(-900), SINCE, NOW)[1] == records(-900)
+
+
+def test_a_record_from_the_future_does_not_make_its_shard_look_read():
+    assert shards.after_page(Shard(None, SINCE), records(DAY), SINCE, NOW)[0].read_until == NOW
 
 
 def test_a_trimmed_position_is_no_loss_only_in_a_shard_that_was_idle_and_watched():

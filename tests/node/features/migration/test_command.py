@@ -114,8 +114,13 @@ def test_finish_gives_up_while_one_of_the_tables_is_written(migrate, source, tar
     quiet, busy = source.create(5), source.create(5)
     with Load(source, busy, 9, seed=3) as load:
         run = migrate.start("run", quiet, busy, "--quiet-seconds=1.5")
-        run.wait_until_said(f"{quiet}: ready")
-        said = migrate("finish", quiet, busy, "--wait-seconds=2.5", code=1)
+        for name in (quiet, busy):
+            run.wait_until_said(f"{name}: ready")
+        finish = migrate.start("finish", quiet, busy)
+        run.wait_until_said("waiting for the run's other tables")
+        finish.process.terminate()
+        said = finish.ends_with(1)
+        assert "not safe to switch" in migrate("finish", quiet, busy, "--wait-seconds=0.5", code=1)
     assert "not safe to switch" in said and "finished" not in said
     source.put(quiet, 99)
 

@@ -1,0 +1,89 @@
+"""Sends DynamoDB's JSON with what a boto3 session knows: address, Region, credentials, authorities.
+
+boto3's own client takes three times the processor for a request, builds and parses every value
+besides, and drops the members that its version does not know. Errors are raised as botocore's.
+"""
+
+from __future__ import annotations
+
+import os
+import time
+import zlib
+from typing import Any, Final
+from urllib.parse import unquote
+
+import orjson
+import urllib3
+from botocore import exceptions
+from botocore.httpsession import get_cert_path
+from botocore.utils import get_environ_proxies
+
+from stator_node.api.access_key_forms import AccessKey
+from stator_node.api.sigv4_signing import with_signature
+
+CONNECT_SECONDS: Final = 5
+ANSWER_SECONDS: Final = 30
+
+
+class JsonClient:
+    """Threads share it. `client` is boto3's for the same service; `session` is botocore's."""
+
+    def __init__(self, session: Any, client: Any, connections: int) -> None:
+        self.url: str = client.meta.endpoint_url
+        self.region: str = client.meta.region_name
+        self._prefix = client.meta.service_model.metadata["targetPrefix"]
+        self._credentials = session.get_credentials()
+        if self._credentials is None:
+            raise exceptions.NoCredentialsError
+        url = urllib3.util.parse_url(self.url)
+        self._headers = {"host": str(url.netloc), "content-type": "application/x-amz-json-1.0"}
+        bundle = session.get_config_variable("ca_bundle") or os.environ.get("REQUESTS_CA_BUNDLE")
+        options = {
+            "maxsize": connections,
+            "retries": False,
+            "timeout": urllib3.Timeout(connect=CONNECT_SECONDS, read=ANSWER_SECONDS),
+            "ca_certs": get_cert_path(bundle or True),
+        }
+        proxy = get_environ_proxies(self.url).get(url.scheme)
+        self._pool = _proxied(proxy, options) if proxy else urllib3.PoolManager(**options)
+
+    def send(self, operation: str, body: bytes) -> tuple[dict[str, Any], str | None]:
+        """One try. Returns the answer and its `Date`."""
+        found = self._credentials.get_frozen_credentials()  # It renews them when they are to end.
+        key = AccessKey(found.access_key, found.secret_key, found.token or None)
+        headers = self._headers | {"x-amz-target": f"{self._prefix}.{operation}"}
+        signed = with_signature(headers, body, key, self.region, b"dynamodb", time.time())
+        try:
+            response = self._pool.urlopen("POST", self.url, False, body=body, headers=signed)
+        except urllib3.exceptions.HTTPError as error:
+            raise exceptions.ConnectionError(error=f"{self.url}: {error}") from None
+        answer = _object_of(response.data)
+        if response.status != 200:
+            raise _refusal(operation, response.status, answer or {})
+        checksum = response.headers.get("x-amz-crc32")
+        if answer is None or checksum not in (None, str(zlib.crc32(response.data))):
+            raise exceptions.HTTPClientError(error="the answer is damaged, or not DynamoDB's")
+        return answer, response.headers.get("date")
+
+
+def _proxied(proxy: str, options: dict[str, Any]) -> urllib3.PoolManager:
+    url = urllib3.util.parse_url(proxy if "://" in proxy else f"http://{proxy}")
+    headers = urllib3.make_headers(proxy_basic_auth=url.auth and unquote(url.auth))
+    return urllib3.ProxyManager(url._replace(auth=None).url, proxy_headers=headers, **options)
+
+
+def _object_of(body: bytes) -> dict[str, Any] | None:
+    try:
+        parsed = orjson.loads(body or b"{}")
+    except orjson.JSONDecodeError:
+        return None
+    return parsed if isinstance(parsed, dict) else None
+
+
+def _refusal(operation: str, status: int, answer: dict[str, Any]) -> Exception:
+    code = str(answer.get("__type", status)).rpartition("#")[2]
+    error = {"Code": code, "Message": answer.get("message") or answer.get("Message") or ""}
+    refusal: Exception = exceptions.ClientError(
+        {"Error": error, "ResponseMetadata": {"HTTPStatusCode": status}}, operation
+    )
+    return refusal
