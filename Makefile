@@ -139,7 +139,7 @@ fuzz: .venv/installed-fuzz ## coverage-guided fuzzing of the parsers, bounded (S
 	$(BIN)/python tests/fuzz/run.py --seconds $(or $(SECONDS_EACH),30)
 
 # One after the other, also under `make -j`. Each replaces its sections of docs/performance.md.
-BENCHMARKS := headline large-pool peers cluster transactions feeds backups bulk-put large-restore triggers cache console fixture migrate regions capacity metrics encryption access kubernetes
+BENCHMARKS := headline large-pool peers cluster transactions feeds backups bulk-put large-restore triggers vectors cache console fixture migrate regions capacity metrics encryption access kubernetes
 .PHONY: $(addprefix bench-,$(BENCHMARKS))
 
 bench: ## run every benchmark, and write docs/performance.md; the last one needs root
@@ -183,6 +183,9 @@ bench-large-restore: setup ## 5 GB from the archive, and a tenth of it: half an 
 
 bench-triggers: setup ## from a write to a handler: latency, rate and cost
 	$(BIN)/python benchmarks/triggers.py
+
+bench-vectors: setup ## searches beside FAISS alone, and what other requests notice of them
+	$(BIN)/python benchmarks/vectors.py
 
 bench-cache: setup $(VALKEY) ## hits beside eventual reads and Valkey, freshness, and what writes lose
 	$(BIN)/python benchmarks/cache.py
