@@ -14,6 +14,7 @@ from cluster.cache_subjects import Cache
 from cluster.separate import ZONES
 from cluster.subjects import SUBJECTS
 from cluster.trigger_subjects import TRIGGER_SUBJECTS
+from cluster.vector_subjects import Vectors
 from cluster.whole_pool import Site, bank_load, held_by, history_load, new_users
 from cluster.zoned_pool import ZonedPool, key_file
 
@@ -21,7 +22,9 @@ from cluster.zoned_pool import ZonedPool, key_file
 @pytest.mark.timeout(900)
 def test_everything_acknowledged_survives_the_loss_of_each_zone(tmp_path):
     with contextlib.ExitStack() as stack:
-        site = Site(pool := ZonedPool(tmp_path), stack, (*SUBJECTS, *TRIGGER_SUBJECTS, Cache))
+        site = Site(
+            pool := ZonedPool(tmp_path), stack, (*SUBJECTS, *TRIGGER_SUBJECTS, Cache, Vectors)
+        )
         site.switch_everything_on()
         pool.give("supervisor gateway", f"--pool-key={key_file(tmp_path / 'pool-key')}")
         stack.enter_context(pool).start()

@@ -100,6 +100,8 @@ def _entry_size(index: Index, entry: Item) -> int:
 
 def size_in_units(table: Table, item: Item) -> int:
     """The bytes that an item is charged and counted by: an indexed vector has four a dimension."""
+    if not table.vector_indexes:
+        return item_size(item)
     size, rest = 0, dict(item)
     for index in table.vector_indexes:
         assert index.vector is not None

@@ -95,9 +95,20 @@ class HeldIndex:
         )
         wanted = parts.Wanted(search.vector, search.top_k + SPARE_CANDIDATES, digests, places)
         work = partial(parts.search, self._definition, held, wanted)
-        return partial(self._results, search, *await self._memory.threads.search(work))
+        writes = loaded.writes
+        candidates, examined = await self._memory.threads.search(work)
 
-    def _results(self, search: Search, candidates: list[Candidate], examined: int) -> bytes:
+        def results() -> bytes:
+            is_current = loaded.writes == writes and not loaded.is_closed
+            scored = self._entries(search, candidates, is_current=is_current)
+            return search.found(self._definition, scored, examined)
+
+        return results
+
+    def _entries(
+        self, search: Search, candidates: list[Candidate], *, is_current: bool
+    ) -> list[tuple[float, Item]]:
+        """With their scores. Unless the candidates are current, some may have another vector."""
         from stator_node.features.vectors.arrays.parts import score_of
 
         definition, unchanged = self._definition, 0
@@ -106,7 +117,7 @@ class HeldIndex:
             stored = self._store.get(key)
             if stored is None or not search.matches(entry := rows.entry_of(key, stored)):
                 continue
-            if rows.fingerprint(definition, key, entry) == fingerprint:
+            if is_current or rows.fingerprint(definition, key, entry) == fingerprint:
                 unchanged += 1
             else:
                 vector = rows.row_of(definition, key, entry).vector
@@ -114,7 +125,7 @@ class HeldIndex:
             scored.append((score, entry))
             if unchanged == search.top_k:
                 break
-        return search.found(definition, scored, examined)
+        return scored
 
     async def _loaded(self, start: int) -> LoadedRange:
         if self._too_large_until.get(start, 0) > self._memory.clock.monotonic():

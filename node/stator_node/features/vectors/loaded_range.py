@@ -55,6 +55,7 @@ class LoadedRange:
         self.is_closed = False
         self.failure: Exception | None = None
         self.searched_at = NEVER
+        self.writes = 0  # that were noted
         self._parts: list[Part] = []
         self._changes: dict[bytes, Row | None] = {}
         self._written: set[bytes] | None = set()  # while it is loaded: these keys' rows are old
@@ -87,6 +88,7 @@ class LoadedRange:
         except Exception as error:  # noqa: BLE001  # It must not stop the replica that applies.
             self._fail(error)
             return
+        self.writes += 1
         self._changes[key], self._written_at = row, self._memory.clock.monotonic()
         if self._written is not None:
             self._written.add(key)

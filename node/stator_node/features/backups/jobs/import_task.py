@@ -16,9 +16,9 @@ from functools import partial
 import orjson
 
 from stator_core.features.backups.bulk import SizedItem
+from stator_core.model.feeds.indexes import size_in_units
 from stator_core.model.keys.keys import item_key
 from stator_core.model.tables.table import from_json
-from stator_core.model.values.item import item_size
 from stator_node.features.backups.files.reading import rows_of
 from stator_node.features.backups.jobs import tasks, transfers
 from stator_node.features.backups.jobs.jobs import Job, with_retries
@@ -52,7 +52,10 @@ async def steps(context: TaskContext, task: Job, progress: Json) -> AsyncGenerat
             wrong.append((rows, row.line, row.fault, row.ends_file))
         elif rows >= told and row.item is not None:
             key, stored = item_key(table, row.item), orjson.dumps(row.item)
-            batch[key], batch_size = (key, stored, item_size(row.item)), batch_size + len(stored)
+            batch[key], batch_size = (
+                (key, stored, size_in_units(table, row.item)),
+                batch_size + len(stored),
+            )
         rows, batch_rows = rows + 1, batch_rows + 1
         if context.pace.is_full(batch_rows, batch_size):
             await write()

@@ -138,9 +138,10 @@ def search(
         rows, breadth = _rows_to_score(definition, part, wanted, query)
         examined += max(breadth, len(rows))
         scores = scores_of(distance, part.vectors, rows, query)
-        best = nearest(distance, scores, wanted.top_k)
-        rows = rows[best]
-        columns = part.keys[rows], part.facts[rows, FINGERPRINT], scores[best]
+        if len(rows) > wanted.top_k:
+            best = nearest(distance, scores, wanted.top_k)
+            rows, scores = rows[best], scores[best]
+        columns = part.keys[rows], part.facts[rows, FINGERPRINT], scores
         found += map(Candidate, *(each.tolist() for each in columns))
     found.sort(key=lambda each: each.score, reverse=distance == "DOT_PRODUCT")
     return found[: wanted.top_k], examined

@@ -34,9 +34,7 @@ def scores_of(
 
 
 def nearest(distance: DistanceFunction, scores: Scores, count: int) -> Numbers:
-    """Where the nearest stand, in no order."""
-    if len(scores) <= count:
-        return np.arange(len(scores))
+    """Where the nearest stand, in no order. There are more than `count`."""
     return np.argpartition(-scores if distance == "DOT_PRODUCT" else scores, count)[:count]
 
 
