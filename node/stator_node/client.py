@@ -161,6 +161,11 @@ class Client:
     async def scan(self, *, timeout_seconds: float | None = None, **members: Any) -> Members:
         return await self.call("Scan", members, timeout_seconds)
 
+    async def search_vectors(
+        self, *, timeout_seconds: float | None = None, **members: Any
+    ) -> Members:
+        return await self.call("SearchVectors", members, timeout_seconds)
+
     async def batch_get_item(
         self, *, timeout_seconds: float | None = None, **members: Any
     ) -> Members:

@@ -10,14 +10,20 @@ from __future__ import annotations
 import asyncio
 import functools
 from collections.abc import Callable, Coroutine, Iterator
+from contextlib import closing
 from typing import Any
 
+import grpc
 import pytest
 from botocore.exceptions import ClientError
 
 from stator_core.errors import DynamoDBError
+from stator_node.api.grpc.contract import OPERATIONS
+from stator_node.api.grpc.convert import JSON
 from stator_node.client import Client
 from support import blackbox
+from support.table_bodies import attributes, create_body
+from support.vectors import keys_of, search, vector, vector_index
 
 Members = dict[str, Any]
 NAME = "endpoints"
@@ -511,3 +517,96 @@ def test_the_client_reads_every_page_of_a_statement(endpoints):
         "23",
         "4",
     ]
+
+
+@pytest.fixture(params=["1", pytest.param("3", marks=pytest.mark.long)])
+def zoned(request, tmp_path):
+    if request.param == "1":
+        yield request.getfixturevalue("endpoints")
+        return
+    server = blackbox.Stator(tmp_path, "--zones", request.param).start()
+    with closing(Endpoints(server)) as opened:
+        yield opened
+    server.stop()
+
+
+def test_vector_indexes_are_made_searched_and_deleted_alike(zoned):
+    table, shop = {"TableName": "vectors"}, {"shop": {"S": "north"}}
+    near, far = vector_index(hash_="shop"), vector_index("far", 3, "DOT_PRODUCT", filters="pk")
+    defined = {"AttributeDefinitions": attributes(pk="S", shop="S")}
+
+    def alike(method, **members):
+        answer = zoned.grpc(method, **table | members)
+        assert answer == zoned.http(method, **table | members)
+        return answer
+
+    def indexes():
+        blackbox.wait_until_active(zoned.client, "vectors")
+        over_grpc, over_http = (
+            ask("describe_table", **table)["Table"]["VectorIndexes"]
+            for ask in (zoned.grpc, zoned.http)
+        )
+        assert over_grpc == over_http
+        return [{name: each[name] for name in near} for each in over_grpc]
+
+    zoned.grpc("create_table", **create_body(**table, **defined, VectorIndexes=[near]))
+    assert indexes() == [near]
+    zoned.grpc("update_table", **table, **defined, VectorIndexUpdates=[{"Create": far}])
+    assert indexes() == [near, far]
+    for ask, name, elements in ((zoned.grpc, "a", (1, 0, 0)), (zoned.http, "b", (0.3, 2, 0))):
+        item = {"pk": {"S": name}, "v": vector(*elements), **shop}
+        used = ask("put_item", **table, Item=item, ReturnConsumedCapacity="INDEXES")
+        written = {each: {"VectorWriteRequestBytes": 1024} for each in ("near", "far")}
+        assert used["ConsumedCapacity"]["VectorIndexes"] == written
+
+    def agree(asked):
+        """Replicas of three zones get an entry at different moments."""
+        one, other = (ask("search_vectors", **table, **asked) for ask in (zoned.grpc, zoned.http))
+        return one if one == other and len(one.get("SearchResults", ())) == 2 else None
+
+    asked = search(0, 1, 0, where=shop, ReturnConsumedCapacity="TOTAL")
+    found = blackbox.wait_for(lambda: agree(asked), "both items, alike")
+    assert keys_of(found) == ["b", "a"]
+    assert found["ConsumedCapacity"] == {"VectorSearchRequestBytes": 1024}
+    asked = search(1, 0, 0, index="far", ProjectionExpression="v")
+    last = blackbox.wait_for(lambda: agree(asked), "both vectors, alike")["SearchResults"][-1]
+    assert last == {"Item": {"v": vector(0.3, 2, 0)}, "Score": 0.30000001192092896}
+    nowhere = search(1, 0, 0, where={"shop": {"S": "south"}})
+    assert alike("search_vectors", **nowhere) == {"SearchResults": []}
+    refused = [
+        alike("search_vectors", **search(1, 0, where=shop)),
+        alike("search_vectors", **search(1, 0, 0)),
+        alike("search_vectors", **nowhere | {"TopK": 101}),
+        alike("search_vectors", **nowhere | {"SearchVector": [{"S": "1"}]}),
+        alike("put_item", Item={"pk": {"S": "c"}, "v": vector(1)}),
+        alike("scan", IndexName="near"),
+        alike("search_vectors", **nowhere, TableName="absent"),
+    ]
+    assert errors_of(refused) == [*["Validation"] * 6, "ResourceNotFound"]
+    zoned.grpc("update_table", **table, VectorIndexUpdates=[{"Delete": {"IndexName": "far"}}])
+    assert indexes() == [near]
+
+
+@pytest.mark.parametrize(
+    "members, status, words",
+    [
+        ({"SearchVector": []}, "INVALID_ARGUMENT", "length greater than or equal to 1"),
+        ({"TopK": None}, "INVALID_ARGUMENT", "missing field `TopK`"),
+        ({"TopK": 0}, "INVALID_ARGUMENT", "value greater than or equal to 1"),
+        ({"SearchVector": [{}]}, "INVALID_ARGUMENT", "SerializationException"),
+        ({"IndexName": "global"}, "INVALID_ARGUMENT", "does not have the specified index"),
+        ({"TableName": "absent"}, "NOT_FOUND", "not found"),
+    ],
+)
+def test_a_refused_search_has_its_status(endpoints, members, status, words):
+    operation = OPERATIONS["SearchVectors"]
+    JSON.into_message(request := operation.request(), search(1, TableName=NAME) | members)
+
+    with (
+        grpc.insecure_channel(endpoints.grpc_address) as channel,
+        pytest.raises(grpc.RpcError) as refused,
+    ):
+        channel.unary_unary(operation.method)(request.SerializeToString(), timeout=30)
+
+    assert refused.value.code().name == status
+    assert words in refused.value.details()

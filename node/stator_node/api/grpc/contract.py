@@ -22,10 +22,11 @@ TRANSPARENT = frozenset(
     {"AttributeMap", "ItemList", "ItemCollectionMetricsList", "WriteRequestList"}
 )
 
-# Lists and maps that DynamoDB always answers with though empty; the last two it always wants.
+# Lists and maps that DynamoDB always answers with though empty; the last three it always wants.
 ALWAYS_PRESENT: dict[str, dict[str, type]] = {
     "QueryResponse": {"Items": list},
     "ScanResponse": {"Items": list},
+    "SearchVectorsResponse": {"SearchResults": list},
     "BatchGetItemResponse": {"Responses": dict, "UnprocessedKeys": dict},
     "BatchWriteItemResponse": {"UnprocessedItems": dict},
     "ExecuteStatementResponse": {"Items": list},
@@ -36,6 +37,7 @@ ALWAYS_PRESENT: dict[str, dict[str, type]] = {
     "ListStreamsResponse": {"Streams": list},
     "StreamDescription": {"Shards": list},
     "GetRecordsResponse": {"Records": list},
+    "SearchVectorsRequest": {"SearchVector": list},
     "PutRequest": {"Item": dict},
     "DeleteRequest": {"Key": dict},
 }

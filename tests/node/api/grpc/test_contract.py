@@ -26,8 +26,6 @@ LEGACY = {
     "QueryFilter",
     "ScanFilter",
 }
-# Of features that Stator does not serve yet, and that touch the item operations.
-NOT_YET = {"VectorIndexes"}
 ITEM_OPERATIONS = [
     "PutItem",
     "GetItem",
@@ -35,6 +33,7 @@ ITEM_OPERATIONS = [
     "DeleteItem",
     "Query",
     "Scan",
+    "SearchVectors",
     "BatchGetItem",
     "BatchWriteItem",
     "TransactWriteItems",
@@ -70,7 +69,7 @@ def compare(shape: Any, message: Descriptor, complete: bool) -> None:
     ours = {field.json_name: field for field in message.fields}
     assert set(ours) <= set(shape.members), message.name
     if complete:
-        assert set(shape.members) - set(ours) <= LEGACY | NOT_YET, message.name
+        assert set(shape.members) - set(ours) <= LEGACY, message.name
     for name, field in ours.items():
         compare_member(shape.members[name], field, complete)
 

@@ -66,6 +66,19 @@ class ProjectionType(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     PROJECTION_TYPE_KEYS_ONLY: _ClassVar[ProjectionType]
     PROJECTION_TYPE_INCLUDE: _ClassVar[ProjectionType]
 
+class VectorDistanceFunction(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = ()
+    VECTOR_DISTANCE_FUNCTION_UNSPECIFIED: _ClassVar[VectorDistanceFunction]
+    VECTOR_DISTANCE_FUNCTION_COSINE: _ClassVar[VectorDistanceFunction]
+    VECTOR_DISTANCE_FUNCTION_DOT_PRODUCT: _ClassVar[VectorDistanceFunction]
+    VECTOR_DISTANCE_FUNCTION_EUCLIDEAN: _ClassVar[VectorDistanceFunction]
+
+class SearchSchemaElementType(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = ()
+    SEARCH_SCHEMA_ELEMENT_TYPE_UNSPECIFIED: _ClassVar[SearchSchemaElementType]
+    SEARCH_SCHEMA_ELEMENT_TYPE_HASH: _ClassVar[SearchSchemaElementType]
+    SEARCH_SCHEMA_ELEMENT_TYPE_INLINE_FILTER: _ClassVar[SearchSchemaElementType]
+
 class BillingMode(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = ()
     BILLING_MODE_UNSPECIFIED: _ClassVar[BillingMode]
@@ -189,6 +202,13 @@ PROJECTION_TYPE_UNSPECIFIED: ProjectionType
 PROJECTION_TYPE_ALL: ProjectionType
 PROJECTION_TYPE_KEYS_ONLY: ProjectionType
 PROJECTION_TYPE_INCLUDE: ProjectionType
+VECTOR_DISTANCE_FUNCTION_UNSPECIFIED: VectorDistanceFunction
+VECTOR_DISTANCE_FUNCTION_COSINE: VectorDistanceFunction
+VECTOR_DISTANCE_FUNCTION_DOT_PRODUCT: VectorDistanceFunction
+VECTOR_DISTANCE_FUNCTION_EUCLIDEAN: VectorDistanceFunction
+SEARCH_SCHEMA_ELEMENT_TYPE_UNSPECIFIED: SearchSchemaElementType
+SEARCH_SCHEMA_ELEMENT_TYPE_HASH: SearchSchemaElementType
+SEARCH_SCHEMA_ELEMENT_TYPE_INLINE_FILTER: SearchSchemaElementType
 BILLING_MODE_UNSPECIFIED: BillingMode
 BILLING_MODE_PROVISIONED: BillingMode
 BILLING_MODE_PAY_PER_REQUEST: BillingMode
@@ -324,7 +344,7 @@ class Capacity(_message.Message):
     def __init__(self, read_capacity_units: _Optional[float] = ..., write_capacity_units: _Optional[float] = ..., capacity_units: _Optional[float] = ...) -> None: ...
 
 class ConsumedCapacity(_message.Message):
-    __slots__ = ("table_name", "capacity_units", "read_capacity_units", "write_capacity_units", "table", "local_secondary_indexes", "global_secondary_indexes")
+    __slots__ = ("table_name", "capacity_units", "read_capacity_units", "write_capacity_units", "table", "local_secondary_indexes", "global_secondary_indexes", "vector_indexes")
     class LocalSecondaryIndexesEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -339,6 +359,13 @@ class ConsumedCapacity(_message.Message):
         key: str
         value: Capacity
         def __init__(self, key: _Optional[str] = ..., value: _Optional[_Union[Capacity, _Mapping]] = ...) -> None: ...
+    class VectorIndexesEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: VectorCapacity
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[_Union[VectorCapacity, _Mapping]] = ...) -> None: ...
     TABLE_NAME_FIELD_NUMBER: _ClassVar[int]
     CAPACITY_UNITS_FIELD_NUMBER: _ClassVar[int]
     READ_CAPACITY_UNITS_FIELD_NUMBER: _ClassVar[int]
@@ -346,6 +373,7 @@ class ConsumedCapacity(_message.Message):
     TABLE_FIELD_NUMBER: _ClassVar[int]
     LOCAL_SECONDARY_INDEXES_FIELD_NUMBER: _ClassVar[int]
     GLOBAL_SECONDARY_INDEXES_FIELD_NUMBER: _ClassVar[int]
+    VECTOR_INDEXES_FIELD_NUMBER: _ClassVar[int]
     table_name: str
     capacity_units: float
     read_capacity_units: float
@@ -353,7 +381,16 @@ class ConsumedCapacity(_message.Message):
     table: Capacity
     local_secondary_indexes: _containers.MessageMap[str, Capacity]
     global_secondary_indexes: _containers.MessageMap[str, Capacity]
-    def __init__(self, table_name: _Optional[str] = ..., capacity_units: _Optional[float] = ..., read_capacity_units: _Optional[float] = ..., write_capacity_units: _Optional[float] = ..., table: _Optional[_Union[Capacity, _Mapping]] = ..., local_secondary_indexes: _Optional[_Mapping[str, Capacity]] = ..., global_secondary_indexes: _Optional[_Mapping[str, Capacity]] = ...) -> None: ...
+    vector_indexes: _containers.MessageMap[str, VectorCapacity]
+    def __init__(self, table_name: _Optional[str] = ..., capacity_units: _Optional[float] = ..., read_capacity_units: _Optional[float] = ..., write_capacity_units: _Optional[float] = ..., table: _Optional[_Union[Capacity, _Mapping]] = ..., local_secondary_indexes: _Optional[_Mapping[str, Capacity]] = ..., global_secondary_indexes: _Optional[_Mapping[str, Capacity]] = ..., vector_indexes: _Optional[_Mapping[str, VectorCapacity]] = ...) -> None: ...
+
+class VectorCapacity(_message.Message):
+    __slots__ = ("vector_search_request_bytes", "vector_write_request_bytes")
+    VECTOR_SEARCH_REQUEST_BYTES_FIELD_NUMBER: _ClassVar[int]
+    VECTOR_WRITE_REQUEST_BYTES_FIELD_NUMBER: _ClassVar[int]
+    vector_search_request_bytes: float
+    vector_write_request_bytes: float
+    def __init__(self, vector_search_request_bytes: _Optional[float] = ..., vector_write_request_bytes: _Optional[float] = ...) -> None: ...
 
 class ItemCollectionMetrics(_message.Message):
     __slots__ = ("item_collection_key", "size_estimate_range_gb")
@@ -655,6 +692,58 @@ class ScanResponse(_message.Message):
     last_evaluated_key: AttributeMap
     consumed_capacity: ConsumedCapacity
     def __init__(self, items: _Optional[_Iterable[_Union[AttributeMap, _Mapping]]] = ..., count: _Optional[int] = ..., scanned_count: _Optional[int] = ..., last_evaluated_key: _Optional[_Union[AttributeMap, _Mapping]] = ..., consumed_capacity: _Optional[_Union[ConsumedCapacity, _Mapping]] = ...) -> None: ...
+
+class SearchVectorsRequest(_message.Message):
+    __slots__ = ("table_name", "index_name", "search_vector", "top_k", "search_condition_expression", "projection_expression", "expression_attribute_names", "expression_attribute_values", "return_consumed_capacity")
+    class ExpressionAttributeNamesEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: str
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
+    class ExpressionAttributeValuesEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: AttributeValue
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[_Union[AttributeValue, _Mapping]] = ...) -> None: ...
+    TABLE_NAME_FIELD_NUMBER: _ClassVar[int]
+    INDEX_NAME_FIELD_NUMBER: _ClassVar[int]
+    SEARCH_VECTOR_FIELD_NUMBER: _ClassVar[int]
+    TOP_K_FIELD_NUMBER: _ClassVar[int]
+    SEARCH_CONDITION_EXPRESSION_FIELD_NUMBER: _ClassVar[int]
+    PROJECTION_EXPRESSION_FIELD_NUMBER: _ClassVar[int]
+    EXPRESSION_ATTRIBUTE_NAMES_FIELD_NUMBER: _ClassVar[int]
+    EXPRESSION_ATTRIBUTE_VALUES_FIELD_NUMBER: _ClassVar[int]
+    RETURN_CONSUMED_CAPACITY_FIELD_NUMBER: _ClassVar[int]
+    table_name: str
+    index_name: str
+    search_vector: _containers.RepeatedCompositeFieldContainer[AttributeValue]
+    top_k: int
+    search_condition_expression: str
+    projection_expression: str
+    expression_attribute_names: _containers.ScalarMap[str, str]
+    expression_attribute_values: _containers.MessageMap[str, AttributeValue]
+    return_consumed_capacity: ReturnConsumedCapacity
+    def __init__(self, table_name: _Optional[str] = ..., index_name: _Optional[str] = ..., search_vector: _Optional[_Iterable[_Union[AttributeValue, _Mapping]]] = ..., top_k: _Optional[int] = ..., search_condition_expression: _Optional[str] = ..., projection_expression: _Optional[str] = ..., expression_attribute_names: _Optional[_Mapping[str, str]] = ..., expression_attribute_values: _Optional[_Mapping[str, AttributeValue]] = ..., return_consumed_capacity: _Optional[_Union[ReturnConsumedCapacity, str]] = ...) -> None: ...
+
+class SearchResultItem(_message.Message):
+    __slots__ = ("item", "score")
+    ITEM_FIELD_NUMBER: _ClassVar[int]
+    SCORE_FIELD_NUMBER: _ClassVar[int]
+    item: AttributeMap
+    score: float
+    def __init__(self, item: _Optional[_Union[AttributeMap, _Mapping]] = ..., score: _Optional[float] = ...) -> None: ...
+
+class SearchVectorsResponse(_message.Message):
+    __slots__ = ("search_results", "consumed_capacity")
+    SEARCH_RESULTS_FIELD_NUMBER: _ClassVar[int]
+    CONSUMED_CAPACITY_FIELD_NUMBER: _ClassVar[int]
+    search_results: _containers.RepeatedCompositeFieldContainer[SearchResultItem]
+    consumed_capacity: VectorCapacity
+    def __init__(self, search_results: _Optional[_Iterable[_Union[SearchResultItem, _Mapping]]] = ..., consumed_capacity: _Optional[_Union[VectorCapacity, _Mapping]] = ...) -> None: ...
 
 class KeysAndAttributes(_message.Message):
     __slots__ = ("keys", "consistent_read", "projection_expression", "expression_attribute_names")
@@ -1183,6 +1272,36 @@ class GlobalSecondaryIndex(_message.Message):
     warm_throughput: WarmThroughput
     def __init__(self, index_name: _Optional[str] = ..., key_schema: _Optional[_Iterable[_Union[KeySchemaElement, _Mapping]]] = ..., projection: _Optional[_Union[Projection, _Mapping]] = ..., provisioned_throughput: _Optional[_Union[ProvisionedThroughput, _Mapping]] = ..., on_demand_throughput: _Optional[_Union[OnDemandThroughput, _Mapping]] = ..., warm_throughput: _Optional[_Union[WarmThroughput, _Mapping]] = ...) -> None: ...
 
+class VectorAttributeDefinition(_message.Message):
+    __slots__ = ("attribute_name",)
+    ATTRIBUTE_NAME_FIELD_NUMBER: _ClassVar[int]
+    attribute_name: str
+    def __init__(self, attribute_name: _Optional[str] = ...) -> None: ...
+
+class SearchSchemaElement(_message.Message):
+    __slots__ = ("attribute_name", "search_schema_element_type")
+    ATTRIBUTE_NAME_FIELD_NUMBER: _ClassVar[int]
+    SEARCH_SCHEMA_ELEMENT_TYPE_FIELD_NUMBER: _ClassVar[int]
+    attribute_name: str
+    search_schema_element_type: SearchSchemaElementType
+    def __init__(self, attribute_name: _Optional[str] = ..., search_schema_element_type: _Optional[_Union[SearchSchemaElementType, str]] = ...) -> None: ...
+
+class VectorIndex(_message.Message):
+    __slots__ = ("index_name", "vector_attribute", "search_schema", "projection", "dimensions", "distance_function")
+    INDEX_NAME_FIELD_NUMBER: _ClassVar[int]
+    VECTOR_ATTRIBUTE_FIELD_NUMBER: _ClassVar[int]
+    SEARCH_SCHEMA_FIELD_NUMBER: _ClassVar[int]
+    PROJECTION_FIELD_NUMBER: _ClassVar[int]
+    DIMENSIONS_FIELD_NUMBER: _ClassVar[int]
+    DISTANCE_FUNCTION_FIELD_NUMBER: _ClassVar[int]
+    index_name: str
+    vector_attribute: VectorAttributeDefinition
+    search_schema: _containers.RepeatedCompositeFieldContainer[SearchSchemaElement]
+    projection: Projection
+    dimensions: int
+    distance_function: VectorDistanceFunction
+    def __init__(self, index_name: _Optional[str] = ..., vector_attribute: _Optional[_Union[VectorAttributeDefinition, _Mapping]] = ..., search_schema: _Optional[_Iterable[_Union[SearchSchemaElement, _Mapping]]] = ..., projection: _Optional[_Union[Projection, _Mapping]] = ..., dimensions: _Optional[int] = ..., distance_function: _Optional[_Union[VectorDistanceFunction, str]] = ...) -> None: ...
+
 class StreamSpecification(_message.Message):
     __slots__ = ("stream_enabled", "stream_view_type")
     STREAM_ENABLED_FIELD_NUMBER: _ClassVar[int]
@@ -1283,6 +1402,32 @@ class GlobalSecondaryIndexDescription(_message.Message):
     warm_throughput: GlobalSecondaryIndexWarmThroughputDescription
     def __init__(self, index_name: _Optional[str] = ..., key_schema: _Optional[_Iterable[_Union[KeySchemaElement, _Mapping]]] = ..., projection: _Optional[_Union[Projection, _Mapping]] = ..., index_status: _Optional[_Union[IndexStatus, str]] = ..., backfilling: _Optional[bool] = ..., provisioned_throughput: _Optional[_Union[ProvisionedThroughputDescription, _Mapping]] = ..., index_size_bytes: _Optional[int] = ..., item_count: _Optional[int] = ..., index_arn: _Optional[str] = ..., on_demand_throughput: _Optional[_Union[OnDemandThroughput, _Mapping]] = ..., warm_throughput: _Optional[_Union[GlobalSecondaryIndexWarmThroughputDescription, _Mapping]] = ...) -> None: ...
 
+class VectorIndexDescription(_message.Message):
+    __slots__ = ("index_name", "vector_attribute", "search_schema", "projection", "dimensions", "distance_function", "index_status", "backfilling", "index_size_bytes", "item_count", "index_arn")
+    INDEX_NAME_FIELD_NUMBER: _ClassVar[int]
+    VECTOR_ATTRIBUTE_FIELD_NUMBER: _ClassVar[int]
+    SEARCH_SCHEMA_FIELD_NUMBER: _ClassVar[int]
+    PROJECTION_FIELD_NUMBER: _ClassVar[int]
+    DIMENSIONS_FIELD_NUMBER: _ClassVar[int]
+    DISTANCE_FUNCTION_FIELD_NUMBER: _ClassVar[int]
+    INDEX_STATUS_FIELD_NUMBER: _ClassVar[int]
+    BACKFILLING_FIELD_NUMBER: _ClassVar[int]
+    INDEX_SIZE_BYTES_FIELD_NUMBER: _ClassVar[int]
+    ITEM_COUNT_FIELD_NUMBER: _ClassVar[int]
+    INDEX_ARN_FIELD_NUMBER: _ClassVar[int]
+    index_name: str
+    vector_attribute: VectorAttributeDefinition
+    search_schema: _containers.RepeatedCompositeFieldContainer[SearchSchemaElement]
+    projection: Projection
+    dimensions: int
+    distance_function: VectorDistanceFunction
+    index_status: IndexStatus
+    backfilling: bool
+    index_size_bytes: int
+    item_count: int
+    index_arn: str
+    def __init__(self, index_name: _Optional[str] = ..., vector_attribute: _Optional[_Union[VectorAttributeDefinition, _Mapping]] = ..., search_schema: _Optional[_Iterable[_Union[SearchSchemaElement, _Mapping]]] = ..., projection: _Optional[_Union[Projection, _Mapping]] = ..., dimensions: _Optional[int] = ..., distance_function: _Optional[_Union[VectorDistanceFunction, str]] = ..., index_status: _Optional[_Union[IndexStatus, str]] = ..., backfilling: _Optional[bool] = ..., index_size_bytes: _Optional[int] = ..., item_count: _Optional[int] = ..., index_arn: _Optional[str] = ...) -> None: ...
+
 class TableWarmThroughputDescription(_message.Message):
     __slots__ = ("read_units_per_second", "write_units_per_second", "status")
     READ_UNITS_PER_SECOND_FIELD_NUMBER: _ClassVar[int]
@@ -1314,7 +1459,7 @@ class TableClassSummary(_message.Message):
     def __init__(self, table_class: _Optional[_Union[TableClass, str]] = ..., last_update_date_time: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
 
 class TableDescription(_message.Message):
-    __slots__ = ("attribute_definitions", "table_name", "key_schema", "table_status", "creation_date_time", "provisioned_throughput", "table_size_bytes", "item_count", "table_arn", "table_id", "billing_mode_summary", "local_secondary_indexes", "global_secondary_indexes", "stream_specification", "latest_stream_label", "latest_stream_arn", "sse_description", "table_class_summary", "deletion_protection_enabled", "on_demand_throughput", "warm_throughput")
+    __slots__ = ("attribute_definitions", "table_name", "key_schema", "table_status", "creation_date_time", "provisioned_throughput", "table_size_bytes", "item_count", "table_arn", "table_id", "billing_mode_summary", "local_secondary_indexes", "global_secondary_indexes", "stream_specification", "latest_stream_label", "latest_stream_arn", "sse_description", "table_class_summary", "deletion_protection_enabled", "on_demand_throughput", "warm_throughput", "vector_indexes")
     ATTRIBUTE_DEFINITIONS_FIELD_NUMBER: _ClassVar[int]
     TABLE_NAME_FIELD_NUMBER: _ClassVar[int]
     KEY_SCHEMA_FIELD_NUMBER: _ClassVar[int]
@@ -1336,6 +1481,7 @@ class TableDescription(_message.Message):
     DELETION_PROTECTION_ENABLED_FIELD_NUMBER: _ClassVar[int]
     ON_DEMAND_THROUGHPUT_FIELD_NUMBER: _ClassVar[int]
     WARM_THROUGHPUT_FIELD_NUMBER: _ClassVar[int]
+    VECTOR_INDEXES_FIELD_NUMBER: _ClassVar[int]
     attribute_definitions: _containers.RepeatedCompositeFieldContainer[AttributeDefinition]
     table_name: str
     key_schema: _containers.RepeatedCompositeFieldContainer[KeySchemaElement]
@@ -1357,10 +1503,11 @@ class TableDescription(_message.Message):
     deletion_protection_enabled: bool
     on_demand_throughput: OnDemandThroughput
     warm_throughput: TableWarmThroughputDescription
-    def __init__(self, attribute_definitions: _Optional[_Iterable[_Union[AttributeDefinition, _Mapping]]] = ..., table_name: _Optional[str] = ..., key_schema: _Optional[_Iterable[_Union[KeySchemaElement, _Mapping]]] = ..., table_status: _Optional[_Union[TableStatus, str]] = ..., creation_date_time: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., provisioned_throughput: _Optional[_Union[ProvisionedThroughputDescription, _Mapping]] = ..., table_size_bytes: _Optional[int] = ..., item_count: _Optional[int] = ..., table_arn: _Optional[str] = ..., table_id: _Optional[str] = ..., billing_mode_summary: _Optional[_Union[BillingModeSummary, _Mapping]] = ..., local_secondary_indexes: _Optional[_Iterable[_Union[LocalSecondaryIndexDescription, _Mapping]]] = ..., global_secondary_indexes: _Optional[_Iterable[_Union[GlobalSecondaryIndexDescription, _Mapping]]] = ..., stream_specification: _Optional[_Union[StreamSpecification, _Mapping]] = ..., latest_stream_label: _Optional[str] = ..., latest_stream_arn: _Optional[str] = ..., sse_description: _Optional[_Union[SSEDescription, _Mapping]] = ..., table_class_summary: _Optional[_Union[TableClassSummary, _Mapping]] = ..., deletion_protection_enabled: _Optional[bool] = ..., on_demand_throughput: _Optional[_Union[OnDemandThroughput, _Mapping]] = ..., warm_throughput: _Optional[_Union[TableWarmThroughputDescription, _Mapping]] = ...) -> None: ...
+    vector_indexes: _containers.RepeatedCompositeFieldContainer[VectorIndexDescription]
+    def __init__(self, attribute_definitions: _Optional[_Iterable[_Union[AttributeDefinition, _Mapping]]] = ..., table_name: _Optional[str] = ..., key_schema: _Optional[_Iterable[_Union[KeySchemaElement, _Mapping]]] = ..., table_status: _Optional[_Union[TableStatus, str]] = ..., creation_date_time: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., provisioned_throughput: _Optional[_Union[ProvisionedThroughputDescription, _Mapping]] = ..., table_size_bytes: _Optional[int] = ..., item_count: _Optional[int] = ..., table_arn: _Optional[str] = ..., table_id: _Optional[str] = ..., billing_mode_summary: _Optional[_Union[BillingModeSummary, _Mapping]] = ..., local_secondary_indexes: _Optional[_Iterable[_Union[LocalSecondaryIndexDescription, _Mapping]]] = ..., global_secondary_indexes: _Optional[_Iterable[_Union[GlobalSecondaryIndexDescription, _Mapping]]] = ..., stream_specification: _Optional[_Union[StreamSpecification, _Mapping]] = ..., latest_stream_label: _Optional[str] = ..., latest_stream_arn: _Optional[str] = ..., sse_description: _Optional[_Union[SSEDescription, _Mapping]] = ..., table_class_summary: _Optional[_Union[TableClassSummary, _Mapping]] = ..., deletion_protection_enabled: _Optional[bool] = ..., on_demand_throughput: _Optional[_Union[OnDemandThroughput, _Mapping]] = ..., warm_throughput: _Optional[_Union[TableWarmThroughputDescription, _Mapping]] = ..., vector_indexes: _Optional[_Iterable[_Union[VectorIndexDescription, _Mapping]]] = ...) -> None: ...
 
 class CreateTableRequest(_message.Message):
-    __slots__ = ("attribute_definitions", "table_name", "key_schema", "local_secondary_indexes", "global_secondary_indexes", "billing_mode", "provisioned_throughput", "stream_specification", "sse_specification", "tags", "table_class", "deletion_protection_enabled", "on_demand_throughput", "warm_throughput")
+    __slots__ = ("attribute_definitions", "table_name", "key_schema", "local_secondary_indexes", "global_secondary_indexes", "billing_mode", "provisioned_throughput", "stream_specification", "sse_specification", "tags", "table_class", "deletion_protection_enabled", "on_demand_throughput", "warm_throughput", "vector_indexes")
     ATTRIBUTE_DEFINITIONS_FIELD_NUMBER: _ClassVar[int]
     TABLE_NAME_FIELD_NUMBER: _ClassVar[int]
     KEY_SCHEMA_FIELD_NUMBER: _ClassVar[int]
@@ -1375,6 +1522,7 @@ class CreateTableRequest(_message.Message):
     DELETION_PROTECTION_ENABLED_FIELD_NUMBER: _ClassVar[int]
     ON_DEMAND_THROUGHPUT_FIELD_NUMBER: _ClassVar[int]
     WARM_THROUGHPUT_FIELD_NUMBER: _ClassVar[int]
+    VECTOR_INDEXES_FIELD_NUMBER: _ClassVar[int]
     attribute_definitions: _containers.RepeatedCompositeFieldContainer[AttributeDefinition]
     table_name: str
     key_schema: _containers.RepeatedCompositeFieldContainer[KeySchemaElement]
@@ -1389,7 +1537,8 @@ class CreateTableRequest(_message.Message):
     deletion_protection_enabled: bool
     on_demand_throughput: OnDemandThroughput
     warm_throughput: WarmThroughput
-    def __init__(self, attribute_definitions: _Optional[_Iterable[_Union[AttributeDefinition, _Mapping]]] = ..., table_name: _Optional[str] = ..., key_schema: _Optional[_Iterable[_Union[KeySchemaElement, _Mapping]]] = ..., local_secondary_indexes: _Optional[_Iterable[_Union[LocalSecondaryIndex, _Mapping]]] = ..., global_secondary_indexes: _Optional[_Iterable[_Union[GlobalSecondaryIndex, _Mapping]]] = ..., billing_mode: _Optional[_Union[BillingMode, str]] = ..., provisioned_throughput: _Optional[_Union[ProvisionedThroughput, _Mapping]] = ..., stream_specification: _Optional[_Union[StreamSpecification, _Mapping]] = ..., sse_specification: _Optional[_Union[SSESpecification, _Mapping]] = ..., tags: _Optional[_Iterable[_Union[Tag, _Mapping]]] = ..., table_class: _Optional[_Union[TableClass, str]] = ..., deletion_protection_enabled: _Optional[bool] = ..., on_demand_throughput: _Optional[_Union[OnDemandThroughput, _Mapping]] = ..., warm_throughput: _Optional[_Union[WarmThroughput, _Mapping]] = ...) -> None: ...
+    vector_indexes: _containers.RepeatedCompositeFieldContainer[VectorIndex]
+    def __init__(self, attribute_definitions: _Optional[_Iterable[_Union[AttributeDefinition, _Mapping]]] = ..., table_name: _Optional[str] = ..., key_schema: _Optional[_Iterable[_Union[KeySchemaElement, _Mapping]]] = ..., local_secondary_indexes: _Optional[_Iterable[_Union[LocalSecondaryIndex, _Mapping]]] = ..., global_secondary_indexes: _Optional[_Iterable[_Union[GlobalSecondaryIndex, _Mapping]]] = ..., billing_mode: _Optional[_Union[BillingMode, str]] = ..., provisioned_throughput: _Optional[_Union[ProvisionedThroughput, _Mapping]] = ..., stream_specification: _Optional[_Union[StreamSpecification, _Mapping]] = ..., sse_specification: _Optional[_Union[SSESpecification, _Mapping]] = ..., tags: _Optional[_Iterable[_Union[Tag, _Mapping]]] = ..., table_class: _Optional[_Union[TableClass, str]] = ..., deletion_protection_enabled: _Optional[bool] = ..., on_demand_throughput: _Optional[_Union[OnDemandThroughput, _Mapping]] = ..., warm_throughput: _Optional[_Union[WarmThroughput, _Mapping]] = ..., vector_indexes: _Optional[_Iterable[_Union[VectorIndex, _Mapping]]] = ...) -> None: ...
 
 class CreateTableResponse(_message.Message):
     __slots__ = ("table_description",)
@@ -1469,8 +1618,38 @@ class GlobalSecondaryIndexUpdate(_message.Message):
     delete: DeleteGlobalSecondaryIndexAction
     def __init__(self, update: _Optional[_Union[UpdateGlobalSecondaryIndexAction, _Mapping]] = ..., create: _Optional[_Union[CreateGlobalSecondaryIndexAction, _Mapping]] = ..., delete: _Optional[_Union[DeleteGlobalSecondaryIndexAction, _Mapping]] = ...) -> None: ...
 
+class CreateVectorIndexAction(_message.Message):
+    __slots__ = ("index_name", "vector_attribute", "search_schema", "projection", "dimensions", "distance_function")
+    INDEX_NAME_FIELD_NUMBER: _ClassVar[int]
+    VECTOR_ATTRIBUTE_FIELD_NUMBER: _ClassVar[int]
+    SEARCH_SCHEMA_FIELD_NUMBER: _ClassVar[int]
+    PROJECTION_FIELD_NUMBER: _ClassVar[int]
+    DIMENSIONS_FIELD_NUMBER: _ClassVar[int]
+    DISTANCE_FUNCTION_FIELD_NUMBER: _ClassVar[int]
+    index_name: str
+    vector_attribute: VectorAttributeDefinition
+    search_schema: _containers.RepeatedCompositeFieldContainer[SearchSchemaElement]
+    projection: Projection
+    dimensions: int
+    distance_function: VectorDistanceFunction
+    def __init__(self, index_name: _Optional[str] = ..., vector_attribute: _Optional[_Union[VectorAttributeDefinition, _Mapping]] = ..., search_schema: _Optional[_Iterable[_Union[SearchSchemaElement, _Mapping]]] = ..., projection: _Optional[_Union[Projection, _Mapping]] = ..., dimensions: _Optional[int] = ..., distance_function: _Optional[_Union[VectorDistanceFunction, str]] = ...) -> None: ...
+
+class DeleteVectorIndexAction(_message.Message):
+    __slots__ = ("index_name",)
+    INDEX_NAME_FIELD_NUMBER: _ClassVar[int]
+    index_name: str
+    def __init__(self, index_name: _Optional[str] = ...) -> None: ...
+
+class VectorIndexUpdate(_message.Message):
+    __slots__ = ("create", "delete")
+    CREATE_FIELD_NUMBER: _ClassVar[int]
+    DELETE_FIELD_NUMBER: _ClassVar[int]
+    create: CreateVectorIndexAction
+    delete: DeleteVectorIndexAction
+    def __init__(self, create: _Optional[_Union[CreateVectorIndexAction, _Mapping]] = ..., delete: _Optional[_Union[DeleteVectorIndexAction, _Mapping]] = ...) -> None: ...
+
 class UpdateTableRequest(_message.Message):
-    __slots__ = ("attribute_definitions", "table_name", "billing_mode", "provisioned_throughput", "global_secondary_index_updates", "stream_specification", "sse_specification", "table_class", "deletion_protection_enabled", "on_demand_throughput", "warm_throughput")
+    __slots__ = ("attribute_definitions", "table_name", "billing_mode", "provisioned_throughput", "global_secondary_index_updates", "stream_specification", "sse_specification", "table_class", "deletion_protection_enabled", "on_demand_throughput", "warm_throughput", "vector_index_updates")
     ATTRIBUTE_DEFINITIONS_FIELD_NUMBER: _ClassVar[int]
     TABLE_NAME_FIELD_NUMBER: _ClassVar[int]
     BILLING_MODE_FIELD_NUMBER: _ClassVar[int]
@@ -1482,6 +1661,7 @@ class UpdateTableRequest(_message.Message):
     DELETION_PROTECTION_ENABLED_FIELD_NUMBER: _ClassVar[int]
     ON_DEMAND_THROUGHPUT_FIELD_NUMBER: _ClassVar[int]
     WARM_THROUGHPUT_FIELD_NUMBER: _ClassVar[int]
+    VECTOR_INDEX_UPDATES_FIELD_NUMBER: _ClassVar[int]
     attribute_definitions: _containers.RepeatedCompositeFieldContainer[AttributeDefinition]
     table_name: str
     billing_mode: BillingMode
@@ -1493,7 +1673,8 @@ class UpdateTableRequest(_message.Message):
     deletion_protection_enabled: bool
     on_demand_throughput: OnDemandThroughput
     warm_throughput: WarmThroughput
-    def __init__(self, attribute_definitions: _Optional[_Iterable[_Union[AttributeDefinition, _Mapping]]] = ..., table_name: _Optional[str] = ..., billing_mode: _Optional[_Union[BillingMode, str]] = ..., provisioned_throughput: _Optional[_Union[ProvisionedThroughput, _Mapping]] = ..., global_secondary_index_updates: _Optional[_Iterable[_Union[GlobalSecondaryIndexUpdate, _Mapping]]] = ..., stream_specification: _Optional[_Union[StreamSpecification, _Mapping]] = ..., sse_specification: _Optional[_Union[SSESpecification, _Mapping]] = ..., table_class: _Optional[_Union[TableClass, str]] = ..., deletion_protection_enabled: _Optional[bool] = ..., on_demand_throughput: _Optional[_Union[OnDemandThroughput, _Mapping]] = ..., warm_throughput: _Optional[_Union[WarmThroughput, _Mapping]] = ...) -> None: ...
+    vector_index_updates: _containers.RepeatedCompositeFieldContainer[VectorIndexUpdate]
+    def __init__(self, attribute_definitions: _Optional[_Iterable[_Union[AttributeDefinition, _Mapping]]] = ..., table_name: _Optional[str] = ..., billing_mode: _Optional[_Union[BillingMode, str]] = ..., provisioned_throughput: _Optional[_Union[ProvisionedThroughput, _Mapping]] = ..., global_secondary_index_updates: _Optional[_Iterable[_Union[GlobalSecondaryIndexUpdate, _Mapping]]] = ..., stream_specification: _Optional[_Union[StreamSpecification, _Mapping]] = ..., sse_specification: _Optional[_Union[SSESpecification, _Mapping]] = ..., table_class: _Optional[_Union[TableClass, str]] = ..., deletion_protection_enabled: _Optional[bool] = ..., on_demand_throughput: _Optional[_Union[OnDemandThroughput, _Mapping]] = ..., warm_throughput: _Optional[_Union[WarmThroughput, _Mapping]] = ..., vector_index_updates: _Optional[_Iterable[_Union[VectorIndexUpdate, _Mapping]]] = ...) -> None: ...
 
 class UpdateTableResponse(_message.Message):
     __slots__ = ("table_description",)
