@@ -350,6 +350,126 @@ spec:
                     x-kubernetes-list-type: map
                     x-kubernetes-list-map-keys:
                     - indexName
+                  vectorIndexes:
+                    type: array
+                    description: 'Those of the source''s vector indexes that are restored. An empty list:
+                      none.'
+                    items:
+                      type: object
+                      description: A vector index.
+                      properties:
+                        indexName:
+                          type: string
+                          description: The name of the index.
+                          minLength: 3
+                          maxLength: 255
+                          pattern: ^[A-Za-z0-9_.-]+$
+                        vectorAttribute:
+                          type: object
+                          description: The attribute with an item's vector, a list of numbers.
+                          properties:
+                            attributeName:
+                              type: string
+                              description: Its name.
+                              minLength: 1
+                              maxLength: 255
+                          required:
+                          - attributeName
+                        dimensions:
+                          type: integer
+                          format: int64
+                          description: How many numbers a vector has.
+                          minimum: 1
+                          maximum: 4096
+                        distanceFunction:
+                          type: string
+                          description: What makes two vectors near.
+                          enum:
+                          - COSINE
+                          - DOT_PRODUCT
+                          - EUCLIDEAN
+                        searchSchema:
+                          type: array
+                          description: The attributes that a search may compare.
+                          items:
+                            type: object
+                            description: An attribute.
+                            properties:
+                              attributeName:
+                                type: string
+                                description: Its name.
+                                minLength: 1
+                                maxLength: 255
+                              searchSchemaElementType:
+                                type: string
+                                description: 'HASH: every search names its value. INLINE_FILTER: a search
+                                  may.'
+                                enum:
+                                - HASH
+                                - INLINE_FILTER
+                            required:
+                            - attributeName
+                            - searchSchemaElementType
+                          maxItems: 20
+                          x-kubernetes-list-type: atomic
+                          minItems: 1
+                          x-kubernetes-validations:
+                          - rule: self.all(one, self.exists_one(other, other.attributeName == one.attributeName))
+                            message: no attribute stands in a searchSchema twice
+                          - rule: self.filter(one, one.searchSchemaElementType == 'HASH').size() <= 1
+                            message: a searchSchema has at most one HASH attribute
+                        projection:
+                          type: object
+                          description: What an entry of the index holds beside the keys.
+                          properties:
+                            projectionType:
+                              type: string
+                              description: How much.
+                              enum:
+                              - ALL
+                              - KEYS_ONLY
+                              - INCLUDE
+                            nonKeyAttributes:
+                              type: array
+                              description: The attributes of INCLUDE.
+                              items:
+                                type: string
+                                description: An attribute.
+                                minLength: 1
+                                maxLength: 255
+                              maxItems: 20
+                              x-kubernetes-list-type: set
+                              minItems: 1
+                          required:
+                          - projectionType
+                          x-kubernetes-validations:
+                          - rule: (self.projectionType == 'INCLUDE') == has(self.nonKeyAttributes)
+                            message: INCLUDE names its nonKeyAttributes, other projections name none
+                            fieldPath: .nonKeyAttributes
+                          - rule: self == oldSelf
+                            message: 'an index''s projection cannot be changed: give the index up first'
+                      required:
+                      - indexName
+                      - vectorAttribute
+                      - dimensions
+                      - distanceFunction
+                      - projection
+                      x-kubernetes-validations:
+                      - rule: '1 + (has(self.searchSchema) ? self.searchSchema.filter(one, one.searchSchemaElementType
+                          != ''HASH'').size() : 0) + (has(self.projection.nonKeyAttributes) ? size(self.projection.nonKeyAttributes)
+                          : 0) <= 20'
+                        message: 'a vector index projects at most 20 attributes: its vector, each INLINE_FILTER
+                          and its nonKeyAttributes'
+                      - rule: self == oldSelf
+                        message: 'a vector index cannot be changed: give it up first'
+                    maxItems: 5
+                    x-kubernetes-list-type: map
+                    x-kubernetes-list-map-keys:
+                    - indexName
+                    x-kubernetes-validations:
+                    - rule: self.all(one, self.all(other, one.dimensions == other.dimensions || one.vectorAttribute.attributeName
+                        != other.vectorAttribute.attributeName))
+                      message: vector indexes of one vectorAttribute have the same dimensions
                 x-kubernetes-validations:
                 - rule: self == oldSelf
                   message: overrides cannot be changed

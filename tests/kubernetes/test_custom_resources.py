@@ -91,11 +91,18 @@ def test_a_change_is_taken_or_refused_with_the_reason(
     assert case.words in str(refusal.value)
 
 
-def test_the_largest_table_is_not_too_dear_to_check(proxy: Proxy) -> None:
+@pytest.mark.parametrize("has_vectors", [False, True])
+def test_the_largest_table_is_not_too_dear_to_check(proxy: Proxy, has_vectors: bool) -> None:
     """Rules have a budget at every request too: what is allowed must fit in it."""
     spec = table_specs.with_indexes()
     spec["localSecondaryIndexes"], spec["globalSecondaryIndexes"] = [], []
     del spec["attributeDefinitions"][2:]
+    for number in range(5 * has_vectors):  # They take all that a table may project.
+        own = [f"v{number}-{each}".ljust(255, "x") for each in range(21)]
+        roles = dict.fromkeys(own[1:], "INLINE_FILTER") | {own[1]: "HASH"}
+        table_specs.define(spec, *roles)
+        made = table_specs.vector_index(f"vector{number}", own[0], **roles)
+        spec.setdefault("vectorIndexes", []).append(made)
     names = [f"a{number:03}".ljust(255, "x") for number in range(165)]
     table_specs.define(spec, *names)
     for number in range(5):
@@ -107,7 +114,7 @@ def test_the_largest_table_is_not_too_dear_to_check(proxy: Proxy) -> None:
         keys = tuple(zip(own, roles, strict=True))
         include = tuple(f"p{number}-{each}".ljust(255, "x") for each in range(5))
         spec["globalSecondaryIndexes"].append(
-            table_specs.index(f"global{number}", *keys, include=include)
+            table_specs.index(f"global{number}", *keys, include=() if has_vectors else include)
         )
     spec["tags"] = [{"key": f"k{number}", "value": "v" * 256} for number in range(50)]
 

@@ -88,7 +88,8 @@ def test_the_operator_and_a_supervisor_make_the_tables_ready(manifests):
             await kept.until_rest(name)
             assert kept.condition("Ready", name)[:2] == ("True", "Active")
 
-        assert (await kept.client("ListTables"))["TableNames"] == ["Customers", "Orders"]
+        names = (await kept.client("ListTables"))["TableNames"]
+        assert names == ["Customers", "Orders", "Products"]
         orders = (await kept.client("DescribeTable", TableName="Orders"))["Table"]
         indexes = orders["LocalSecondaryIndexes"] + orders["GlobalSecondaryIndexes"]
         assert [index["IndexName"] for index in indexes] == ["ByDate", "ByProduct"]

@@ -22,6 +22,7 @@ from support.blackbox import surely, wait_for, wait_until_active
 from support.service_clients import client_of
 from support.traced_cluster import written
 from support.traces import paths, traceparent
+from support.vectors import search, vector
 from testbed.collector import Collector, collector
 from testbed.kubectl import Kubectl
 
@@ -123,6 +124,7 @@ def test_tables_of_kubectl_and_of_boto3_are_the_same(
         partitions_are_shown(place)
         a_clients_table_is_an_object(place, client)
         an_object_changes_its_table(place, client)
+        a_vector_index_is_searched(place, client)
         ask_for_a_cache(place)
         nobody_is_needed_for_items(place, operator, client)
         orders_call_the_handler(place, client)
@@ -223,6 +225,27 @@ def an_object_changes_its_table(place: Place, client: Any) -> None:
         ExpressionAttributeValues={":y": {"N": "1999"}},
     )
     assert found["Count"] == 1
+
+
+def a_vector_index_is_searched(place: Place, client: Any) -> None:
+    """The image has what a search needs, and a storage pod's usual memory has room for it."""
+    example = f"--filename={ROOT / 'examples/manifests/table-with-vectors.yaml'}"
+    place.kubectl("apply", example, place.own)
+    place.wait_for("Ready", "products")
+    shop = {"shop": {"S": "north"}}
+    for name, elements in {"boot": (1, 0, 0), "hat": (0, 0, 1)}.items():
+        item = {"id": {"S": name}, "embedding": vector(*elements), **shop}
+        surely(client.put_item, TableName="Products", Item=item)
+
+    def found() -> list[str] | None:
+        asked = search(0, 1, 9, index="similar", where=shop)
+        results = surely(client.search_vectors, TableName="Products", **asked)["SearchResults"]
+        return [each["Item"]["id"]["S"] for each in results] if len(results) == 2 else None
+
+    assert wait_for(found, "both items are in the index", 60) == ["hat", "boot"]
+    status = place.kubectl.get("table", "products", place.own)["status"]
+    assert status["vectorIndexes"] == [{"indexName": "similar", "indexStatus": "ACTIVE"}]
+    place.kubectl("delete", example, "--timeout=60s", place.own)
 
 
 def nobody_is_needed_for_items(place: Place, operator: OperatorProcess, client: Any) -> None:

@@ -42,6 +42,10 @@ def rich_table() -> Object:
     return table(table_specs.with_indexes())
 
 
+def vector_table() -> Object:
+    return table(table_specs.with_vectors())
+
+
 def own_storage() -> Object:
     spec = table_specs.plain() | {"storage": pool_spec()}
     del spec["pool"]
@@ -125,7 +129,7 @@ def _first_region(**members: Any) -> Callable[[Object], None]:
 
 def overriding() -> Object:
     kept = table_specs.with_indexes()["globalSecondaryIndexes"]
-    overrides = {"globalSecondaryIndexes": kept, "localSecondaryIndexes": []}
+    overrides = {"globalSecondaryIndexes": kept, "localSecondaryIndexes": [], "vectorIndexes": []}
     return an_object("Restore", _sample("Restore")()["spec"] | {"overrides": overrides})
 
 
@@ -433,6 +437,11 @@ NEW = (
 # Of an object that is there. `status` is changed by its own subresource.
 _OLD_KMS = {"keysSecretName": "keys", "oldKmsSocketName": "kms.sock"}
 CHANGES = (
+    Case("a vector index more", rich_table, _set("vectorIndexes", [table_specs.vector_index()])),
+    Case("a vector index less", vector_table, _drop("vectorIndexes")),
+    Case("a tag beside vectors", vector_table, _set("tags", [])),
+    Case("another vector index", vector_table, _set("vectorIndexes", [table_specs.vector_index()]),
+         "a vector index cannot be changed"),
     Case("a global index more", rich_table, lambda made: global_indexes(made).append(
         index("ByYearOfAll", ("Year", "HASH"))
     )),

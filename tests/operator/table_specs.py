@@ -64,6 +64,24 @@ def with_indexes() -> Spec:
     return spec
 
 
+def vector_index(name: str = "Alike", attribute: str = "Sound", **roles: str) -> Spec:
+    made: Spec = {"indexName": name, "vectorAttribute": {"attributeName": attribute}}
+    made |= {"dimensions": 3, "distanceFunction": "COSINE", "projection": {"projectionType": "ALL"}}
+    schema = [{"attributeName": each, "searchSchemaElementType": it} for each, it in roles.items()]
+    return made | ({"searchSchema": schema} if schema else {})
+
+
+def with_vectors() -> Spec:
+    spec = with_indexes()
+    define(spec, "Shop")
+    return spec | {"vectorIndexes": [vector_index(Shop="HASH", Year="INLINE_FILTER")]}
+
+
+def including(index: Spec, count: int) -> Spec:
+    names = [f"{index['indexName']}-{each}" for each in range(count)]
+    return index | {"projection": {"projectionType": "INCLUDE", "nonKeyAttributes": names}}
+
+
 def define(spec: Spec, *names: str) -> None:
     for name in names:
         spec["attributeDefinitions"].append({"attributeName": name, "attributeType": "S"})
@@ -104,7 +122,49 @@ def _many_projected(spec: Spec) -> None:
         )
 
 
+def _vectors(name: str, words: str, *added: Spec) -> Refused:
+    return Refused(name, with_vectors, lambda s: s["vectorIndexes"].extend(added), words)
+
+
+_TWICE = {"searchSchema": vector_index(Shop="INLINE_FILTER")["searchSchema"] * 2}
+_UNITS = {"readCapacityUnits": 1, "writeCapacityUnits": 1}
+
 REFUSED = (
+    Refused(
+        "vectors of a provisioned table",
+        lambda: plain() | {"vectorIndexes": [vector_index()]},
+        lambda s: s.update(billingMode="PROVISIONED", provisionedThroughput=_UNITS),
+        "a table with vector indexes is PAY_PER_REQUEST",
+    ),
+    _vectors("six vector indexes", "at most 5", *(vector_index(f"v-{it}") for it in range(5))),
+    _vectors("too many dimensions", "4096", vector_index("Two", "a") | {"dimensions": 4097}),
+    _vectors("other dimensions", "the same dimensions", vector_index("Two") | {"dimensions": 4}),
+    _vectors(
+        "two HASH elements", "at most one HASH", vector_index("Two", Shop="HASH", Year="HASH")
+    ),
+    _vectors("an element twice", "in a searchSchema twice", vector_index("Two") | _TWICE),
+    _vectors("an undefined element", "of a searchSchema is defined", vector_index("Two", a="HASH")),
+    *(
+        _vectors(f"a vector index named {it}", "no other index has", vector_index(it))
+        for it in ("ByYear", "ByLabel")
+    ),
+    *(
+        _vectors(f"{it} as a vector", "stands in no key", vector_index("Two", it))
+        for it in ("Song", "Label", "Shop")
+    ),
+    _vectors(
+        "a vector index that projects too much",
+        "projects at most 20 attributes",
+        including(vector_index("Two", Shop="INLINE_FILTER"), 19),
+    ),
+    Refused(
+        "vectors count as projected",
+        with_vectors,
+        lambda s: s.update(
+            vectorIndexes=[including(vector_index(f"v-{it}", Shop="HASH"), 19) for it in range(5)]
+        ),
+        "all indexes together have at most 100",
+    ),
     Refused(
         "the first of a key is RANGE",
         plain,

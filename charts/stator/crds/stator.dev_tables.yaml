@@ -923,7 +923,8 @@ spec:
                   message: 'encryption cannot be taken away: the volumes could not be read'
               attributeDefinitions:
                 type: array
-                description: The types of all attributes that stand in keys. Others are ignored.
+                description: The types of the attributes of all keys and each searchSchema. Others are
+                  ignored.
                 items:
                   type: object
                   description: An attribute.
@@ -946,7 +947,7 @@ spec:
                   required:
                   - attributeName
                   - attributeType
-                maxItems: 167
+                maxItems: 267
                 x-kubernetes-list-type: map
                 minItems: 1
                 x-kubernetes-list-map-keys:
@@ -1422,6 +1423,127 @@ spec:
                 minItems: 1
                 x-kubernetes-list-map-keys:
                 - indexName
+              vectorIndexes:
+                type: array
+                description: Vector indexes, with the billing mode PAY_PER_REQUEST. They can be added
+                  and given up.
+                items:
+                  type: object
+                  description: A vector index.
+                  properties:
+                    indexName:
+                      type: string
+                      description: The name of the index.
+                      minLength: 3
+                      maxLength: 255
+                      pattern: ^[A-Za-z0-9_.-]+$
+                    vectorAttribute:
+                      type: object
+                      description: The attribute with an item's vector, a list of numbers.
+                      properties:
+                        attributeName:
+                          type: string
+                          description: Its name.
+                          minLength: 1
+                          maxLength: 255
+                      required:
+                      - attributeName
+                    dimensions:
+                      type: integer
+                      format: int64
+                      description: How many numbers a vector has.
+                      minimum: 1
+                      maximum: 4096
+                    distanceFunction:
+                      type: string
+                      description: What makes two vectors near.
+                      enum:
+                      - COSINE
+                      - DOT_PRODUCT
+                      - EUCLIDEAN
+                    searchSchema:
+                      type: array
+                      description: The attributes that a search may compare.
+                      items:
+                        type: object
+                        description: An attribute.
+                        properties:
+                          attributeName:
+                            type: string
+                            description: Its name.
+                            minLength: 1
+                            maxLength: 255
+                          searchSchemaElementType:
+                            type: string
+                            description: 'HASH: every search names its value. INLINE_FILTER: a search
+                              may.'
+                            enum:
+                            - HASH
+                            - INLINE_FILTER
+                        required:
+                        - attributeName
+                        - searchSchemaElementType
+                      maxItems: 20
+                      x-kubernetes-list-type: atomic
+                      minItems: 1
+                      x-kubernetes-validations:
+                      - rule: self.all(one, self.exists_one(other, other.attributeName == one.attributeName))
+                        message: no attribute stands in a searchSchema twice
+                      - rule: self.filter(one, one.searchSchemaElementType == 'HASH').size() <= 1
+                        message: a searchSchema has at most one HASH attribute
+                    projection:
+                      type: object
+                      description: What an entry of the index holds beside the keys.
+                      properties:
+                        projectionType:
+                          type: string
+                          description: How much.
+                          enum:
+                          - ALL
+                          - KEYS_ONLY
+                          - INCLUDE
+                        nonKeyAttributes:
+                          type: array
+                          description: The attributes of INCLUDE.
+                          items:
+                            type: string
+                            description: An attribute.
+                            minLength: 1
+                            maxLength: 255
+                          maxItems: 20
+                          x-kubernetes-list-type: set
+                          minItems: 1
+                      required:
+                      - projectionType
+                      x-kubernetes-validations:
+                      - rule: (self.projectionType == 'INCLUDE') == has(self.nonKeyAttributes)
+                        message: INCLUDE names its nonKeyAttributes, other projections name none
+                        fieldPath: .nonKeyAttributes
+                      - rule: self == oldSelf
+                        message: 'an index''s projection cannot be changed: give the index up first'
+                  required:
+                  - indexName
+                  - vectorAttribute
+                  - dimensions
+                  - distanceFunction
+                  - projection
+                  x-kubernetes-validations:
+                  - rule: '1 + (has(self.searchSchema) ? self.searchSchema.filter(one, one.searchSchemaElementType
+                      != ''HASH'').size() : 0) + (has(self.projection.nonKeyAttributes) ? size(self.projection.nonKeyAttributes)
+                      : 0) <= 20'
+                    message: 'a vector index projects at most 20 attributes: its vector, each INLINE_FILTER
+                      and its nonKeyAttributes'
+                  - rule: self == oldSelf
+                    message: 'a vector index cannot be changed: give it up first'
+                maxItems: 5
+                x-kubernetes-list-type: map
+                minItems: 1
+                x-kubernetes-list-map-keys:
+                - indexName
+                x-kubernetes-validations:
+                - rule: self.all(one, self.all(other, one.dimensions == other.dimensions || one.vectorAttribute.attributeName
+                    != other.vectorAttribute.attributeName))
+                  message: vector indexes of one vectorAttribute have the same dimensions
               billingMode:
                 type: string
                 description: How capacity is counted.
@@ -1838,16 +1960,15 @@ spec:
             - rule: has(self.localSecondaryIndexes) == has(oldSelf.localSecondaryIndexes)
               message: local secondary indexes can only be set at creation
               fieldPath: .localSecondaryIndexes
-            - rule: self.keySchema.all(key, self.attributeDefinitions.exists(one, one.attributeName ==
-                key.attributeName))
+            - rule: self.keySchema.all(key, key.attributeName in self.attributeDefinitions.map(one, one.attributeName))
               message: every attribute of the key is defined in attributeDefinitions
               fieldPath: .keySchema
-            - rule: '!has(self.localSecondaryIndexes) || self.localSecondaryIndexes.all(index, index.keySchema.all(key,
-                self.attributeDefinitions.exists(one, one.attributeName == key.attributeName)))'
+            - rule: (!has(self.localSecondaryIndexes) || self.localSecondaryIndexes.all(index, index.keySchema.all(key,
+                key.attributeName in self.attributeDefinitions.map(one, one.attributeName))))
               message: every attribute of an index's key is defined in attributeDefinitions
               fieldPath: .localSecondaryIndexes
-            - rule: '!has(self.globalSecondaryIndexes) || self.globalSecondaryIndexes.all(index, index.keySchema.all(key,
-                self.attributeDefinitions.exists(one, one.attributeName == key.attributeName)))'
+            - rule: (!has(self.globalSecondaryIndexes) || self.globalSecondaryIndexes.all(index, index.keySchema.all(key,
+                key.attributeName in self.attributeDefinitions.map(one, one.attributeName))))
               message: every attribute of an index's key is defined in attributeDefinitions
               fieldPath: .globalSecondaryIndexes
             - rule: '!has(self.localSecondaryIndexes) || size(self.keySchema) == 2'
@@ -1861,11 +1982,37 @@ spec:
                 self.globalSecondaryIndexes.exists(other, other.indexName == one.indexName))'
               message: no two indexes have one name
               fieldPath: .globalSecondaryIndexes
-            - rule: '(has(self.localSecondaryIndexes) ? self.localSecondaryIndexes.map(index, has(index.projection.nonKeyAttributes)
-                ? size(index.projection.nonKeyAttributes) : 0).sum() : 0) + (has(self.globalSecondaryIndexes)
-                ? self.globalSecondaryIndexes.map(index, has(index.projection.nonKeyAttributes) ? size(index.projection.nonKeyAttributes)
-                : 0).sum() : 0) <= 100'
-              message: all indexes together have at most 100 nonKeyAttributes
+            - rule: '(has(self.localSecondaryIndexes) ? self.localSecondaryIndexes.map(index, (has(index.projection.nonKeyAttributes)
+                ? size(index.projection.nonKeyAttributes) : 0)).sum() : 0) + (has(self.globalSecondaryIndexes)
+                ? self.globalSecondaryIndexes.map(index, (has(index.projection.nonKeyAttributes) ? size(index.projection.nonKeyAttributes)
+                : 0)).sum() : 0) + (has(self.vectorIndexes) ? self.vectorIndexes.map(index, 1 + (has(index.searchSchema)
+                ? index.searchSchema.filter(one, one.searchSchemaElementType != ''HASH'').size() : 0)
+                + (has(index.projection.nonKeyAttributes) ? size(index.projection.nonKeyAttributes) :
+                0)).sum() : 0) <= 100'
+              message: all indexes together have at most 100 nonKeyAttributes; a vector and each INLINE_FILTER
+                count as one
+            - rule: (!has(self.vectorIndexes) || self.vectorIndexes.all(vector, self.billingMode == 'PAY_PER_REQUEST'))
+              message: a table with vector indexes is PAY_PER_REQUEST
+              fieldPath: .vectorIndexes
+            - rule: (!has(self.vectorIndexes) || self.vectorIndexes.all(vector, !has(vector.searchSchema)
+                || vector.searchSchema.all(key, key.attributeName in self.attributeDefinitions.map(one,
+                one.attributeName))))
+              message: every attribute of a searchSchema is defined in attributeDefinitions
+              fieldPath: .vectorIndexes
+            - rule: (!has(self.vectorIndexes) || self.vectorIndexes.all(vector, (!has(self.localSecondaryIndexes)
+                || self.localSecondaryIndexes.all(index, index.indexName != vector.indexName)) && (!has(self.globalSecondaryIndexes)
+                || self.globalSecondaryIndexes.all(index, index.indexName != vector.indexName))))
+              message: a vector index has a name that no other index has
+              fieldPath: .vectorIndexes
+            - rule: (!has(self.vectorIndexes) || self.vectorIndexes.all(vector, self.keySchema.all(key,
+                key.attributeName != vector.vectorAttribute.attributeName) && (!has(self.localSecondaryIndexes)
+                || self.localSecondaryIndexes.all(index, index.keySchema.all(key, key.attributeName !=
+                vector.vectorAttribute.attributeName))) && (!has(self.globalSecondaryIndexes) || self.globalSecondaryIndexes.all(index,
+                index.keySchema.all(key, key.attributeName != vector.vectorAttribute.attributeName)))
+                && (!has(self.vectorIndexes) || self.vectorIndexes.all(index, !has(index.searchSchema)
+                || index.searchSchema.all(key, key.attributeName != vector.vectorAttribute.attributeName)))))
+              message: a vectorAttribute stands in no key and in no searchSchema
+              fieldPath: .vectorIndexes
             - rule: '(self.billingMode == ''PROVISIONED'' ? has(self.provisionedThroughput) || (has(self.autoScaling)
                 && has(self.autoScaling.read) && has(self.autoScaling.write)) : !has(self.provisionedThroughput))'
               message: PROVISIONED has a provisionedThroughput, PAY_PER_REQUEST has none
@@ -1973,6 +2120,30 @@ spec:
                   required:
                   - indexName
                 maxItems: 20
+                x-kubernetes-list-type: map
+                x-kubernetes-list-map-keys:
+                - indexName
+              vectorIndexes:
+                type: array
+                description: Its vector indexes.
+                items:
+                  type: object
+                  description: An index.
+                  properties:
+                    indexName:
+                      type: string
+                      description: Its name.
+                      maxLength: 255
+                    indexStatus:
+                      type: string
+                      description: DynamoDB's IndexStatus.
+                      maxLength: 32
+                    backfilling:
+                      type: boolean
+                      description: Whether it is being filled.
+                  required:
+                  - indexName
+                maxItems: 5
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys:
                 - indexName

@@ -8,6 +8,13 @@ from stator_core.features.backups.requests.restore_all import OWNER_PATTERN
 from stator_core.limits import TABLE_NAME_CHARACTERS_MAX, TABLE_NAME_CHARACTERS_MIN
 from stator_operator.naming import POOL_NAME_CHARACTERS_MAX, POOL_NAME_PATTERN
 from stator_operator.resources.custom_resource import Column, Resource, condition
+from stator_operator.resources.index_schema import (
+    GLOBAL_INDEXES,
+    LOCAL_INDEXES,
+    NAME_PATTERN,
+    PROVISIONED_THROUGHPUT,
+    VECTOR_INDEXES,
+)
 from stator_operator.resources.schema import (
     CONDITIONS,
     OBSERVED_GENERATION,
@@ -20,12 +27,6 @@ from stator_operator.resources.schema import (
     object_name,
     stays_or_stays_away,
     unchangeable,
-)
-from stator_operator.resources.table_resource import (
-    GLOBAL_INDEXES,
-    LOCAL_INDEXES,
-    NAME_PATTERN,
-    PROVISIONED_THROUGHPUT,
 )
 
 HISTORY_MAX = 1_000
@@ -169,6 +170,7 @@ _OVERRIDES = Structure(
         "globalSecondaryIndexes": replace(
             GLOBAL_INDEXES, description=_KEPT.format("global"), items_min=0
         ),
+        "vectorIndexes": replace(VECTOR_INDEXES, description=_KEPT.format("vector"), items_min=0),
     },
     rules=(unchangeable("overrides"),),
 )

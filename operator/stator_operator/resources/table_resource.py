@@ -13,13 +13,7 @@ from __future__ import annotations
 
 from stator_core.limits import (
     GLOBAL_INDEXES_MAX,
-    INDEX_HASH_ATTRIBUTES_MAX,
     INDEX_NAME_CHARACTERS_MAX,
-    INDEX_NAME_CHARACTERS_MIN,
-    INDEX_RANGE_ATTRIBUTES_MAX,
-    KEY_ATTRIBUTE_NAME_BYTES_MAX,
-    LOCAL_INDEXES_MAX,
-    PROJECTED_ATTRIBUTES_PER_INDEX_MAX,
     PROJECTED_ATTRIBUTES_PER_TABLE_MAX,
     TABLE_KEY_ATTRIBUTES_MAX,
     TABLE_NAME_CHARACTERS_MAX,
@@ -27,12 +21,25 @@ from stator_core.limits import (
     TAG_KEY_CHARACTERS_MAX,
     TAG_VALUE_CHARACTERS_MAX,
     TAGS_PER_RESOURCE_MAX,
-    THROUGHPUT_UNITS_VALUE_MAX,
     TIME_TO_LIVE_NAME_CHARACTERS_MAX,
+    VECTOR_INDEXES_MAX,
 )
 from stator_operator.naming import POOL_NAME_CHARACTERS_MAX, POOL_NAME_PATTERN
 from stator_operator.resources import storage_pool_resource
 from stator_operator.resources.custom_resource import Column, Resource, Scale, condition
+from stator_operator.resources.index_schema import (
+    ATTRIBUTE_NAME_MAX,
+    DEFINITIONS_MAX,
+    GLOBAL_INDEXES,
+    LOCAL_INDEXES,
+    NAME_PATTERN,
+    PROVISIONED_THROUGHPUT,
+    SIMPLE_KEY_RULES,
+    VECTOR_INDEXES,
+    key_schema,
+    named_count,
+    vector_count,
+)
 from stator_operator.resources.scaling_schema import (
     AUTO_SCALING,
     has_fitting_units,
@@ -51,144 +58,6 @@ from stator_operator.resources.schema import (
     unchangeable,
 )
 from stator_operator.resources.table_settings_schema import CAPS_RULES, SETTINGS, with_capacity
-
-NAME_PATTERN = "^[A-Za-z0-9_.-]+$"
-INDEX_KEY_ATTRIBUTES_MAX = INDEX_HASH_ATTRIBUTES_MAX + INDEX_RANGE_ATTRIBUTES_MAX
-# The table's two, one more for each local index, all of each global one.
-DEFINITIONS_MAX = (
-    TABLE_KEY_ATTRIBUTES_MAX + LOCAL_INDEXES_MAX + GLOBAL_INDEXES_MAX * INDEX_KEY_ATTRIBUTES_MAX
-)
-_ATTRIBUTE_NAME_MAX = KEY_ATTRIBUTE_NAME_BYTES_MAX
-
-_NO_NAME_TWICE = Rule(
-    "self.all(one, self.exists_one(other, other.attributeName == one.attributeName))",
-    "no attribute stands in a key twice",
-)
-_SIMPLE_KEY_RULES = (
-    Rule("self[0].keyType == 'HASH'", "the first attribute of a key is HASH"),
-    Rule("size(self) < 2 || self[1].keyType == 'RANGE'", "the second attribute of a key is RANGE"),
-    _NO_NAME_TWICE,
-)
-_GLOBAL_KEY_RULES = (
-    Rule("self[0].keyType == 'HASH'", "the first attribute of a key is HASH"),
-    # By numbers: of words the API server does not know how long they may be.
-    Rule(
-        "self.map(one, one.keyType == 'HASH' ? 0 : 1).isSorted()",
-        "HASH attributes stand before RANGE attributes",
-    ),
-    Rule(
-        f"self.filter(one, one.keyType == 'HASH').size() <= {INDEX_HASH_ATTRIBUTES_MAX}"
-        f" && self.filter(one, one.keyType == 'RANGE').size() <= {INDEX_RANGE_ATTRIBUTES_MAX}",
-        f"a key has at most {INDEX_HASH_ATTRIBUTES_MAX} HASH and {INDEX_RANGE_ATTRIBUTES_MAX}"
-        " RANGE attributes",
-    ),
-    _NO_NAME_TWICE,
-)
-
-
-def key_schema(attributes_max: int, rules: tuple[Rule, ...], what: str) -> ListOf:
-    """A key: its attributes in order. It cannot be changed."""
-    return ListOf(
-        "The attributes of the key, in order.",
-        Structure(
-            "An attribute of the key.",
-            {
-                "attributeName": Text("Its name.", _ATTRIBUTE_NAME_MAX, 1),
-                "keyType": Text("Its part in the key.", values=("HASH", "RANGE")),
-            },
-            required=("attributeName", "keyType"),
-        ),
-        items_min=1,
-        items_max=attributes_max,
-        rules=(*rules, unchangeable(what)),
-    )
-
-
-def _index_name() -> Text:
-    return Text(
-        "The name of the index.",
-        INDEX_NAME_CHARACTERS_MAX,
-        INDEX_NAME_CHARACTERS_MIN,
-        NAME_PATTERN,
-    )
-
-
-PROJECTION = Structure(
-    "What an entry of the index holds beside the keys.",
-    {
-        "projectionType": Text("How much.", values=("ALL", "KEYS_ONLY", "INCLUDE")),
-        "nonKeyAttributes": ListOf(
-            "The attributes of INCLUDE.",
-            Text("An attribute.", _ATTRIBUTE_NAME_MAX, 1),
-            items_min=1,
-            items_max=PROJECTED_ATTRIBUTES_PER_INDEX_MAX,
-            is_set=True,
-        ),
-    },
-    required=("projectionType",),
-    rules=(
-        Rule(
-            "(self.projectionType == 'INCLUDE') == has(self.nonKeyAttributes)",
-            "INCLUDE names its nonKeyAttributes, other projections name none",
-            at=".nonKeyAttributes",
-        ),
-        Rule("self == oldSelf", "an index's projection cannot be changed: give the index up first"),
-    ),
-)
-
-
-def _units(what: str) -> Integer:
-    return Integer(f"{what} units per second.", 1, THROUGHPUT_UNITS_VALUE_MAX)
-
-
-PROVISIONED_THROUGHPUT = Structure(
-    "What it is provisioned for, with the billing mode PROVISIONED.",
-    {"readCapacityUnits": _units("Read"), "writeCapacityUnits": _units("Write")},
-    required=("readCapacityUnits", "writeCapacityUnits"),
-)
-
-LOCAL_INDEXES = ListOf(
-    "Local secondary indexes. They are made with the table and stay.",
-    Structure(
-        "A local secondary index.",
-        {
-            "indexName": _index_name(),
-            "keySchema": key_schema(
-                TABLE_KEY_ATTRIBUTES_MAX,
-                (
-                    *_SIMPLE_KEY_RULES,
-                    Rule("size(self) == 2", "the key of a local index has a RANGE attribute"),
-                ),
-                "the key of an index",
-            ),
-            "projection": PROJECTION,
-        },
-        required=("indexName", "keySchema", "projection"),
-    ),
-    items_min=1,
-    items_max=LOCAL_INDEXES_MAX,
-    keys=("indexName",),
-    rules=(unchangeable("a local secondary index"),),
-)
-
-GLOBAL_INDEXES = ListOf(
-    "Global secondary indexes. They can be added and given up.",
-    Structure(
-        "A global secondary index.",
-        {
-            "indexName": _index_name(),
-            "keySchema": key_schema(
-                INDEX_KEY_ATTRIBUTES_MAX, _GLOBAL_KEY_RULES, "the key of an index"
-            ),
-            "projection": PROJECTION,
-            "provisionedThroughput": PROVISIONED_THROUGHPUT,
-        },
-        required=("indexName", "keySchema", "projection"),
-    ),
-    items_min=1,
-    items_max=GLOBAL_INDEXES_MAX,
-    keys=("indexName",),
-)
 
 STREAM = Structure(
     "The stream of changes.",
@@ -266,27 +135,38 @@ TAGS = ListOf(
 )
 
 
+# With `exists`, each comparison would cost by the names' length: too much for the largest table.
+_IS_DEFINED = "key.attributeName in self.attributeDefinitions.map(one, one.attributeName)"
+
+
 def _defined(indexes: str) -> Rule:
     return Rule(
-        f"!has(self.{indexes}) || self.{indexes}.all(index, index.keySchema.all(key,"
-        " self.attributeDefinitions.exists(one, one.attributeName == key.attributeName)))",
+        _of_each(indexes, "index", f"index.keySchema.all(key, {_IS_DEFINED})"),
         "every attribute of an index's key is defined in attributeDefinitions",
         at=f".{indexes}",
     )
 
 
-def _projected(indexes: str) -> str:
-    counts = (
-        "map(index, has(index.projection.nonKeyAttributes)"
-        " ? size(index.projection.nonKeyAttributes) : 0).sum()"
-    )
-    return f"(has(self.{indexes}) ? self.{indexes}.{counts} : 0)"
+def _projected(indexes: str, count: str = named_count("index")) -> str:
+    return f"(has(self.{indexes}) ? self.{indexes}.map(index, {count}).sum() : 0)"
+
+
+def _of_each(indexes: str, name: str, holds: str) -> str:
+    return f"(!has(self.{indexes}) || self.{indexes}.all({name}, {holds}))"
+
+
+def _vector_rule(holds: str, message: str) -> Rule:
+    """`holds` of each vector index, which it calls `vector`."""
+    return Rule(_of_each("vectorIndexes", "vector", holds), message, at=".vectorIndexes")
+
+
+def _lacks_the_vector(elements: str) -> str:
+    return f"{elements}.all(key, key.attributeName != vector.vectorAttribute.attributeName)"
 
 
 _ATTRIBUTE_RULES = (
     Rule(
-        "self.keySchema.all(key,"
-        " self.attributeDefinitions.exists(one, one.attributeName == key.attributeName))",
+        f"self.keySchema.all(key, {_IS_DEFINED})",
         "every attribute of the key is defined in attributeDefinitions",
         at=".keySchema",
     ),
@@ -312,8 +192,37 @@ _ATTRIBUTE_RULES = (
     ),
     Rule(
         f"{_projected('localSecondaryIndexes')} + {_projected('globalSecondaryIndexes')}"
+        f" + {_projected('vectorIndexes', vector_count('index'))}"
         f" <= {PROJECTED_ATTRIBUTES_PER_TABLE_MAX}",
-        f"all indexes together have at most {PROJECTED_ATTRIBUTES_PER_TABLE_MAX} nonKeyAttributes",
+        f"all indexes together have at most {PROJECTED_ATTRIBUTES_PER_TABLE_MAX} nonKeyAttributes;"
+        " a vector and each INLINE_FILTER count as one",
+    ),
+)
+_SECONDARY = ("localSecondaryIndexes", "globalSecondaryIndexes")
+_SCHEMA_LACKS_THE_VECTOR = f"!has(index.searchSchema) || {_lacks_the_vector('index.searchSchema')}"
+_VECTOR_RULES = (
+    _vector_rule(
+        "self.billingMode == 'PAY_PER_REQUEST'", "a table with vector indexes is PAY_PER_REQUEST"
+    ),
+    _vector_rule(
+        f"!has(vector.searchSchema) || vector.searchSchema.all(key, {_IS_DEFINED})",
+        "every attribute of a searchSchema is defined in attributeDefinitions",
+    ),
+    _vector_rule(
+        " && ".join(
+            _of_each(each, "index", "index.indexName != vector.indexName") for each in _SECONDARY
+        ),
+        "a vector index has a name that no other index has",
+    ),
+    _vector_rule(
+        " && ".join(
+            (
+                _lacks_the_vector("self.keySchema"),
+                *(_of_each(it, "index", _lacks_the_vector("index.keySchema")) for it in _SECONDARY),
+                _of_each("vectorIndexes", "index", _SCHEMA_LACKS_THE_VECTOR),
+            )
+        ),
+        "a vectorAttribute stands in no key and in no searchSchema",
     ),
 )
 _BILLING_RULES = (
@@ -354,11 +263,11 @@ SPEC = Structure(
         ),
         "storage": storage_pool_resource.SPEC,
         "attributeDefinitions": ListOf(
-            "The types of all attributes that stand in keys. Others are ignored.",
+            "The types of the attributes of all keys and each searchSchema. Others are ignored.",
             Structure(
                 "An attribute.",
                 {
-                    "attributeName": Text("Its name.", _ATTRIBUTE_NAME_MAX, 1),
+                    "attributeName": Text("Its name.", ATTRIBUTE_NAME_MAX, 1),
                     "attributeType": Text(
                         'Its type: string, number or binary. In YAML, "N" needs its quotes.',
                         values=("S", "N", "B"),
@@ -371,9 +280,10 @@ SPEC = Structure(
             items_max=DEFINITIONS_MAX,
             keys=("attributeName",),
         ),
-        "keySchema": key_schema(TABLE_KEY_ATTRIBUTES_MAX, _SIMPLE_KEY_RULES, "a table's key"),
+        "keySchema": key_schema(TABLE_KEY_ATTRIBUTES_MAX, SIMPLE_KEY_RULES, "a table's key"),
         "localSecondaryIndexes": LOCAL_INDEXES,
         "globalSecondaryIndexes": with_capacity(with_auto_scaling(GLOBAL_INDEXES)),
+        "vectorIndexes": VECTOR_INDEXES,
         "billingMode": Text(
             "How capacity is counted.",
             values=("PAY_PER_REQUEST", "PROVISIONED"),
@@ -398,7 +308,7 @@ SPEC = Structure(
         ),
     },
     required=("tableName", "attributeDefinitions", "keySchema"),
-    rules=(*_PLACE_RULES, *_ATTRIBUTE_RULES, *_BILLING_RULES, *CAPS_RULES),
+    rules=(*_PLACE_RULES, *_ATTRIBUTE_RULES, *_VECTOR_RULES, *_BILLING_RULES, *CAPS_RULES),
 )
 
 _INDEX_STATUS = Structure(
@@ -437,6 +347,9 @@ STATUS = Structure(
             _INDEX_STATUS,
             items_max=GLOBAL_INDEXES_MAX,
             keys=("indexName",),
+        ),
+        "vectorIndexes": ListOf(
+            "Its vector indexes.", _INDEX_STATUS, items_max=VECTOR_INDEXES_MAX, keys=("indexName",)
         ),
         "conditions": CONDITIONS,
     },

@@ -21,6 +21,7 @@ _SHARED = (
     "keySchema",
     "localSecondaryIndexes",
     "globalSecondaryIndexes",
+    "vectorIndexes",
     "billingMode",
     "provisionedThroughput",
     "autoScaling",
@@ -38,6 +39,10 @@ _SHARED = (
 _OF_AN_INDEX = {
     *("indexName", "keySchema", "projection", "provisionedThroughput", "autoScaling"),
     *("onDemandThroughput", "warmThroughput"),
+}
+_OF_A_VECTOR_INDEX = {
+    *("indexName", "vectorAttribute", "dimensions", "distanceFunction"),
+    *("searchSchema", "projection"),
 }
 # Where more than the first letter differs.
 _OTHERWISE = {
@@ -77,6 +82,8 @@ def spec_of_body(body: dict[str, Any]) -> dict[str, Any]:
         raise NotAnObject(f"a Table object cannot say: {', '.join(more)}")
     for index in spec.get("globalSecondaryIndexes", ()):
         _refuse_more(index, _OF_AN_INDEX)
+    for index in spec.get("vectorIndexes", ()):
+        _refuse_more(index, _OF_A_VECTOR_INDEX)
     return {name: value for name, value in spec.items() if value != _UNSAID.get(name)}
 
 

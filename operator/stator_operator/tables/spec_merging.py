@@ -14,7 +14,7 @@ from typing import Any
 Spec = dict[str, Any]
 
 # The lists whose elements have names, and the member that is the name.
-_NAMED = {"globalSecondaryIndexes": "indexName", "tags": "key"}
+_NAMED = {"globalSecondaryIndexes": "indexName", "vectorIndexes": "indexName", "tags": "key"}
 _DEFINITIONS = "attributeDefinitions"
 
 
@@ -85,6 +85,7 @@ def _key_attributes(spec: Spec) -> Iterator[str]:
     keys = [spec["keySchema"]]
     for indexes in ("localSecondaryIndexes", "globalSecondaryIndexes"):
         keys += [each["keySchema"] for each in spec.get(indexes) or ()]
+    keys += [each.get("searchSchema", ()) for each in spec.get("vectorIndexes") or ()]
     for key in keys:
         for attribute in key:
             yield attribute["attributeName"]

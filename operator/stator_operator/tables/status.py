@@ -20,6 +20,7 @@ Object = dict[str, Any]
 
 # What ends by itself; what else is waited for, a person must change.
 PASSING = frozenset({"SupervisorAway", "PoolStarts", "ItemsGo", "Deleting"})
+_INDEXES = {"globalSecondaryIndexes": "GlobalSecondaryIndexes", "vectorIndexes": "VectorIndexes"}
 
 
 def table_status(
@@ -68,9 +69,9 @@ def _described(entry: SupervisorEntry) -> Object:
     }
     if "LatestStreamArn" in shown:
         described["latestStreamArn"] = shown["LatestStreamArn"]
-    indexes = [_index(each) for each in shown.get("GlobalSecondaryIndexes", ())]
-    if indexes:
-        described["globalSecondaryIndexes"] = indexes
+    for name, member in _INDEXES.items():
+        if indexes := [_index(each) for each in shown.get(member, ())]:
+            described[name] = indexes
     return described
 
 

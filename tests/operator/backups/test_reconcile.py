@@ -21,6 +21,7 @@ from stator_operator.tables.adoption import TableAdoption
 from support.archived_pool import ArchivedPool
 from support.memory_store import at_once
 from support.small_cluster import CALLER
+from table_specs import vector_index
 
 WEEK = {"enabled": True, "recoveryPeriodInDays": 7}
 ITEM = {"Artist": {"S": "Nina"}}
@@ -133,6 +134,23 @@ def test_the_overrides_of_a_restore_end_in_its_table_object(indexes):
         status = await kept.until_succeeded("Restore")
         spec = (await kept.api.get("Table", NAMESPACE, status["table"]))["spec"]
         assert {name: spec.get(name, []) for name in wanted | units} == wanted | units
+
+    play(scene, archive=True)
+
+
+@pytest.mark.parametrize("count", [None, 0, 1])
+def test_a_restored_tables_object_has_the_vector_indexes_that_were_kept(count):
+    indexes = [vector_index("one", Artist="HASH"), vector_index("two")]
+    overrides = {} if count is None else {"overrides": {"vectorIndexes": indexes[:count]}}
+
+    async def scene(kept):
+        await music(kept, vectorIndexes=indexes)
+        put(kept, "Backup")
+        put(kept, "Restore", **overrides)
+        await kept.until_succeeded("Backup")
+        status = await kept.until_succeeded("Restore")
+        spec = (await kept.api.get("Table", NAMESPACE, status["table"]))["spec"]
+        assert spec.get("vectorIndexes", []) == indexes[:count]
 
     play(scene, archive=True)
 

@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 from aiohttp import web
 
+import table_specs
 from fake_api import Asked, refusal
 from real_supervisor import NAMESPACE, Kept, play
 from stator_core.errors import (
@@ -24,6 +25,7 @@ from stator_operator.tables.object import FINALIZER
 from stator_operator.tables.request import desired_body
 from support.access_policies import deny, document
 from support.table_bodies import attributes, create_body, index
+from support.vectors import vector_index
 
 BODY = create_body(TableName="music")
 TAGS = [{"Key": "team", "Value": "records"}]
@@ -94,6 +96,46 @@ FIELDS = (
     "sseSpecification",
     "warmThroughput",
 )
+
+
+def test_vector_indexes_go_from_clients_to_the_object_and_back() -> None:
+    near = table_specs.vector_index("near", "v")
+    more = table_specs.vector_index("more", "v", shop="HASH")
+
+    def defined(kept: Kept) -> list[str]:
+        return [each["attributeName"] for each in kept.object()["spec"]["attributeDefinitions"]]
+
+    async def scene(kept: Kept) -> None:
+        await asked(kept, "CreateTable", **BODY, VectorIndexes=[vector_index()])
+        await kept.until_rest()
+        create = {"VectorIndexUpdates": [{"Create": vector_index("more", hash_="shop")}]}
+        shop = attributes(shop="S")
+        await asked(kept, "UpdateTable", TableName="music", AttributeDefinitions=shop, **create)
+        await kept.until_rest()
+        assert kept.object()["spec"]["vectorIndexes"] == [near, more]
+        assert defined(kept) == ["pk", "shop"]
+        assert kept.object()["status"]["vectorIndexes"] == [
+            {"indexName": name, "indexStatus": "ACTIVE"} for name in ("near", "more")
+        ]
+
+        drop = [{"Delete": {"IndexName": "more"}}]
+        await asked(kept, "UpdateTable", TableName="music", VectorIndexUpdates=drop)
+        await kept.until_rest()
+        assert (kept.object()["spec"]["vectorIndexes"], defined(kept)) == ([near], ["pk"])
+
+        edit(kept, vectorIndexes=[near | {"dimensions": 5}])
+        await kept.until_rest()
+        (made,) = kept.cluster.catalog.tables["music"].vector_indexes
+        assert (made.vector.dimensions, made.status) == (5, "ACTIVE")
+
+        units = {"readCapacityUnits": 1, "writeCapacityUnits": 1}
+        edit(kept, "vectorIndexes", billingMode="PROVISIONED", provisionedThroughput=units)
+        await kept.until_rest()
+        table = kept.cluster.catalog.tables["music"]
+        assert (table.billing_mode, list(table.vector_indexes)) == ("PROVISIONED", [])
+        assert "vectorIndexes" not in kept.object()["status"]
+
+    play(scene)
 
 
 def edit(kept: Kept, *dropped: str, **members: Any) -> None:

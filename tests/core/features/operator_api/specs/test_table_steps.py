@@ -41,6 +41,7 @@ from support.table_bodies import (
     updated,
     with_two_indexes,
 )
+from support.vectors import vector_index
 
 STEPS_MAX = 60
 NAMES = ("a", "b", "c", "d")
@@ -132,10 +133,19 @@ def bodies(draw: st.DrawFn) -> dict[str, Any]:
             projection = {"ProjectionType": "INCLUDE", "NonKeyAttributes": more}
         indexes.append(index(name, *attribute, Projection=projection, **units()))
     used = {element["AttributeName"] for each in indexes for element in each["KeySchema"]}
+    vectors, dimensions = [], draw(st.integers(2, 3))
+    free = sorted({"one", "two", "near"} - {each["IndexName"] for each in indexes})
+    for name in [] if provisioned else draw(st.lists(st.sampled_from(free), unique=True)):
+        schema = draw(st.lists(st.sampled_from(NAMES), max_size=2, unique=True))
+        hashed, distance = draw(st.booleans()), draw(st.sampled_from(("COSINE", "EUCLIDEAN")))
+        roles = "".join(schema[:hashed]), " ".join(schema[hashed:])
+        vectors.append(vector_index(name, dimensions, distance, *roles))
+        used.update(schema)
     body = create_body(
         AttributeDefinitions=attributes(pk="S", **{name: kinds[name] for name in sorted(used)}),
         BillingMode="PROVISIONED" if provisioned else "PAY_PER_REQUEST",
         GlobalSecondaryIndexes=indexes or None,
+        VectorIndexes=vectors or None,
         DeletionProtectionEnabled=draw(st.booleans()),
         **units(),
     )
@@ -155,6 +165,7 @@ def in_order(body: dict[str, Any]) -> dict[str, Any]:
     orders = {
         "AttributeDefinitions": "AttributeName",
         "GlobalSecondaryIndexes": "IndexName",
+        "VectorIndexes": "IndexName",
         "Tags": "Key",
     }
     result = dict(body)
@@ -287,3 +298,24 @@ def test_what_cannot_be_changed_is_told(body: dict[str, Any], words: str) -> Non
     found = contradiction(desired_table.parse(body), present)
     assert found is not None
     assert words in found
+
+
+@pytest.mark.parametrize(
+    "changes, requests",
+    [
+        ({}, 0),
+        ({"VectorIndexes": [vector_index(), vector_index("more")]}, 1),
+        ({"VectorIndexes": None}, 1),
+        ({"VectorIndexes": [vector_index(dimensions=4)]}, 2),
+        ({"VectorIndexes": [vector_index(distance="DOT_PRODUCT")]}, 2),
+        ({"VectorIndexes": [vector_index(filters="pk")]}, 2),
+        ({"VectorIndexes": [vector_index(Projection={"ProjectionType": "KEYS_ONLY"})]}, 2),
+        ({"VectorIndexes": None, "BillingMode": "PROVISIONED", "ProvisionedThroughput": UNITS}, 2),
+    ],
+)
+def test_a_vector_index_is_added_removed_or_made_anew(changes, requests) -> None:
+    world, wanted = World(), create_body(**{"VectorIndexes": [vector_index()]} | changes)
+    world.converge(create_body(VectorIndexes=[vector_index()]))
+
+    assert world.converge(wanted) == ["UpdateTable"] * requests
+    assert body_of(world.table) == wanted

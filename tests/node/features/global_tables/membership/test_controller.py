@@ -6,7 +6,8 @@ from stator_core.clock import milliseconds_of
 from stator_core.model.replicas.settings import likeness_of, settings_of
 from stator_node.features.operator_api.change_requests import ChangeRequests
 from support.one_node import table_body
-from support.table_bodies import index, new_index
+from support.table_bodies import attributes, index, new_index
+from support.vectors import vector_index
 from support.virtual_regions import DAY, in_regions, linked, together, until
 
 EXPIRES = {"TimeToLiveSpecification": {"Enabled": True, "AttributeName": "until"}}
@@ -69,6 +70,40 @@ async def test_changes_that_cross_are_both_kept(west, east):
     west.cut = set()
     await alike(west, east)
     assert west.table.index("by-a").throughput.write_capacity_units == 4
+
+
+def vector_names(region):
+    return sorted(each.name for each in region.table.vector_indexes if each.status == "ACTIVE")
+
+
+@in_regions
+async def test_a_replica_gets_and_loses_vector_indexes(west, east):
+    await linked(west, VectorIndexes=[vector_index(filters="pk")])
+    await west.change("Create", "east")
+    await together(west, east)
+    assert east.table.index("near").vector == west.table.index("near").vector
+
+    more = [{"Create": vector_index("more", hash_="shop")}]
+    shop = attributes(shop="N")
+    await east.call("UpdateTable", AttributeDefinitions=shop, VectorIndexUpdates=more)
+    await until(lambda: vector_names(west) == vector_names(east) == ["more", "near"])
+    assert west.table.index("more").vector == east.table.index("more").vector
+
+    await west.call("UpdateTable", VectorIndexUpdates=[{"Delete": {"IndexName": "near"}}])
+    await until(lambda: east.table.index("near") is None)
+    assert vector_names(west) == vector_names(east) == ["more"]
+
+
+@in_regions
+async def test_provisioned_units_win_over_a_vector_index_that_crosses_them(west, east):
+    await linked(west, east)
+    west.cut = {"east"}
+    await west.call("UpdateTable", **provisioned(3, 4))
+    await east.call("UpdateTable", VectorIndexUpdates=[{"Create": vector_index()}])
+    west.cut = set()
+    await alike(west, east)
+    assert (east.table.billing_mode, vector_names(east)) == ("PROVISIONED", [])
+    assert await west.problems() == await east.problems() == {}
 
 
 @in_regions
