@@ -49,5 +49,12 @@ def test_both_sides_end_equal_to_what_the_load_wrote(tmp_path, start_stator, vie
         with contextlib.closing(boto3_streams(source.url)) as streams:
             stream = streams.describe_stream(StreamArn=source.describe(name)["LatestStreamArn"])
         assert len(stream["StreamDescription"]["Shards"]) >= 7
+        if view == "OLD_IMAGE":
+            with Migrate(tmp_path, target, source) as back:
+                with Load(target, name, 2000, seed + 100) as load:
+                    run = back.start("run", name, "--back")
+                    run.wait_until_said("ready")
+                back("finish", name)
+            assert source.items(name) == load.expected
     finally:
         zones.end()

@@ -156,6 +156,12 @@ class Migrate:
         self._started.append(Run(command, self._folder / f"said-{next(_numbers)}", environment))
         return self._started[-1]
 
+    def interrupt_when_ready(self, name):
+        run = self.start("run", name)
+        run.wait_until_said("ready")
+        run.process.terminate()
+        run.ends_with(4)
+
     def __call__(self, action, *words, code=0, **environment):
         """What it printed."""
         return self.start(action, *words, **environment).ends_with(code)

@@ -100,10 +100,7 @@ def test_an_item_that_changes_between_its_page_and_its_copy_ends_new(source, tar
 def test_empty_pages_in_the_middle_of_a_shard_are_not_its_end(source, target, sides):
     at_source, _, migrate = sides
     name = source.create(3)
-    run = migrate.start("run", name)
-    run.wait_until_said("ready")
-    run.process.terminate()
-    run.ends_with(4)
+    migrate.interrupt_when_ready(name)
     source.put(name, 99)
     calls = itertools.count()
     at_source.rules["GetRecords"] = lambda body, send: (
@@ -173,10 +170,7 @@ def test_a_day_without_reading_is_a_loss_though_the_source_gives_no_error(source
     """Before a shard's first record there is no position that could be refused as trimmed."""
     at_source, _, migrate = sides
     name = source.create(3)
-    run = migrate.start("run", name)
-    run.wait_until_said("ready")
-    run.process.terminate()
-    run.ends_with(4)
+    migrate.interrupt_when_ready(name)
     at_source.seconds_ahead = 90_000
 
     assert "trimmed before they were read" in migrate("run", name, "--finish", code=3)

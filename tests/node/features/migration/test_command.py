@@ -220,10 +220,7 @@ def test_a_stream_that_was_trimmed_ends_the_migration(start_stator, target, tmp_
     name = source.create(5)
     source.put(name, 98)
     with Migrate(tmp_path, source, target) as migrate:
-        run = migrate.start("run", name)
-        run.wait_until_said("ready")
-        run.process.terminate()
-        run.ends_with(4)
+        migrate.interrupt_when_ready(name)
         source.put(name, 99)
         clock = f"{source.url}/_stator/clock"
         urllib.request.urlopen(clock, b'{"advance_seconds": 90000}').close()
@@ -250,6 +247,27 @@ def test_wrong_sides_get_a_sentence_each(migrate, source, target, tmp_path):
     with Migrate(tmp_path, source, source) as same, Migrate(tmp_path, nobody, target) as lost:
         assert "the same table" in same("run", name, "--overwrite", code=3)
         assert "the source does not answer DescribeTable" in lost("run", name, code=1)
+
+
+@long
+@thorough
+def test_a_vector_index_is_copied_and_answers(migrate, source, target):
+    index = {
+        "IndexName": "near",
+        "VectorAttribute": {"AttributeName": "at"},
+        "Dimensions": 2,
+        "DistanceFunction": "EUCLIDEAN",
+        "Projection": {"ProjectionType": "ALL"},
+    }
+    name = source.create(stream=None, VectorIndexes=[index])
+    for number in range(9):
+        source.put(name, number, at={"L": [{"N": f"{number}.1"}, {"N": "0"}]})
+
+    said = migrate("run", name, "--enable-stream", "--finish")
+
+    asked = {"IndexName": "near", "SearchVector": [{"N": "4"}, {"N": "0"}], "TopK": 1}
+    (found,) = target.call("SearchVectors", TableName=name, **asked)["SearchResults"]
+    assert found["Item"]["sk"] == {"N": "4"} and "warning" not in said
 
 
 def exported(source, name, form):
