@@ -10,7 +10,7 @@ spec:
   podFailurePolicy:
     rules:
       - action: Ignore  # evicted, or its machine is gone
-        onPodConditions: [{type: DisruptionTarget}]
+        onPodConditions: [{type: DisruptionTarget, status: "True"}]
       - action: Ignore  # interrupted
         onExitCodes: {operator: In, values: [4]}
       - action: FailJob  # wrong arguments, or somebody must decide

@@ -15,7 +15,8 @@ import pytest
 import yaml
 
 from pods import pod, pod_spec, restricted_container
-from support.blackbox import boto3_client, wait_until_active
+from support.blackbox import boto3_client, wait_for, wait_until_active
+from support.migrating import Migrate, Side
 from testbed.cluster import Cluster
 from testbed.given import GivenCluster
 from testbed.images import ROOT
@@ -68,6 +69,47 @@ def test_a_pod_of_one_process_serves_boto3_as_any_user(
         client.close()
 
     assert got["Item"] == item
+
+
+@pytest.mark.thorough
+def test_the_job_of_a_migration_goes_on_in_a_new_pod_and_completes(
+    cluster: AnyCluster, namespace: str, stator_image: str, tmp_path
+) -> None:
+    """The example's Job, with one server as both sides."""
+    kubectl, own = cluster.kubectl, f"-n={namespace}"
+    words = "local", "--folder=/data/folder", "--host=0.0.0.0"
+    kubectl.apply(stator_pod(stator_image, *words, user=1), namespace=namespace)
+    kubectl.wait("condition=Ready", "pod/stator", own)
+    url = f"http://{kubectl.get('pod', 'stator', own)['status']['podIP']}:8000"
+    keys = "aws_access_key_id = any\naws_secret_access_key = any\n"
+    profiles = f"--from-literal=credentials=[aws]\n{keys}[stator]\n{keys}"
+    kubectl("create", "secret", "generic", "migration-credentials", profiles, own)
+    job = yaml.safe_load((ROOT / "examples" / "migration" / "job.yaml").read_text())
+    (container,) = job["spec"]["template"]["spec"]["containers"]
+    container |= {"image": stator_image, "imagePullPolicy": "IfNotPresent", "resources": {}}
+    container["env"].append({"name": "AWS_EC2_METADATA_DISABLED", "value": "true"})
+    container["args"][2] = "Orders=Copy"
+    container["args"] += [f"--source-endpoint-url={url}", f"--target-endpoint-url={url}"]
+    container["args"] += ["--source-region=us-east-1", "--quiet-seconds=1"]
+
+    with kubectl.forward("pod/stator", 8000, namespace) as port:
+        server = Side(f"http://127.0.0.1:{port}")
+        server.create(100, name="Orders", stream=None)
+        kubectl.apply(job, namespace=namespace)
+        with Migrate(tmp_path, server, server) as migrate:
+
+            def is_ready() -> bool | None:
+                asked = migrate.start("status", "Copy")
+                asked.process.wait()
+                return "Copy: ready" in asked.said or None
+
+            wait_for(is_ready, "the first pod's copy")
+            kubectl("delete", "pod", "--selector=job-name=migrate-orders", own)
+            server.put("Orders", 999)
+            migrate("finish", "Copy")
+        assert server.items("Copy") == server.items("Orders")
+    kubectl.wait("condition=Complete", "job/migrate-orders", own)
+    assert "going on from: ready" in kubectl("logs", "job/migrate-orders", own)
 
 
 def test_the_same_image_runs_a_storage_pod(
