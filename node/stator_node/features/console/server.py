@@ -32,6 +32,7 @@ from stator_node.features.console.views import (
     stream,
     table_list,
     triggers,
+    vector_search,
 )
 from stator_node.features.console.web.console import Console
 from stator_node.features.console.web.visit import Routes
@@ -57,6 +58,7 @@ VIEWS: Final = (
     stream,
     table_list,
     triggers,
+    vector_search,
 )
 STOP_SECONDS: Final = 2.0
 URL_BYTES_MAX: Final = 256 << 10  # Keys of items are in URLs.

@@ -44,7 +44,7 @@ def _option(name: str, value: Any) -> str:
 
 
 def _python(operation: str, request: Json, endpoint: str, region: str) -> str:
-    members = dict(request)
+    members, found = dict(request), "SearchResults" if operation == "SearchVectors" else "Items"
     for name in members.keys() & _VALUE_MAPS:
         members[name] = _with_bytes({"M": members[name]})["M"]
     if "Parameters" in members:
@@ -56,7 +56,7 @@ def _python(operation: str, request: Json, endpoint: str, region: str) -> str:
             f"answer = client.{_words(operation, '_')}(",
             *(f"    {name}={value!r}," for name, value in members.items()),
             ")",
-            "print(answer['Items'])",
+            f"print(answer[{found!r}])",
         )
     )
 

@@ -1,13 +1,14 @@
-"""The keys of a table and of its indexes, as DescribeTable tells them."""
+"""The keys of a table and of its indexes, and its vectors, as DescribeTable tells them."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from stator_core.limits import HASH_KEY_BYTES_MAX, ITEM_SIZE_BYTES_MAX, RANGE_KEY_BYTES_MAX
-from stator_core.model.values.item import Item, item_size, type_of, value_size
+from stator_core.model.values.item import AttributeValue, Item, item_size, type_of, value_size
+from stator_core.model.values.vector import fits_32_bits
 from stator_node.features.console.client.api import Api
 from stator_node.features.console.client.protocols import Json
 from stator_node.features.console.items.values import TYPES, WrongValue, cut, quoted, scalar
@@ -19,12 +20,64 @@ class Key(NamedTuple):
     is_sort_key: bool
 
 
+class Element(NamedTuple):
+    """Of a SearchSchema."""
+
+    name: str
+    type: str
+    is_hash: bool
+
+
+class VectorIndex(NamedTuple):
+    name: str
+    status: str
+    attribute: str
+    dimensions: int
+    distance: str
+    elements: tuple[Element, ...]
+
+    @staticmethod
+    def of(described: Json, types: dict[str, str]) -> VectorIndex:
+        roles = {
+            it["AttributeName"]: it["SearchSchemaElementType"]
+            for it in described.get("SearchSchema", ())
+        }
+        return VectorIndex(
+            described["IndexName"],
+            described["IndexStatus"],
+            described["VectorAttribute"]["AttributeName"],
+            described["Dimensions"],
+            described["DistanceFunction"],
+            tuple(Element(name, types[name], role == "HASH") for name, role in roles.items()),
+        )
+
+    def misfit(self, value: AttributeValue) -> str:
+        """The end of a sentence about a value that is no vector of this index. Else empty."""
+        if "L" not in value or not all("N" in each for each in value["L"]):
+            return "must be a list of numbers"
+        if (count := len(value["L"])) != self.dimensions:
+            return f"must have {self.dimensions:,} numbers, not {count:,}"
+        if not all(fits_32_bits(each["N"]) for each in value["L"]):
+            return "has a number that no 32-bit float holds"
+        return ""
+
+    def check(self, item: Item) -> None:
+        """Its vector, and the types of its elements. Raises WrongValue."""
+        if self.attribute in item and (misfit := self.misfit(item[self.attribute])):
+            raise WrongValue(f"The vector {quoted(self.attribute)} {misfit}", (self.attribute,))
+        for name, kind, _ in self.elements:
+            if name in item and kind not in item[name]:
+                wanted, found = TYPES[kind], TYPES[type_of(item[name])]
+                raise WrongValue(f"{quoted(name)} must be a {wanted}, not a {found}", (name,))
+
+
 @dataclass(frozen=True, slots=True)
 class Schema:
-    """`sources` has the keys of each index, and under "" those of the table."""
+    """`sources` has the keys of each index that a Query takes, and under "" those of the table."""
 
     table: str
     sources: dict[str, tuple[Key, ...]]
+    vectors: dict[str, VectorIndex] = field(default_factory=dict)
 
     @staticmethod
     def of(described: Json) -> Schema:
@@ -39,7 +92,8 @@ class Schema:
             )
             for source in (described, *local, *others)
         }
-        return Schema(described["TableName"], sources)
+        vectors = (VectorIndex.of(each, types) for each in described.get("VectorIndexes", ()))
+        return Schema(described["TableName"], sources, {each.name: each for each in vectors})
 
     @property
     def keys(self) -> tuple[Key, ...]:
@@ -61,7 +115,11 @@ class Schema:
 
     def check(self, item: Item) -> None:
         """What PutItem would refuse, said of the attribute. Raises WrongValue."""
-        for key in self.keys_in(*self.sources):
+        for index in self.vectors.values():
+            index.check(item)
+        elements = (each for index in self.vectors.values() for each in index.elements)
+        hashed = (Key(each.name, each.type, False) for each in elements if each.is_hash)
+        for key in (*self.keys_in(*self.sources), *hashed):
             path, is_own = (key.name,), key in self.keys
             named = f"The {'key' if is_own else 'index key'} {quoted(key.name)}"
             if (value := item.get(key.name)) is None:

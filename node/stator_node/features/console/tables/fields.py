@@ -19,11 +19,25 @@ class Attributes:
         self._types = {each["AttributeName"]: each["AttributeType"] for each in known}
 
     def key(self, visit: Visit, field: str, label: str, role: str) -> Json:
-        name, kind = visit.required(field, label), visit.text(f"{field}-type", "S")
+        name = visit.required(field, label)
+        self._define(name, visit.text(f"{field}-type", "S"), f"{field}-type")
+        return {"AttributeName": name, "KeyType": role}
+
+    def _define(self, name: str, kind: str, field: str) -> None:
         if (known := self._types.setdefault(name, kind)) != kind:
             said = f"{name} has the type {known} in another key. It can have only one."
-            raise BadInput(said, f"{field}-type")
-        return {"AttributeName": name, "KeyType": role}
+            raise BadInput(said, field)
+
+    def search_schema(self, visit: Visit) -> list[Json]:
+        roles = []
+        if name := visit.text("hash").strip():
+            self._define(name, visit.text("hash-type", "S"), "hash-type")
+            roles.append((name, "HASH"))
+        for kind in "SNB":
+            for name in _names(visit.text(field := f"filters-{kind}")):
+                self._define(name, kind, field)
+                roles.append((name, "INLINE_FILTER"))
+        return [{"AttributeName": name, "SearchSchemaElementType": role} for name, role in roles]
 
     def schema(self, visit: Visit, prefix: str = "") -> list[Json]:
         label = "The index's partition key" if prefix else "The partition key"
@@ -37,12 +51,29 @@ class Attributes:
 
 
 def index(visit: Visit, prefix: str, keys: list[Json]) -> Json:
+    return _name_and_projection(visit, prefix) | {"KeySchema": keys}
+
+
+def vector_index(visit: Visit, schema: list[Json]) -> Json:
+    made = _name_and_projection(visit, "") | {
+        "VectorAttribute": {"AttributeName": visit.required("attribute", "The vector attribute")},
+        "Dimensions": count(visit, "dimensions", "The number of dimensions"),
+        "DistanceFunction": visit.text("distance", "COSINE"),
+    }
+    return made | ({"SearchSchema": schema} if schema else {})
+
+
+def _name_and_projection(visit: Visit, prefix: str) -> Json:
     projection: Json = {"ProjectionType": visit.text(f"{prefix}projection", "ALL")}
     if projection["ProjectionType"] == "INCLUDE":
-        names = visit.required(f"{prefix}included", "The list of attributes").split(",")
-        projection["NonKeyAttributes"] = [each.strip() for each in names if each.strip()]
+        names = visit.required(f"{prefix}included", "The list of attributes")
+        projection["NonKeyAttributes"] = _names(names)
     name = visit.required(f"{prefix}name", "The index's name")
-    return {"IndexName": name, "KeySchema": keys, "Projection": projection}
+    return {"IndexName": name, "Projection": projection}
+
+
+def _names(text: str) -> list[str]:
+    return [each.strip() for each in text.split(",") if each.strip()]
 
 
 def count(visit: Visit, field: str, label: str) -> int:

@@ -1,4 +1,4 @@
-"""A table's indexes: how far they are, adding a global one, and deleting it."""
+"""A table's indexes: how far they are, adding a global or a vector index, and deleting it."""
 
 from __future__ import annotations
 
@@ -33,10 +33,25 @@ async def create(visit: Visit) -> web.Response:
     return back(visit, "indexes", f"The index {index['IndexName']} was added.")
 
 
+@routes.post("/tables/{table}/indexes/vector")
+async def create_vector_index(visit: Visit) -> web.Response:
+    attributes = fields.Attributes((await described(visit))["AttributeDefinitions"])
+    index = fields.vector_index(visit, attributes.search_schema(visit))
+    await visit.api(
+        "UpdateTable",
+        TableName=visit.table,
+        AttributeDefinitions=attributes.definitions(),
+        VectorIndexUpdates=[{"Create": index}],
+    )
+    return back(visit, "indexes", f"The index {index['IndexName']} was added.")
+
+
 @routes.post("/tables/{table}/indexes/delete")
 async def delete(visit: Visit) -> web.Response:
     name = visit.required("index", "The index")
     visit.confirm(visit.table)
-    updates = [{"Delete": {"IndexName": name}}]
-    await visit.api("UpdateTable", TableName=visit.table, GlobalSecondaryIndexUpdates=updates)
+    vectors = [each["IndexName"] for each in (await described(visit)).get("VectorIndexes", ())]
+    member = "VectorIndexUpdates" if name in vectors else "GlobalSecondaryIndexUpdates"
+    updates = {member: [{"Delete": {"IndexName": name}}]}
+    await visit.api("UpdateTable", TableName=visit.table, **updates)
     return back(visit, "indexes", f"The index {name} was deleted.")

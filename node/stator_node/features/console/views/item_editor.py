@@ -22,7 +22,7 @@ from stator_node.features.console.items.saving import Conflict
 from stator_node.features.console.items.schemas import Schema, key_from, schema_of, texts_of
 from stator_node.features.console.items.values import TYPES, WrongValue, cut, item_from_typed
 from stator_node.features.console.web.rendering import number
-from stator_node.features.console.web.visit import BadInput, Routes, Visit
+from stator_node.features.console.web.visit import BadInput, Routes, Visit, url
 
 routes = Routes()
 
@@ -51,7 +51,17 @@ async def edit(visit: Visit) -> web.Response:
     if item is None:
         raise NoItem(f"{schema.table} has no item {schema.label_of(key)}. It may be deleted.")
     key_text = json.dumps(texts_of(schema.keys, item))
-    return _editor(visit, schema, item, units=units, key=key_text, label=schema.label_of(item))
+    context = {"key": key_text, "label": schema.label_of(item), "similar": _similar(schema, item)}
+    return _editor(visit, schema, item, units=units, **context)
+
+
+def _similar(schema: Schema, item: Item) -> str:
+    """The address of a search by the item's vector. Empty if it has none."""
+    for index in schema.vectors.values():
+        if index.attribute in item:
+            key = texts_of(schema.keys, item)
+            return url("tables", schema.table, "items", "vectors", index=index.name, key=key)
+    return ""
 
 
 def _editor(visit: Visit, schema: Schema, item: Item | None, **context: Any) -> web.Response:
