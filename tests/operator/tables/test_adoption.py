@@ -7,6 +7,7 @@ from stator_core.features.operator_api.specs.desired_table import body_of
 from stator_operator.metrics import Metrics
 from stator_operator.tables.adoption import TableAdoption
 from stator_operator.tables.request import desired_body
+from support.vectors import vector_index
 
 
 async def adopt(kept: Kept) -> None:
@@ -28,6 +29,18 @@ def test_a_table_that_was_there_before_objects_gets_one_that_says_it() -> None:
         await kept.until_rest()
         assert kept.cluster.catalog.tables["music"] == table
         assert kept.object()["status"]["tableId"] == table.table_id
+
+    play(scene)
+
+
+def test_an_adopted_table_keeps_its_vector_index() -> None:
+    async def scene(kept: Kept) -> None:
+        await kept.cluster.create_table("music", VectorIndexes=[vector_index(filters="pk")])
+        table = kept.cluster.catalog.tables["music"]
+        await adopt(kept)
+        await kept.until_rest()
+        assert [each["indexName"] for each in kept.object()["spec"]["vectorIndexes"]] == ["near"]
+        assert kept.cluster.catalog.tables["music"] == table
 
     play(scene)
 

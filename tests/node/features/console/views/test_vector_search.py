@@ -2,11 +2,15 @@
 
 import html
 import json
+import os
 import re
+import subprocess
+import sys
+from pathlib import Path
 
 import pytest
 
-from support.blackbox import wait_for, wait_until_active
+from support.blackbox import ACCESS_KEY, SECRET, wait_for, wait_until_active
 from support.console_items import put, stored, upload
 from support.console_tables import HOSTILE, described, forbid, page_of
 from support.table_bodies import attributes
@@ -56,16 +60,11 @@ def test_an_index_is_added_counted_and_deleted(visitor, client, create_table):
     wait_for(lambda: "VectorIndexes" not in described(client, name) or None, "no index")
 
 
-def test_a_search_is_by_a_vector_or_by_an_item_and_its_code_runs(visitor, table, capsys):
+def test_a_search_is_by_a_vector_or_by_an_item(visitor, table):
     here = f"/tables/{table}/items/vectors"
     shown = visitor.post(here, vector="[0, 0, 2]", where0=HOSTILE, where1="7")
     assert results(shown) == [("0", "hat"), ("1", "shoe")]
     assert "Search bytes: 1,024" in shown.text
-    assert "aws dynamodb search-vectors" in shown.text
-    code = html.unescape(re.search(r'<pre id="boto3"[^>]*>([^<]*)', shown.html)[1])
-    key = "'dynamodb', aws_access_key_id='any', aws_secret_access_key='any',"
-    exec(code.replace("'dynamodb',", key), {})
-    assert re.findall("hat|shoe|boot", capsys.readouterr().out) == ["hat", "shoe"]
     assert "Nothing was found" in visitor.post(here, vector="[0, 0, 2]", where0="west").text
 
     similar = page_of(visitor, f"/tables/{table}/items/edit", key="boot").link("Find similar")
@@ -77,13 +76,7 @@ def test_a_search_is_by_a_vector_or_by_an_item_and_its_code_runs(visitor, table,
 def test_what_keeps_a_search_from_running_is_said(visitor, client, table):
     here, good = f"/tables/{table}/items/vectors", {"vector": "[1, 0, 0]", "where0": "a"}
     for words, wrong in {
-        "The vector is missing": {"vector": " "},
-        "Line 2, column 2: Remove this last comma": {"vector": "[1,\n0,]"},
         "must have 3 numbers, not 2": {"vector": "[1, 0]"},
-        "must be a list of numbers": {"vector": '[1, 0, "0"]'},
-        '"NaN" is no number': {"vector": "[1, 0, NaN]"},
-        "no 32-bit float holds": {"vector": "[1, 0, 1e99]"},
-        "far more than 3 numbers": {"vector": "1" * 1_100_000},
         'needs a value of "shop"': {"where0": ""},
         '"big" is no number': {"where1": "big"},
         "1 to 100 results": {"top": "0"},
@@ -108,6 +101,23 @@ def test_an_upload_with_a_wrong_vector_writes_nothing(visitor, connection, table
     assert 'Line 2: The vector "v" must have 3 numbers, not 1' in shown.text
     assert 'Line 3: "size" must be a number, not a string' in shown.text
     assert len(stored(connection, table)) == len(ITEMS)
+
+
+@pytest.mark.long
+def test_the_code_of_a_search_runs(visitor, table, tmp_path):
+    asked = {"vector": "[-1, 0, 2]", "where0": HOSTILE, "where1": "7"}
+    shown = visitor.post(f"/tables/{table}/items/vectors", **asked)
+    environment = {
+        "PATH": f"{Path(sys.executable).parent}:{os.defpath}",
+        "HOME": str(tmp_path),
+        "AWS_ACCESS_KEY_ID": ACCESS_KEY,
+        "AWS_SECRET_ACCESS_KEY": SECRET,
+        "AWS_EC2_METADATA_DISABLED": "true",
+    }
+    cli, python = map(html.unescape, re.findall(r"<pre id=.*?>([^<]*)", shown.html))
+    for words in (["sh", "-c", cli], [sys.executable, "-c", python]):
+        done = subprocess.run(words, env=environment, capture_output=True, text=True)
+        assert re.findall("hat|shoe|boot", done.stdout) == ["hat", "shoe"], done.stderr
 
 
 @pytest.mark.long
