@@ -8,6 +8,7 @@ import subprocess
 import sys
 from pathlib import Path
 
+import botocore.session
 import pytest
 
 from support.blackbox import ACCESS_KEY, SECRET, wait_for, wait_until_active
@@ -114,6 +115,10 @@ def test_the_code_of_a_search_runs(visitor, table, tmp_path):
         "AWS_SECRET_ACCESS_KEY": SECRET,
         "AWS_EC2_METADATA_DISABLED": "true",
     }
+    # The CLI's own model of DynamoDB may be older than SearchVectors.
+    (models := tmp_path / ".aws/models/dynamodb/2012-08-10").mkdir(parents=True)
+    model = botocore.session.get_session().get_service_data("dynamodb")
+    (models / "service-2.json").write_text(json.dumps(model))
     cli, python = map(html.unescape, re.findall(r"<pre id=.*?>([^<]*)", shown.html))
     for words in (["sh", "-c", cli], [sys.executable, "-c", python]):
         done = subprocess.run(words, env=environment, capture_output=True, text=True)
