@@ -42,7 +42,7 @@ class LocalTableWork:
         self._catalog = catalog
         self._replica = replica
         self._counter = counter
-        self._share = LoopShare(time.monotonic)  # A vector's entry takes long to make.
+        self._share = LoopShare(time.monotonic)
 
     def statistics(self, table: Table) -> TableStatistics:
         """As the counter knows it."""
@@ -83,8 +83,8 @@ class LocalTableWork:
     async def fill_index(self, table: Table, index: Index) -> None:
         """Backfill: walk the table in slices, and put each item's entry as the item is by then.
 
-        Writes of clients keep the index meanwhile, since the descriptor names it. A slice is read
-        and written in one turn of the loop, so no write comes between.
+        Writes of clients keep the index meanwhile, since the descriptor names it. An item is read
+        and its entry written in one turn of the loop, so no write comes between.
         """
         name = table.name
         # Writes evaluated before the descriptor named the index know nothing of it: they must be
@@ -97,11 +97,8 @@ class LocalTableWork:
         for start, end in keys.scan_bounds(table, None, 0, 1):
             position: bytes | None = start
             while position is not None:
-                before, position = position, self._fill_slice(name, index.name, position, end)
-                if position == before:
-                    await asyncio.sleep(STALL_SECONDS_MAX)
-                else:
-                    await self._share.next_slice()
+                before, position = position, await self._fill_slice(name, index, position, end)
+                await asyncio.sleep(STALL_SECONDS_MAX if position == before else 0)
                 if self._is_deleting(name, index.name):
                     return
         await self._replica.commit.drain()
@@ -112,26 +109,30 @@ class LocalTableWork:
         index = self._catalog.tables[name].index(index_name)
         return index is not None and index.status == "DELETING"
 
-    def _fill_slice(self, name: str, index_name: str, start: bytes, end: bytes) -> bytes | None:
+    async def _fill_slice(self, name: str, index: Index, start: bytes, end: bytes) -> bytes | None:
         """Put the entries of the next items; the key to go on from, or None at the end."""
-        table = self._catalog.tables[name]
-        index = table.index(index_name)
-        assert index is not None
-        for count, (key, stored) in enumerate(self._replica.store.cursor("items", start, end)):
-            if count == SLICE_ENTRIES or (count and index.vector and self._share.is_used_up()):
+        table, store = self._catalog.tables[name], self._replica.store
+        for count, (key, stored) in enumerate(store.cursor("items", start, end)):
+            if count == SLICE_ENTRIES:
                 return key
+            if index.vector is not None:  # Its entries take long to make.
+                if self._share.is_used_up():
+                    await self._share.next_slice()
+                if (present := store.get(key)) is None:
+                    continue
+                stored = present
             # As stored, not as in flight: a write in flight carries its own change of the entry,
             # and its batch comes after this one.
             try:
                 found = item_format.read(key, stored)
             except item_format.Damaged as error:
                 logger.error(
-                    "%s has no entry in index %s: %s", name_of(key, [table]), index_name, error
+                    "%s has no entry in index %s: %s", name_of(key, [table]), index.name, error
                 )
                 continue
             change = index_change(table, index, None, orjson.loads(found.payload))
             if change is not None:
                 entry = index_writes([change], found.timestamp)
-                if not self._replica.store.offer(entry, sync=False):
+                if not store.offer(entry, sync=False):
                     return key
         return None

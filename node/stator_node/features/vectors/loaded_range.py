@@ -30,11 +30,16 @@ logger = logging.getLogger(__name__)
 CHANGES_MAX: Final = 64  # are noted before they become a part
 OWN_BYTES: Final = 4_096  # of a range without vectors
 REST_SECONDS: Final = 1.0  # without a write
+SEARCHED_SECONDS: Final = 10.0  # so long after a search, more are expected
 UNSAVED_SHARE: Final = 0.1  # of a graph's nodes: it is saved again
 
 
 class NoMemory(Exception):
     """The range does not fit beside the others."""
+
+
+class GivenUp(Exception):
+    """Nobody wants the graph any more."""
 
 
 class LoadedRange:
@@ -178,8 +183,8 @@ class LoadedRange:
     async def _build(self, parts: list[Part]) -> None:
         from stator_node.features.vectors.arrays import merging
 
-        threads, is_wanted = self._memory.threads, lambda: not self.is_closed
-        build = partial(merging.with_graph, self._definition, parts, self._saved, is_wanted)
+        threads = self._memory.threads
+        build = partial(merging.with_graph, self._definition, parts, self._saved, self._run_step)
         merged = await threads.build(build)
         self._parts, self._in_build = merged.as_now(self._parts), set()
         part, self._unsaved = merged.part, self._unsaved + merged.linked
@@ -187,6 +192,18 @@ class LoadedRange:
         if part.graph is not None and self._unsaved >= UNSAVED_SHARE * len(part):
             self._unsaved = 0
             await threads.build(partial(self._save, part))
+
+    def _run_step(self, step: Callable[[], None]) -> None:
+        """In the build's thread. It is urgent while searches score many rows one by one."""
+        from stator_node.features.vectors.arrays.parts import exact_rows
+
+        if self.is_closed:
+            raise GivenUp
+        is_searched = self._memory.clock.monotonic() - self.searched_at < SEARCHED_SECONDS
+        if is_searched and self.counts()[1] > exact_rows(self._definition):
+            step()
+        else:
+            self._memory.threads.when_idle(step)
 
     def _saved(self) -> Links | None:
         from stator_node.features.vectors.arrays import links

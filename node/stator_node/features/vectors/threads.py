@@ -1,6 +1,7 @@
-"""The threads of a process for searches and merges, and the one that builds graphs.
+"""The threads of a process for searches and merges, and those that build graphs.
 
-None starts before its first work.
+None starts before its first work. A thread of merely lower priority still takes a core for
+milliseconds at a time, so a graph is built on idle cores alone, unless searches wait for it.
 """
 
 from __future__ import annotations
@@ -9,7 +10,6 @@ import asyncio
 import importlib
 import os
 import sys
-import threading
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
@@ -21,7 +21,6 @@ T = TypeVar("T")
 
 SEARCH_THREADS_MAX: Final = 4
 SEARCHES_WAITING_MAX: Final = 256
-BUILD_NICENESS: Final = 10
 TOO_MANY: Final = "Too many searches are waiting at this node. Try again."
 
 
@@ -29,7 +28,8 @@ class Threads:
     def __init__(self) -> None:
         count = max(2, min(SEARCH_THREADS_MAX, os.cpu_count() or 1))
         self._quick = ThreadPoolExecutor(count, "vector-search")
-        self._slow = ThreadPoolExecutor(1, "vector-graph", _lower_priority)
+        self._slow = ThreadPoolExecutor(1, "vector-graph")
+        self._idle = ThreadPoolExecutor(1, "vector-idle", _run_on_idle_cores)
         self._searches = 0
         self._has_libraries = False
 
@@ -53,19 +53,23 @@ class Threads:
         return await asyncio.get_running_loop().run_in_executor(self._quick, work)
 
     async def build(self, work: Callable[[], T]) -> T:
-        """One after the other, and behind all else that wants the processor."""
+        """One after the other."""
         return await asyncio.get_running_loop().run_in_executor(self._slow, work)
+
+    def when_idle(self, work: Callable[[], None]) -> None:
+        """From a build's thread. Returns when it is done."""
+        self._idle.submit(work).result()
 
     def later(self, work: Callable[[], None]) -> None:
         """In turn with the builds."""
         asyncio.get_running_loop().run_in_executor(self._slow, work)
 
     def close(self) -> None:
-        for each in (self._quick, self._slow):
+        for each in (self._quick, self._slow, self._idle):
             each.shutdown(wait=False, cancel_futures=True)
 
 
-def _lower_priority() -> None:
-    if sys.platform == "linux":  # Elsewhere it would hold for the whole process.
+def _run_on_idle_cores() -> None:
+    if sys.platform == "linux":  # Only there a thread has a policy of its own.
         with suppress(OSError):
-            os.setpriority(os.PRIO_PROCESS, threading.get_native_id(), BUILD_NICENESS)
+            os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))

@@ -15,7 +15,6 @@ from stator_core.model.tables.table import KeyAttribute, VectorDefinition
 from stator_core.model.values.vector import packed
 from stator_node.features.vectors import rows
 from stator_node.features.vectors.arrays import links, merging, parts
-from stator_node.features.vectors.arrays.graph import GivenUp
 from support.vectors import nearest_by_hand, random_vectors
 
 DISTANCES = ("COSINE", "DOT_PRODUCT", "EUCLIDEAN")
@@ -66,7 +65,7 @@ class Index:
         self.vectors = {name: it for name, it in (self.vectors | vectors).items() if it}
 
     def graphed(self, saved=None):
-        return merging.with_graph(self.definition, self.parts, lambda: saved, lambda: True)
+        return merging.with_graph(self.definition, self.parts, lambda: saved, lambda step: step())
 
     def build(self, saved=None):
         merged = self.graphed(saved)
@@ -173,13 +172,6 @@ def test_links_of_other_vectors_are_not_used():
     before.build()
 
     assert after.build(before.saved()) == 100
-
-
-def test_a_build_that_nobody_wants_ends():
-    index = Index(vectors=random_vectors(100, 8, seed=1))
-
-    with pytest.raises(GivenUp):
-        merging.with_graph(index.definition, index.parts, lambda: None, lambda: False)
 
 
 @pytest.mark.parametrize("distance", DISTANCES)

@@ -17,7 +17,7 @@ from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.status import table_active
 from stator_core.requests.tables import create_table
 from stator_core.requests.vectors import search_vectors
-from stator_node.features.vectors import held_index, threads
+from stator_node.features.vectors import held_index, loaded_range, threads
 from stator_node.features.vectors.arrays import graph, parts
 from stator_node.features.vectors.graph_files import GraphFiles, Hashes
 from stator_node.features.vectors.held_index import HeldIndex
@@ -35,6 +35,7 @@ QUERY = [1, 0, -1, 0.5]
 def small_limits(monkeypatch):
     monkeypatch.setattr(parts, "EXACT_ROWS", 100)
     monkeypatch.setattr(parts, "EXACT_BYTES", 0)
+    monkeypatch.setattr(threads.Threads, "when_idle", lambda _, work: work())
 
 
 class Replica:
@@ -129,6 +130,27 @@ async def test_a_search_says_when_it_cannot_wait_for_the_loading(monkeypatch):
     with pytest.raises(ServiceUnavailable, match="index near is being loaded into memory"):
         await replica.search()
     replica.held.close()
+
+
+@pytest.mark.parametrize("case, idle_steps", [("unused", 5), ("searched", 0), ("closed", 1)])
+@in_virtual_time
+async def test_a_graph_is_built_on_idle_cores_unless_searches_wait(monkeypatch, case, idle_steps):
+    replica, steps = Replica(), []
+
+    def when_idle(_, work):
+        steps.append(work())
+        if case == "closed":
+            replica.held.close()
+
+    monkeypatch.setattr(threads.Threads, "when_idle", when_idle)
+    monkeypatch.setattr(loaded_range, "CHANGES_MAX", 1_000)  # So it is one part.
+    replica.write(random_vectors(5 * graph.ADDED_AT_ONCE, 4, seed=1))
+    replica.held.load()
+    if case == "searched":
+        await replica.search()
+    await asyncio.sleep(5)
+
+    assert (len(steps), replica.figure("awaiting_graph")) == (idle_steps, 0)
 
 
 @in_virtual_time

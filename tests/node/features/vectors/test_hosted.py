@@ -12,7 +12,7 @@ import pytest
 from stator_core.errors import LimitExceededException, ServiceUnavailable
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.features.vectors import feature, loaded_range
+from stator_node.features.vectors import feature, loaded_range, threads
 from stator_node.features.vectors.arrays import parts
 from stator_node.features.vectors.searches import Searches, in_partitions
 from stator_node.pending import wait
@@ -34,6 +34,7 @@ INDEXES = [
 def small_limits(monkeypatch):
     monkeypatch.setattr(parts, "EXACT_ROWS", 20)
     monkeypatch.setattr(parts, "EXACT_BYTES", 0)
+    monkeypatch.setattr(threads.Threads, "when_idle", lambda _, work: work())
 
 
 @pytest.fixture

@@ -8,6 +8,7 @@ length one.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from functools import partial
 from typing import Any, Final
 
 import faiss
@@ -19,11 +20,10 @@ from stator_node.features.vectors.arrays.links import WIDTH, Links
 from stator_node.features.vectors.arrays.scores import Numbers, Vectors, of_length_one
 
 BUILD_BREADTH: Final = 100  # HNSW's efConstruction
-ADDED_AT_ONCE: Final = 256  # A build can be given up between two such steps.
+ADDED_AT_ONCE: Final = 64
 
-
-class GivenUp(Exception):
-    """Nobody wants the graph any more."""
+# Runs one step of a build, in any thread. It may raise, which ends the build.
+RunStep = Callable[[Callable[[], None]], None]
 
 
 class Graph:
@@ -67,13 +67,15 @@ class Graph:
     def copy(self) -> Graph:
         return Graph(self._definition, faiss.clone_index(self._index), self.lost)
 
-    def add(self, vectors: Vectors, rows: Numbers, is_wanted: Callable[[], bool]) -> None:
-        """Only while nobody searches it. Raises GivenUp."""
-        faiss.omp_set_num_threads(1)  # It holds for the calling thread.
+    def add(self, vectors: Vectors, rows: Numbers, run_step: RunStep) -> None:
+        """Only while nobody searches it."""
+
+        def step(some: Numbers) -> None:
+            faiss.omp_set_num_threads(1)  # It holds for the calling thread.
+            self._index.add(self._as_held(vectors[some]))
+
         for at in range(0, len(rows), ADDED_AT_ONCE):
-            if not is_wanted():
-                raise GivenUp
-            self._index.add(self._as_held(vectors[rows[at : at + ADDED_AT_ONCE]]))
+            run_step(partial(step, rows[at : at + ADDED_AT_ONCE]))
 
     def candidates(
         self, query: Vectors, count: int, breadth: int, selected: NDArray[np.bool_] | None

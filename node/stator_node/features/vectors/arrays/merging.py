@@ -13,7 +13,7 @@ from typing import Final
 import numpy as np
 
 from stator_core.model.tables.table import VectorDefinition
-from stator_node.features.vectors.arrays.graph import ADDED_AT_ONCE, Graph
+from stator_node.features.vectors.arrays.graph import ADDED_AT_ONCE, Graph, RunStep
 from stator_node.features.vectors.arrays.links import Links
 from stator_node.features.vectors.arrays.parts import Part, exact_rows
 from stator_node.features.vectors.arrays.scores import Numbers, Vectors
@@ -93,9 +93,9 @@ def with_graph(
     definition: VectorDefinition,
     parts: Sequence[Part],
     saved: Callable[[], Links | None],
-    is_wanted: Callable[[], bool],
+    run_step: RunStep,
 ) -> Merged:
-    """All parts as one, with a graph unless few rows are left. Raises GivenUp.
+    """All parts as one, with a graph unless few rows are left.
 
     It grows from the graph that there is, or else from the `saved` links, unless those are worn.
     """
@@ -117,7 +117,7 @@ def with_graph(
     is_new = alive.copy()
     is_new[kept] = False
     for part, start in zip(parts, starts, strict=False):
-        graph.add(part.vectors, is_new[start : start + len(part)].nonzero()[0], is_wanted)
+        graph.add(part.vectors, is_new[start : start + len(part)].nonzero()[0], run_step)
     sources = np.append(kept, is_new.nonzero()[0])
     part = Part.of(keys[sources], facts[sources], graph.vectors(), graph, alive[sources])
     return Merged(parts, part, sources, len(sources) - len(kept))
