@@ -33,6 +33,7 @@ from stator_node.features.vectors.arrays.parts import SEARCH_BREADTH
 from workloads import create_table, fill, key_of
 
 Vectors = NDArray[np.float32]
+Turn = list[Sequence[int]]  # the other requests' nanoseconds, for each number of clients
 
 VECTORS, DIMENSIONS, QUERIES, TOP_K = 100_000, 384, 500, 10
 TOPICS, TOPIC_RANK, SHARED_RANK = 300, 12, 48
@@ -147,22 +148,31 @@ class Others:
         bodies = ({"TableName": "others", "Key": {"id": key_of(n)}} for n in range(OTHER_ITEMS))
         return [SIGNER.request("GetItem", each) for each in bodies]
 
-    def p99s(self) -> list[float]:
+    def turn(self) -> Turn:
         requests = self.requests()
-        return [percentile(self._port, requests, each, 99) for each in OTHER_CLIENTS]
+        return [latencies(self._port, requests, each) for each in OTHER_CLIENTS]
 
 
-def percentile(port: int, requests: list[bytes], clients: int, percent: float) -> float:
+def latencies(port: int, requests: list[bytes], clients: int) -> Sequence[int]:
     with contextlib.closing(Connections(port, clients)) as connections:
         outcome = connections.run(requests, TURN_SECONDS)
     assert not outcome.errors, outcome.first_error
-    return outcome.percentile_ms(percent)
+    return outcome.latencies
 
 
-def multiples(during: list[list[float]], at_rest: list[list[float]]) -> str:
+def median_ms(port: int, requests: list[bytes]) -> float:
+    return statistics.median(latencies(port, requests, 1)) / 1e6
+
+
+def p99s(turns: list[Turn]) -> NDArray[np.float64]:
+    """Of all these turns' requests together."""
+    return np.array([np.percentile(np.concatenate(each), 99) for each in zip(*turns, strict=True)])
+
+
+def multiples(during: list[Turn], at_rest: list[Turn]) -> str:
     if not during:
         return "too short"
-    return " and ".join(f"{each:.2f}" for each in np.median(during, 0) / np.median(at_rest, 0))
+    return " and ".join(f"{each:.2f}" for each in p99s(during) / p99s(at_rest))
 
 
 def elements(vector: Vectors) -> list[dict[str, str]]:
@@ -189,8 +199,8 @@ def has_graphs(metrics_port: int, wanted: int) -> bool:
 
 
 def building(server: Server, others: Others, is_built: Callable[[], bool]) -> dict[str, str]:
-    """The others read for a third of the time, so the build has some idle cores."""
-    at_rest = [others.p99s() for _ in range(ROUNDS)]
+    """The others read for a third of the time. The build has the cores for the rest."""
+    at_rest = [others.turn() for _ in range(ROUNDS)]
     index = {"IndexName": "near", "VectorAttribute": {"AttributeName": "v"}}
     made = {"Dimensions": DIMENSIONS, "DistanceFunction": "COSINE"}
     create = {"Create": index | made | {"Projection": {"ProjectionType": "ALL"}}}
@@ -208,7 +218,7 @@ def building(server: Server, others: Others, is_built: Callable[[], bool]) -> di
     ):
         during = []
         while not is_done():
-            during.append(others.p99s())
+            during.append(others.turn())
             time.sleep(4 * TURN_SECONDS)
         figures[f"a new index {state} after"] = f"{time.perf_counter() - began:.0f} s"
         figures[f"others' p99 while it {phase}"] = multiples(during, at_rest)
@@ -224,11 +234,11 @@ def searching(server: Server, others: Others, library: Library) -> dict[str, str
     searches, gets = [SIGNER.request("SearchVectors", each) for each in bodies], others.requests()
     times, at_rest, during = [], [], []
     for _ in range(ROUNDS):
-        own = percentile(port, searches, 1, 50), percentile(port, gets, 1, 50)
+        own = median_ms(port, searches), median_ms(port, gets)
         times.append((*own, library.median_ms()))
-        at_rest.append(others.p99s())
+        at_rest.append(others.turn())
         with searched(port, searches):
-            during.append(others.p99s())
+            during.append(others.turn())
     search, get, alone = np.median(times, 0)
     return {
         "recall (aim: 0.95)": f"{recall:.3f}",

@@ -32,6 +32,7 @@ from stator_core.model.formats import change_format, item_format
 from stator_core.model.formats.entry_format import decode_writes, read_header
 from stator_core.model.keys.key_format import identifier_of
 from stator_node.engine.object_store.bucket import StoreFailed
+from stator_node.engine.usage import pace
 from stator_node.features.backups.archive import (
     archive_manager,
     archiver,
@@ -45,7 +46,7 @@ from stator_node.features.backups.archive import (
 )
 from stator_node.features.backups.archive.reader import Reader
 from stator_node.features.backups.archive.wiring import cluster_archive_manager
-from stator_node.features.backups.jobs import pace, table_loader, tasks
+from stator_node.features.backups.jobs import table_loader, tasks
 from stator_node.interfaces import StorageFailed
 from support import virtual_time
 from support.memory_store import MemoryBucket, at_once

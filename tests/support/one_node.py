@@ -21,9 +21,9 @@ from stator_node.engine.operations.streams import StreamOperations
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle
 from stator_node.engine.tables.statistics import TableCounter
+from stator_node.engine.usage.pace import Pace
 from stator_node.features.backups.archive.wiring import local_archive_manager
 from stator_node.features.backups.jobs.item_sinks import LocalSink
-from stator_node.features.backups.jobs.pace import Pace
 from stator_node.features.backups.jobs.service import BackupService
 from stator_node.interfaces import Caller
 from stator_node.memory import ManualClock

@@ -7,8 +7,9 @@ import asyncio
 import pytest
 
 from stator_core.errors import DynamoDBError
+from stator_node.engine.usage import pace
 from stator_node.features.backups.archive import copying, state
-from stator_node.features.backups.jobs import pace, tasks
+from stator_node.features.backups.jobs import tasks
 from support import virtual_hosts
 from support.one_node import Node, item, table_body
 from support.scripted_links import LoopClock

@@ -6,7 +6,6 @@ The columns that they name are those of the body without white space.
 
 from __future__ import annotations
 
-import re
 import struct
 from contextlib import suppress
 from typing import Any, Final
@@ -53,7 +52,7 @@ _TYPES: Final[dict[str, type]] = {
     "ExpressionAttributeValues": dict,
 }
 _EXPECTED: Final = {str: "a string", list: "a sequence", int: "i32", dict: "a map"}
-_OF_NUMBERS: Final = re.compile(r"[-+0-9.eE,]*")
+_OF_NUMBERS: Final = b"-+0123456789.eE,"
 
 
 class WrongType(SerializationException):
@@ -154,7 +153,8 @@ def _usual_vector(elements: list[Any]) -> bytes | None:
     if len(elements) <= VECTOR_DIMENSIONS_MAX:
         with suppress(LookupError, TypeError, ValueError, OverflowError, struct.error):
             digits = ",".join([each["N"] for each in elements])
-            if sum(map(len, elements)) == len(elements) and _OF_NUMBERS.fullmatch(digits):
+            others = digits.encode().translate(None, _OF_NUMBERS)
+            if not others and sum(map(len, elements)) == len(elements):
                 vector = packed(digits)
                 return vector if len(vector) == ELEMENT_BYTES * len(elements) else None
     return None

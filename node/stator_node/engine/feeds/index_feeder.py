@@ -39,14 +39,14 @@ from stator_node.engine.cluster.partition_call import PartitionCalls, Scattered
 from stator_node.engine.cluster.view import ClusterView
 from stator_node.engine.replicas.host import PartitionHost
 from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.usage.pace import Pace
 from stator_node.interfaces import Clock, StorageFailed
-from stator_node.loop_share import LoopShare
 from stator_node.pending import wait
 
 logger = logging.getLogger(__name__)
 
 SLICE_RECORDS = 64  # a few milliseconds of the loop
-FILL_VECTORS = 8  # in a slice: each takes long to make, and is large
+FILL_VECTORS = 16  # in a slice, since their entries are large
 BATCH_BYTES_MAX = 512 * 1024
 FOLLOW_SECONDS = 1.0  # from one cursor in the log to the next, at least
 CALL_SECONDS = 2.0  # for one batch, until the cluster is looked at anew
@@ -85,7 +85,7 @@ class IndexFeeder:
         self._lag_seconds_max = lag_seconds_max
         self._feeds: dict[tuple[int, str], Feed] = {}
         self._looked_at = -LOOK_SECONDS
-        self.share = LoopShare(clock.monotonic)
+        self.pace = Pace(lambda: host.meters.consumed())
 
     def wake(self, hosted: HostedPartition) -> None:
         """Something followed was applied to this partition, or it is led, or described, anew."""
@@ -295,10 +295,12 @@ class Feed:
         count = FILL_VECTORS if is_of_vectors else SLICE_RECORDS
         found = self.hosted.commit.store.cursor("items", self._fill_at, end).take(count)
         entries: list[IndexEntry] = []
+        pace, size, began_at = self._feeder.pace, 0, self._feeder.loop.time()
         for key, value in found:
             entries += index_entries.entries_of_item(*described, key, value, self._cursor)
-            if is_of_vectors and self._feeder.share.is_used_up():
-                await self._feeder.share.next_slice()
+            if is_of_vectors and pace.is_full_of_vectors(size := size + len(value)):
+                # While changes wait it does not rest: they would wait for that too.
+                size, began_at = 0, await pace.rest_after_turn(None if self.waiting else began_at)
         if await self._deliver(entries):
             self._fill_at = found[-1][0] + b"\x00" if len(found) == count else None
         return True

@@ -10,7 +10,6 @@ from __future__ import annotations
 
 import asyncio
 import logging
-import time
 
 import orjson
 
@@ -29,8 +28,8 @@ from stator_node.engine.commit.storage_errors import name_of
 from stator_node.engine.commit.sync_pace import STALL_SECONDS_MAX
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.statistics import TableCounter
+from stator_node.engine.usage.pace import Pace
 from stator_node.interfaces import StorageFailed
-from stator_node.loop_share import LoopShare
 
 logger = logging.getLogger(__name__)
 
@@ -42,7 +41,7 @@ class LocalTableWork:
         self._catalog = catalog
         self._replica = replica
         self._counter = counter
-        self._share = LoopShare(time.monotonic)
+        self._pace = Pace(replica.meters.consumed)
 
     def statistics(self, table: Table) -> TableStatistics:
         """As the counter knows it."""
@@ -112,12 +111,13 @@ class LocalTableWork:
     async def _fill_slice(self, name: str, index: Index, start: bytes, end: bytes) -> bytes | None:
         """Put the entries of the next items; the key to go on from, or None at the end."""
         table, store = self._catalog.tables[name], self._replica.store
+        size, began_at = 0, asyncio.get_running_loop().time()
         for count, (key, stored) in enumerate(store.cursor("items", start, end)):
             if count == SLICE_ENTRIES:
                 return key
-            if index.vector is not None:  # Its entries take long to make.
-                if self._share.is_used_up():
-                    await self._share.next_slice()
+            if index.vector is not None:
+                if self._pace.is_full_of_vectors(size := size + len(stored)):
+                    size, began_at = 0, await self._pace.rest_after_turn(began_at)
                 if (present := store.get(key)) is None:
                     continue
                 stored = present

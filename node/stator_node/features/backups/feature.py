@@ -29,8 +29,8 @@ class Backups(Feature):
     def control(self, role: ControlRole) -> None:
         from stator_node.engine.object_store.store import open_store
         from stator_node.engine.system.confirmed_objects import ConfirmedStore
+        from stator_node.engine.usage.pace import Pace
         from stator_node.features.backups.jobs import other_regions
-        from stator_node.features.backups.jobs.pace import Pace
         from stator_node.features.backups.jobs.service import BackupService
         from stator_node.features.backups.jobs.task_requests import SCRATCH
         from stator_node.roles.control import LocalData

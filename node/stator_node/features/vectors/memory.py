@@ -10,9 +10,9 @@ from typing import Final, Protocol
 
 from stator_core.exposition import Family, one
 from stator_node.features.vectors.graph_files import GraphFiles, Hashes
+from stator_node.features.vectors.loop_share import LoopShare
 from stator_node.features.vectors.threads import Threads
 from stator_node.interfaces import Clock
-from stator_node.loop_share import LoopShare
 
 QUICKLY_LOADED_BYTES: Final = 4 << 20
 UNUSED_SECONDS: Final = 60.0  # What is larger gives way only after so long without a search.

@@ -32,11 +32,12 @@ from stator_core.features.backups.bulk_put.writes import Outcome, Put
 from stator_core.limits import WRITE_UNIT_BYTES
 from stator_core.model.keys import keys
 from stator_core.model.tables.table import from_json
+from stator_node.engine.usage import pace
 from stator_node.features.backups.files import reading
 from stator_node.features.backups.files.ion_records import IonRecords
 from stator_node.features.backups.files.json_records import JsonRecords
 from stator_node.features.backups.files.rows import Row
-from stator_node.features.backups.jobs import pace, tasks, transfers
+from stator_node.features.backups.jobs import tasks, transfers
 from stator_node.features.backups.jobs.jobs import Job, with_retries
 from stator_node.features.backups.jobs.tasks import Json, Step, TaskContext
 

@@ -13,9 +13,9 @@ from functools import partial
 from stator_core.features.backups.archive.timelines import Moment
 from stator_core.features.backups.bulk import SizedItem
 from stator_core.model.tables.table import from_json
+from stator_node.engine.usage.pace import Pace
 from stator_node.features.backups.jobs import tasks
 from stator_node.features.backups.jobs.jobs import Job, with_retries
-from stator_node.features.backups.jobs.pace import Pace
 from stator_node.features.backups.jobs.tasks import Json, Step, TaskContext
 
 

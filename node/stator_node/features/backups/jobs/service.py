@@ -20,6 +20,7 @@ from stator_node.engine.object_store.bucket import Store, StoreFailed
 from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle
+from stator_node.engine.usage.pace import Pace
 from stator_node.features.backups.archive.interface import ArchiveInterface
 from stator_node.features.backups.archive.pool_records import ControlRecords
 from stator_node.features.backups.jobs import no_archive
@@ -31,7 +32,6 @@ from stator_node.features.backups.jobs.item_sinks import ItemSink
 from stator_node.features.backups.jobs.jobs import Jobs
 from stator_node.features.backups.jobs.operations import OPERATIONS
 from stator_node.features.backups.jobs.other_regions import RemoteSources, SharedArchive
-from stator_node.features.backups.jobs.pace import Pace
 from stator_node.features.backups.jobs.pool_restores import PoolRestores
 from stator_node.features.backups.jobs.rehearsals import Rehearsals
 from stator_node.features.backups.jobs.restores import Restores

@@ -18,10 +18,10 @@ from stator_node.engine.replicas.host import PartitionHost
 from stator_node.engine.storage_node.node import Node
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.server import Request
+from stator_node.engine.usage.pace import Pace
 from stator_node.features.backups.archive.reader import Reader
 from stator_node.features.backups.jobs import bulk_task, export_task, import_task, restore_task
 from stator_node.features.backups.jobs.item_sinks import TASKS, ClusterSink
-from stator_node.features.backups.jobs.pace import Pace
 from stator_node.features.backups.jobs.tasks import Json, TaskContext, TaskRunner
 from stator_node.interfaces import ItemStore
 from stator_node.pending import Tasks, when_cancelled

@@ -19,10 +19,10 @@ from functools import partial
 from typing import Any, NamedTuple
 
 from stator_node.engine.object_store.bucket import Store
+from stator_node.engine.usage.pace import Pace
 from stator_node.features.backups.archive.reader import Reader
 from stator_node.features.backups.jobs.item_sinks import ItemSink
 from stator_node.features.backups.jobs.jobs import Job, with_retries
-from stator_node.features.backups.jobs.pace import Pace
 
 STEP_BYTES = 4 << 20  # as a slice of a base
 ANSWER_SECONDS = 1.0

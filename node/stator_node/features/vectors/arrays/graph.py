@@ -8,7 +8,7 @@ length one.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from functools import partial
+from functools import lru_cache, partial
 from typing import Any, Final
 
 import faiss
@@ -80,17 +80,28 @@ class Graph:
     def candidates(
         self, query: Vectors, count: int, breadth: int, selected: NDArray[np.bool_] | None
     ) -> Numbers:
-        """Up to `count` of the `selected` nodes; None selects all. `breadth` is efSearch."""
+        """Up to `count` of the `selected` nodes; None selects all. `breadth` is efSearch.
+
+        The length of the query changes no order of products, so it is not scaled.
+        """
         faiss.omp_set_num_threads(1)
-        parameters = faiss.SearchParametersHNSW()
-        parameters.efSearch = breadth
+        parameters = _parameters(breadth)
         if selected is not None:
             # FAISS has only pointers to these two, so they have names until it has searched.
             bits = np.packbits(selected, bitorder="little")
             selector = faiss.IDSelectorBitmap(bits)
-            parameters.sel = selector
-        found: Numbers = self._index.search(self._as_held(query), count, params=parameters)[1][0]
-        return found[found >= 0]
+            parameters = faiss.SearchParametersHNSW(efSearch=breadth, sel=selector)
+        distances, found = np.empty(count, np.float32), np.empty(count, np.intp)
+        pointer = faiss.swig_ptr
+        self._index.search_c(
+            1, pointer(query), count, pointer(distances), pointer(found), parameters
+        )
+        return found if found[-1] >= 0 else found[found >= 0]
 
     def _as_held(self, vectors: Vectors) -> Vectors:
         return of_length_one(vectors) if self._definition.distance == "COSINE" else vectors
+
+
+@lru_cache
+def _parameters(breadth: int) -> Any:
+    return faiss.SearchParametersHNSW(efSearch=breadth)

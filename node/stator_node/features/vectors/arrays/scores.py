@@ -14,6 +14,7 @@ Numbers = NDArray[np.intp]  # of rows
 Scores = NDArray[np.float64]
 
 SCORE_MAX: Final = float(np.finfo(np.float32).max)
+_TINY: Final = 1e-300  # less than the length of any vector but zero
 CHUNK_ELEMENTS: Final = 1 << 16  # widened at a time, so that they stay in the processor's cache
 
 
@@ -26,6 +27,8 @@ def scores_of(
 ) -> Scores:
     """Of these rows. `query` has one."""
     wide, step = query[0].astype(np.float64), max(1, CHUNK_ELEMENTS // query.size)
+    if len(rows) <= step:
+        return _scores(distance, vectors.take(rows, 0).astype(np.float64), wide)
     scores = np.empty(len(rows))
     for at in range(0, len(rows), step):
         chunk = vectors[rows[at : at + step]].astype(np.float64)
@@ -48,19 +51,18 @@ def of_length_one(vectors: Vectors) -> Vectors:
 
 
 def _scores(distance: DistanceFunction, chunk: Scores, query: Scores) -> Scores:
-    # einsum, since `@` would start the threads of BLAS.
+    # Row by row, since `@` would wake the threads of BLAS.
     if distance == "EUCLIDEAN":
         chunk -= query
         return np.minimum(np.sqrt(_squares(chunk)), SCORE_MAX)
-    products: Scores = np.einsum("ij,j->i", chunk, query)
+    products: Scores = np.vecdot(chunk, query)
     if distance == "DOT_PRODUCT":
         return products.clip(-SCORE_MAX, SCORE_MAX)
-    lengths = np.sqrt(_squares(chunk) * np.einsum("j,j->", query, query))
-    lengths[lengths == 0] = 1  # The product is 0, and the score 1.
-    cosines: Scores = products / lengths
-    return (1 - cosines).clip(0, 2)
+    lengths = np.sqrt(_squares(chunk) * _squares(query))
+    cosines: Scores = products / np.maximum(lengths, _TINY)  # A zero vector scores 1.
+    return np.minimum(np.maximum(1 - cosines, 0), 2)
 
 
 def _squares(vectors: Scores) -> Scores:
-    squares: Scores = np.einsum("ij,ij->i", vectors, vectors)
+    squares: Scores = np.vecdot(vectors, vectors)
     return squares

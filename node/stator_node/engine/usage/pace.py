@@ -1,4 +1,4 @@
-"""Paces the tasks of one process, so that its clients wait little for them.
+"""Paces a process's tasks and its filling of vector indexes, so that clients wait little.
 
 A batch holds the event loop while it is made and stored. So while clients are served, batches are
 small, and each is followed by a longer rest than it took: the busier the process, its peers or its
@@ -14,6 +14,7 @@ BATCH_ITEMS = 256
 BATCH_BYTES = 256 << 10
 SERVING_UNITS_MIN = 20  # a second, of all tables
 SERVING_DIVISOR = 8  # of a batch
+VECTOR_COST = 4
 RESTED_TIMES = 4  # as long as a batch took
 REST_SECONDS_MAX = 0.2
 LOOK_SECONDS = 0.25
@@ -31,6 +32,15 @@ class Pace:
         """Whether that is a batch."""
         times = SERVING_DIVISOR if self._is_serving else 1
         return items * times >= BATCH_ITEMS or size * times >= BATCH_BYTES
+
+    def is_full_of_vectors(self, size: int) -> bool:
+        """Likewise. Their bytes take several times as long as those of other items."""
+        return self.is_full(0, VECTOR_COST * size)
+
+    async def rest_after_turn(self, began_at: float | None) -> float:
+        """`rest`, for a batch that has awaited nothing: the loop's time stands within a turn."""
+        await asyncio.sleep(0)
+        return await self.rest(began_at)
 
     async def rest(self, began_at: float | None) -> float:
         """After a batch. Returns when the next begins. The rests of several tasks add up."""

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from stator_node.features.backups.jobs.pace import BATCH_BYTES, RESTED_TIMES, Pace
+from stator_node.engine.usage.pace import BATCH_BYTES, RESTED_TIMES, Pace
 from support.virtual_time import run
 
 

@@ -6,7 +6,7 @@ import asyncio
 
 import pytest
 
-from stator_node.loop_share import SLICE_STEPS_MAX, LoopShare
+from stator_node.features.vectors.loop_share import SLICE_STEPS_MAX, LoopShare
 
 STEP = 0.000_03
 

@@ -1,7 +1,7 @@
-"""Lets background work use the event loop in slices that requests hardly notice.
+"""Lets the loading of vectors use the event loop in slices that requests hardly notice.
 
-A slice lasts a quarter as long as all else took in the turn before. So the work has all of an idle
-loop and a fifth of a busy one, and no request waits more than a quarter longer for it.
+Searches wait for it, so unlike `Pace` it never rests. A slice lasts a quarter as long as all else
+took in the turn before. So the loading has all of an idle loop, and a fifth of a busy one.
 """
 
 from __future__ import annotations
