@@ -30,9 +30,9 @@ from servers import SIGNER, Server, free_port
 from stator_node.features.vectors.arrays.graph import BUILD_BREADTH
 from stator_node.features.vectors.arrays.links import WIDTH
 from stator_node.features.vectors.arrays.parts import SEARCH_BREADTH
+from stator_node.features.vectors.arrays.scores import Vectors, of_length_one
 from workloads import create_table, fill, key_of
 
-Vectors = NDArray[np.float32]
 Turn = list[Sequence[int]]  # the other requests' nanoseconds, for each number of clients
 
 VECTORS, DIMENSIONS, QUERIES, TOP_K = 100_000, 384, 500, 10
@@ -80,7 +80,10 @@ def main() -> None:
 def clustered(count: int) -> Vectors:
     """Like embeddings: topics of unequal size that each vary in few directions, and noise."""
     chance = np.random.default_rng(1)
-    normal = lambda *shape: chance.standard_normal(shape, np.float32) / np.float32(shape[-1] ** 0.5)
+
+    def normal(*shape: int) -> Vectors:
+        return chance.standard_normal(shape, np.float32) / np.float32(shape[-1] ** 0.5)
+
     weights = 1 / np.arange(10, TOPICS + 10)
     topics = chance.choice(TOPICS, count, p=weights / weights.sum())
     shared = normal(SHARED_RANK, DIMENSIONS)
@@ -89,8 +92,7 @@ def clustered(count: int) -> Vectors:
         rows = (topics == topic).nonzero()[0]
         own = normal(len(rows), TOPIC_RANK) @ normal(TOPIC_RANK, DIMENSIONS)
         vectors[rows] += 0.8 * normal(SHARED_RANK) @ shared + 0.6 * own
-    scaled: Vectors = vectors / np.linalg.norm(vectors, axis=1, keepdims=True)
-    return scaled
+    return of_length_one(vectors)
 
 
 class Library:
