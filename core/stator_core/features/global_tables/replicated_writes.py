@@ -1,7 +1,8 @@
 """Decides whether a write from another Region wins, and evaluates a winner.
 
 A winner is written like a client's write, so indexes, streams, expiry and backups follow it. No
-limit refuses it. It passes a lock that is newer, whose transaction then replaces it.
+limit refuses it, and an index that it does not fit leaves it out. It passes a lock that is newer,
+whose transaction then replaces it.
 """
 
 from __future__ import annotations
@@ -69,7 +70,7 @@ def _request_of(table: Table, write: Write, key: bytes) -> WriteRequest:
         if write.item:
             item = orjson.loads(write.item)
             request = PutItem(table.name, item, validate_item(item))
-            rules.check_item_key(table, item)
+            rules.check_item_key(table, item, for_indexes=False)
         else:
             request = DeleteItem(table.name, keys.stored_key_attributes(table, None, key))
         if keys.item_key(table, request.key_item()) == key:

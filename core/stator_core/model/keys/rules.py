@@ -100,7 +100,7 @@ def surely_fits(attribute: KeyAttribute, value: Any) -> bool:
     return bool(content) and len(content) <= _SURELY_SHORT
 
 
-def check_item_key(table: Table, item: Item) -> None:
+def check_item_key(table: Table, item: Item, *, for_indexes: bool = True) -> None:
     """PutItem: the item has the table's key attributes in their types; index keys fit as well.
 
     Source: AWS: PutItem; wordings as DynamoDB answers (captured 2026-10).
@@ -117,7 +117,7 @@ def check_item_key(table: Table, item: Item) -> None:
                 f"expected: {attribute.type} actual: {type_of(value)}"
             )
         check_key_value(attribute, value, attribute is table.hash_key)
-    if table.indexes:
+    if table.indexes and for_indexes:
         check_index_keys(table, item)
 
 

@@ -19,6 +19,8 @@ from stator_node.features.global_tables.replication.progress import link_state
 from stator_node.features.global_tables.replication.receiver import UNPACKED_BYTES_MAX, packed
 from support.one_node import Node, item, key, table_body
 from support.scripted_links import LoopClock
+from support.table_bodies import attributes, index
+from support.vectors import vector_index
 from support.virtual_time import run
 
 STREAM = {"StreamSpecification": {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}}
@@ -130,6 +132,26 @@ async def test_each_change_is_in_both_streams_once_and_is_not_sent_back(west, ea
         assert not any("NewImage" in each["dynamodb"] for each in records)
         assert (side.tombstones(), await side.plane.conflicts(side.table)) == (0, [])
     assert east.sent == 0
+
+
+@between_two
+async def test_an_item_that_an_index_here_leaves_out_arrives_and_holds_up_nothing(west, east):
+    """It may be older than the index, or the other Region may not have the index yet."""
+    for update in (
+        {"VectorIndexUpdates": [{"Create": vector_index()}]},
+        {"GlobalSecondaryIndexUpdates": [{"Create": index("by-b", "b")}]},
+    ):
+        definitions = attributes(b="N")
+        await east.node.call(
+            "UpdateTable", TableName="Music", AttributeDefinitions=definitions, **update
+        )
+        await east.node.rest()
+    for each in (item("1", v="no vector"), item("2", b="no number"), item("3")):
+        await west.node.call("PutItem", TableName="Music", Item=each)
+    await asyncio.sleep(5)
+
+    assert len(west.held()) == 3
+    assert east.held() == west.held()
 
 
 @between_two
