@@ -137,7 +137,7 @@ class GroupCommit:
         self.syncing: Group | None = None
         self.failed: str | None = None  # the store's own message, while it refuses
         self.reads_failed = False  # the store holds writes whose sync failed: do not show them
-        self.failures = 0  # after each, the store may lack what `on_written` was told
+        self.reopenings = 0  # after each, the store may lack what `on_written` was told
         self._mark = StampMark(store)
         self.stamps = self._mark.stamps  # what the timestamps of these writes come from
         self._loop = loop
@@ -245,7 +245,6 @@ class GroupCommit:
             return  # The disk is well, and so are the other tables.
         self.reads_failed = self.reads_failed or reads_too
         if self.failed is None:
-            self.failures += 1
             logger.error("storage failed, writes are refused until it recovers: %s", error)
             self._loop.call_later(REOPEN_SECONDS, self._reopen)
         self.failed = str(error)
@@ -336,6 +335,7 @@ class GroupCommit:
             if self.syncing is not None:
                 raise StorageFailed("a sync is still under way")
             self.store.reopen()
+            self.reopenings += 1
             self.store.write([("meta", b"probe", b"")], sync=True)
         except Exception as error:  # noqa: BLE001  # Whatever it is, there must be a next try.
             if str(error) != self.failed:

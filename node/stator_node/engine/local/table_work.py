@@ -112,7 +112,9 @@ class LocalTableWork:
         """Put the entries of the next items; the key to go on from, or None at the end."""
         table, store = self._catalog.tables[name], self._replica.store
         size, began_at = 0, asyncio.get_running_loop().time()
-        for count, (key, stored) in enumerate(store.cursor("items", start, end)):
+        # Taken at once: a cursor that lives through a rest would keep the database from reopening.
+        taken = store.cursor("items", start, end).take(SLICE_ENTRIES + 1)
+        for count, (key, stored) in enumerate(taken):
             if count == SLICE_ENTRIES:
                 return key
             if index.vector is not None:

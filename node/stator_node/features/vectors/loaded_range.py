@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable, Coroutine, Iterator
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
@@ -28,6 +28,7 @@ if TYPE_CHECKING:
 logger = logging.getLogger(__name__)
 
 CHANGES_MAX: Final = 64  # are noted before they become a part
+PAGE_ENTRIES: Final = 100
 OWN_BYTES: Final = 4_096  # of a range without vectors
 REST_SECONDS: Final = 1.0  # without a write
 SEARCHED_SECONDS: Final = 10.0  # so long after a search, more are expected
@@ -59,6 +60,7 @@ class LoadedRange:
         self.settled = asyncio.Event()
         self.is_closed = False
         self.failure: Exception | None = None
+        self.began_at = memory.clock.monotonic()
         self.searched_at = NEVER
         self.writes = 0  # that were noted
         self._parts: list[Part] = []
@@ -135,7 +137,7 @@ class LoadedRange:
         await self._memory.threads.import_libraries()
         share, written = self._memory.share, self._written
         assert written is not None
-        for key, stored in store.cursor("items", *self._bounds()):
+        for key, stored in _entries(store, *self._bounds()):
             if key not in written:
                 self._changes[key] = row_of(self._definition, key, entry_of(key, stored))
             if len(self._changes) >= CHANGES_MAX:
@@ -239,3 +241,10 @@ class LoadedRange:
             logger.error("vectors of index %d are dropped", self.hashes.identifier, exc_info=error)
         self.failure = error
         self.close()
+
+
+def _entries(store: ItemStore, start: bytes, end: bytes) -> Iterator[tuple[bytes, bytes]]:
+    """No cursor lives between two pages: it would keep the database from reopening."""
+    while page := store.cursor("items", start, end).take(PAGE_ENTRIES):
+        yield from page
+        start = page[-1][0] + b"\x00"

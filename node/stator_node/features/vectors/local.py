@@ -29,7 +29,7 @@ class LocalIndexes:
     def __init__(self, role: ControlRole, data: LocalData, bytes_max: int) -> None:
         self._catalog = role.catalog
         self._commit = data.commit
-        self._failures = data.commit.failures
+        self._reopenings = data.commit.reopenings
         self._memory = VectorMemory(bytes_max, data.folder, SystemClock())
         self._held: dict[int, HeldIndex] = {}  # by identifier
         role.run(self._follow_catalog)
@@ -38,8 +38,8 @@ class LocalIndexes:
 
     async def find(self, table: Table, index: Index, search: Search) -> list[bytes]:
         commit = self._commit
-        self._mind_failures()
-        if commit.failed is not None:
+        self._mind_reopening()
+        if commit.reads_failed:
             raise InternalServerError(STORAGE_FAILED)
         held = self._held.get(index.identifier) or self._hold(index)
 
@@ -61,7 +61,7 @@ class LocalIndexes:
     async def _follow_catalog(self) -> None:
         has_strays = self._memory.files.exist()
         while True:
-            self._mind_failures()
+            self._mind_reopening()
             tables = self._catalog.tables.values()
             active = {
                 index.identifier: index
@@ -80,9 +80,9 @@ class LocalIndexes:
                 self._memory.keep_files([Hashes(each, 0, HASH_SPACE) for each in active])
             await asyncio.sleep(LOOK_SECONDS)
 
-    def _mind_failures(self) -> None:
-        if self._failures != self._commit.failures:
-            self._failures = self._commit.failures
+    def _mind_reopening(self) -> None:
+        if self._reopenings != self._commit.reopenings:
+            self._reopenings = self._commit.reopenings
             for identifier in tuple(self._held):
                 self._release(identifier)
 
