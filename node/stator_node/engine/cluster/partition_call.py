@@ -66,6 +66,7 @@ class PartitionCall(Pending[bytes]):
         "_operation",
         "_partition",
         "_places",
+        "_refusal",
         "_refusers",
         "_tries",
     )  # fmt: skip
@@ -74,6 +75,7 @@ class PartitionCall(Pending[bytes]):
     _partition: PartitionDescriptor
     _node_id: str
     _refusers: frozenset[str]  # who lacks the key of the table; not set until one does
+    _refusal: DynamoDBError  # the latest of a search; not set until there is one
 
     def __init__(
         self,
@@ -172,20 +174,29 @@ class PartitionCall(Pending[bytes]):
             self._again(at_once=self._tries <= 2)
         elif status is Status.UNKNOWN and self._is_write:
             self.fail(InternalServerError(UNKNOWN_OUTCOME))
-        elif body.startswith(b'{"name"') and self._is_refused_by_most(node_id):
+        elif body.startswith(b'{"name"') and self._is_refused(node_id, body):
             self.fail(refused_error(body))
         else:
             self._again()
 
-    def _is_refused_by_most(self, node_id: str) -> bool:
+    def _is_refused(self, node_id: str, body: bytes) -> bool:
+        """By most replicas. But one is enough for a search, and one that is loading may yet do."""
+        is_search = self._operation is OperationCode.SEARCH_VECTORS
+        if is_search:
+            self._refusal = refused_error(body)
+            if isinstance(self._refusal, ServiceUnavailable):
+                return False
         self._refusers = getattr(self, "_refusers", frozenset()) | {node_id}
-        return 2 * len(self._refusers) > len(self._partition.voters)
+        voters, is_up = self._partition.voters, self._calls.view.links.is_up
+        if is_search:
+            return all(each.node_id in self._refusers or not is_up(each.node_id) for each in voters)
+        return 2 * len(self._refusers) > len(voters)
 
     def _again(self, *, at_once: bool = False) -> None:
         """Try once more, a little later each time, until the time is up."""
         partition_calls = self._calls
         if partition_calls.clock.monotonic() >= self._deadline:
-            self.fail(ServiceUnavailable(NO_LEADER))
+            self.fail(getattr(self, "_refusal", None) or ServiceUnavailable(NO_LEADER))
         elif at_once:
             partition_calls.loop.call_soon(self._retry)
         else:

@@ -68,7 +68,7 @@ OfBytes = Callable[[bytes], Answer]
 
 
 class AskAnother(Exception):
-    """This replica cannot answer a read now. The client gets `error` if most of them say so."""
+    """This replica cannot answer a read now. The client gets `error` if no other can."""
 
     def __init__(self, error: DynamoDBError) -> None:
         super().__init__(error)

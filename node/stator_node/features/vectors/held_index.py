@@ -75,12 +75,14 @@ class HeldIndex:
         for loaded in tuple(self._ranges.values()):
             loaded.close()
 
-    async def search(self, search: Search) -> Callable[[], bytes]:
+    async def search(self, search: Search, *, has_peers: bool = False) -> Callable[[], bytes]:
         """What reads its results from the store. Call it only while this is not closed.
 
+        `has_peers`: another replica may be asked, so it waits only at the beginning of a loading.
         Both raise DynamoDBError, Damaged and StorageFailed.
         """
-        loaded = await self._loaded(search.start if self._is_hashed else self.hashes.start)
+        start = search.start if self._is_hashed else self.hashes.start
+        loaded = await self._loaded(start, has_peers=has_peers)
         from stator_node.features.vectors.arrays import parts
 
         held = loaded.parts()
@@ -127,14 +129,15 @@ class HeldIndex:
                 break
         return scored
 
-    async def _loaded(self, start: int) -> LoadedRange:
+    async def _loaded(self, start: int, *, has_peers: bool) -> LoadedRange:
         if self._too_large_until.get(start, 0) > self._memory.clock.monotonic():
             raise self._too_large()
         loaded = self._range_at(start)
         self._memory.searched(loaded)
         if not loaded.settled.is_set():
+            waited = loaded.searched_at - loaded.began_at if has_peers else 0
             with suppress(TimeoutError):
-                async with asyncio.timeout(LOADING_SECONDS):
+                async with asyncio.timeout(LOADING_SECONDS - waited):
                     await loaded.settled.wait()
         self._check_open(loaded)
         return loaded

@@ -45,7 +45,8 @@ class HostedIndexes:
         self._memory = VectorMemory(bytes_max, role.folder, node.host.clock)
         self._held: dict[int, Held] = {}  # by partition
         self._tasks = Tasks()
-        self._has_strays = self._memory.files.exist()
+        # Whose saved graphs were left at the last look. None: there may be any.
+        self._kept: list[Hashes] | None = None if self._memory.files.exist() else []
         self._look: asyncio.TimerHandle | None = None
         self._is_closed = False
         self._tell_others, node.host.on_changed = node.host.on_changed, self._changed
@@ -78,7 +79,7 @@ class HostedIndexes:
         table = hosted.state.table
         try:
             if not held.is_closed:
-                read = await held.search(search)
+                read = await held.search(search, has_peers=True)
                 if self._holding(hosted, search) is held:
                     return read()
         except (LimitExceededException, ServiceUnavailable, ThrottlingException) as error:
@@ -91,7 +92,8 @@ class HostedIndexes:
     def _changed(self, hosted: HostedPartition) -> None:
         self._tell_others(hosted)
         known = self._held.get(hosted.partition_id)
-        index = None if self._is_closed else _vector_index(hosted)
+        is_away = self._is_closed or hosted.rebuilding or hosted.stopped
+        index = None if is_away else _vector_index(hosted)
         if index is None or hosted.state is None:
             if known is not None:
                 self._release(known)
@@ -130,19 +132,20 @@ class HostedIndexes:
     def _release(self, held: Held) -> None:
         del self._held[held.hosted.partition_id], held.hosted.on_stored[FEATURE]
         held.index.close()
-        self._has_strays = True
 
     def _look_soon(self) -> None:
-        if self._look is None and (self._held or self._has_strays):
+        if self._look is None and (self._held or self._kept != []):
             self._look = self._host.loop.call_later(LOOK_SECONDS, self._release_gone)
 
     def _release_gone(self) -> None:
         self._look = None
         for held in [each for each in self._held.values() if not self._is_current(each)]:
             self._release(held)
-        if self._has_strays:
-            self._has_strays = False
-            self._memory.keep_files([each.index.hashes for each in self._held.values()])
+        # Also of a replica that waits for its key or for a snapshot: it will want its graph.
+        kept = [it for each in self._host.partitions.values() if (it := _hashes(each))]
+        if kept != self._kept:
+            self._kept = kept
+            self._memory.keep_files(kept)
         self._look_soon()
 
     def _close(self) -> None:
@@ -155,10 +158,18 @@ class HostedIndexes:
         self._memory.threads.close()
 
 
+def _hashes(hosted: HostedPartition) -> Hashes | None:
+    index = _vector_index(hosted)
+    if index is None or hosted.state is None:
+        return None
+    held = hosted.state.descriptor.range
+    return Hashes(index.identifier, held.start, held.end)
+
+
 def _vector_index(hosted: HostedPartition) -> Index | None:
-    """The one whose entries a replica has whole."""
+    """The one whose entries a replica has."""
     state = hosted.state
-    if state is None or hosted.rebuilding or hosted.stopped:
+    if state is None:
         return None
     identifier = state.descriptor.table_identifier
     return next((it for it in state.table.vector_indexes if it.identifier == identifier), None)

@@ -9,11 +9,13 @@ from types import SimpleNamespace
 import orjson
 import pytest
 
-from stator_core.errors import LimitExceededException, ServiceUnavailable
+from stator_core.errors import LimitExceededException, ServiceUnavailable, ValidationException
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.feeds.index_feeder import Feed
 from stator_node.features.vectors import feature, loaded_range, threads
 from stator_node.features.vectors.arrays import parts
+from stator_node.features.vectors.graph_files import GraphFiles
 from stator_node.features.vectors.searches import Searches, in_partitions
 from stator_node.pending import wait
 from support import small_cluster, virtual_hosts
@@ -183,6 +185,113 @@ def test_a_client_hears_that_no_replica_has_the_memory(monkeypatch):
             await cluster.begin()
             with pytest.raises(LimitExceededException, match="index all does not fit"):
                 await cluster.search(index="all")
+
+    virtual_hosts.run(main())
+
+
+def never_loaded(monkeypatch, pods):
+    """Their replicas stay at the beginning of their loading."""
+    load, stores = loaded_range.LoadedRange._load, [each.store for each in pods]
+    stalled = lambda loaded, store: (
+        asyncio.Event().wait() if store in stores else load(loaded, store)
+    )
+    monkeypatch.setattr(loaded_range.LoadedRange, "_load", stalled)
+
+
+@pytest.mark.parametrize("unable", [1, 2])
+def test_others_answer_at_once_for_replicas_that_load_for_long(monkeypatch, unable):
+    async def main():
+        async with Things() as cluster:
+            never_loaded(monkeypatch, cluster.pods[:unable])
+            await cluster.begin()
+            now = asyncio.get_running_loop().time
+            for _ in range(30):  # More than may ask a second replica.
+                began_at = now()
+                assert len(await cluster.search(index="all")) == 10
+                assert now() - began_at < 0.5
+
+    virtual_hosts.run(main())
+
+
+@pytest.mark.parametrize("where", [None, {"tenant": {"S": "a"}}])
+def test_a_client_hears_that_all_replicas_are_loading(monkeypatch, where):
+    async def main():
+        async with Things() as cluster:
+            never_loaded(monkeypatch, cluster.pods)
+            await cluster.begin()
+            with pytest.raises(ServiceUnavailable, match="is being loaded into memory"):
+                await cluster.search(index="by-tenant" if where else "all", where=where)
+
+    virtual_hosts.run(main())
+
+
+def test_the_one_replica_that_has_the_memory_answers(monkeypatch):
+    allowances = iter([10_000, 10_000, 1 << 30])
+    monkeypatch.setattr(feature, "vector_allowance", lambda _: next(allowances))
+
+    async def main():
+        async with Things() as cluster:
+            await cluster.begin()
+            await cluster.check()
+
+    virtual_hosts.run(main())
+
+
+def test_a_new_index_is_not_searched_until_it_has_old_items_and_those_written_meanwhile(
+    monkeypatch,
+):
+    fill, slices = Feed._fill, []
+
+    async def fill_some(feed):
+        slices.append(feed)
+        return (len(slices) <= 3 or may_end) and await fill(feed)
+
+    async def main():
+        nonlocal may_end
+        async with Things() as cluster:
+            await cluster.begin()
+            monkeypatch.setattr(Feed, "_fill", fill_some)
+            update = {"Create": vector_index("late", 4, "EUCLIDEAN")}
+            await cluster.execute("UpdateTable", TableName="Music", VectorIndexUpdates=[update])
+            late = lambda: cluster.catalog.tables["Music"].index("late")
+            await cluster.until(lambda: late().backfilling)
+            await cluster.churn(seed=2)
+            with pytest.raises(ValidationException, match="Cannot search backfilling vector index"):
+                await cluster.search(index="late")
+            may_end = True
+            await cluster.churn(seed=3)
+            await cluster.until(lambda: late().status == "ACTIVE")
+            await asyncio.sleep(1)
+            found = await cluster.search(index="late", top_k=100)
+            assert found == nearest_by_hand("EUCLIDEAN", cluster.vectors, QUERY, 100)
+
+    may_end = False
+    virtual_hosts.run(main())
+
+
+def test_saved_graphs_are_kept_while_the_key_is_away_and_go_with_their_index(monkeypatch):
+    kept = {}
+    monkeypatch.setattr(GraphFiles, "exist", lambda _: True)
+    monkeypatch.setattr(GraphFiles, "keep_only", lambda files, held: kept.update({files: held}))
+
+    async def main():
+        async with Things() as cluster:
+            await cluster.begin()
+            pod, before = cluster.pods[0], set(next(iter(kept.values())))
+            await pod.kill()
+            kept.clear()
+            identifiers = {each.identifier for each in before}
+            pod.keys = SimpleNamespace(is_locked=identifiers.__contains__, refusal=lambda _: None)
+            await pod.start()
+            await asyncio.sleep(3)
+            ((files, held),) = kept.items()
+            assert (set(held), len(before)) == (before, 2)
+
+            identifiers.clear()
+            pod.keys.on_changed()
+            await cluster.execute("DeleteTable", TableName="Music")
+            await asyncio.sleep(10)
+            assert kept[files] == []
 
     virtual_hosts.run(main())
 
