@@ -14,7 +14,7 @@ from stator_core.model.values.item import AttributeValue, Item
 from stator_core.model.values.vector import packed
 
 # The columns of `Row.facts`. The digests of the SearchSchema's values follow, in its order.
-KEY, FINGERPRINT, PLACE, SCHEMA = range(4)
+KEY, FINGERPRINT, PLACE, VECTOR, SCHEMA = range(5)
 _ABSENT: Final = 0
 
 
@@ -31,8 +31,9 @@ def entry_of(key: bytes, stored: bytes) -> Item:
 
 def row_of(definition: VectorDefinition, key: bytes, entry: Item) -> Row:
     digests = [digest(entry.get(each.name)) for each in definition.schema]
-    facts = key_digest(key), fingerprint(definition, key, entry), hash_of(key), *digests
-    return Row(facts, packed(entry[definition.attribute]["S"]))
+    vector = packed(entry[definition.attribute]["S"])
+    facts = key_digest(key), fingerprint(definition, key, entry), hash_of(key)
+    return Row((*facts, xxh3_64_intdigest(vector), *digests), vector)
 
 
 def fingerprint(definition: VectorDefinition, key: bytes, entry: Item) -> int:

@@ -15,6 +15,7 @@ from stator_core.model.tables.table import KeyAttribute, VectorDefinition
 from stator_core.model.values.vector import packed
 from stator_node.features.vectors import rows
 from stator_node.features.vectors.arrays import links, merging, parts
+from stator_node.features.vectors.arrays.graph import Graph
 from support.vectors import nearest_by_hand, random_vectors
 
 DISTANCES = ("COSINE", "DOT_PRODUCT", "EUCLIDEAN")
@@ -117,6 +118,16 @@ def test_single_writes_leave_few_parts():
         assert len(index.parts) <= 12
 
 
+@pytest.mark.parametrize("left", [0, 5])
+def test_the_memory_of_deleted_rows_is_given_back(left):
+    index = Index(vectors=random_vectors(FEW, 8, seed=1))
+    index.write(dict.fromkeys(list(index.vectors)[left:]))
+    if some := merging.to_join(index.parts):
+        index.parts = merging.joined(some).as_now(index.parts)
+
+    assert (sum(map(len, index.parts)), merging.to_join(index.parts)) == (left, [])
+
+
 @pytest.mark.parametrize("distance", DISTANCES)
 def test_a_graph_finds_the_nearest_of_all_of_a_colour_and_of_some_hashes(distance):
     index = Index(distance, random_vectors(900, 8, seed=1))
@@ -167,6 +178,24 @@ def test_saved_links_spare_the_build_of_all_that_is_still_there(distance):
     assert after.recall() >= 0.96
 
 
+def test_a_build_never_moves_its_vectors_which_would_need_their_memory_once_more(monkeypatch):
+    places, add = set(), Graph.add
+
+    def noting(graph, vectors, some, run_step):
+        for row in some:
+            add(graph, vectors, np.array([row]), run_step)
+            places.add(graph.vectors().ctypes.data)
+
+    monkeypatch.setattr(Graph, "add", noting)
+    index, saved = Index(), None
+    for seed in (1, 2, 3):  # a new graph, one that grows, and a saved one that grows
+        index.write(random_vectors(100 * seed**2, 8, seed))
+        places.clear()
+        assert (index.build(saved), len(places)) == (100 * seed**2, 1)
+        if seed == 2:
+            index, saved = Index(vectors=index.vectors), index.saved()
+
+
 def test_links_of_other_vectors_are_not_used():
     before, after = (Index(vectors=random_vectors(100, 8, seed)) for seed in (1, 2))
     before.build()
@@ -184,6 +213,39 @@ def test_equal_zero_and_huge_vectors_do_not_keep_others_from_being_found(distanc
         found, _ = index.search(query, 100)
         assert len(found) == 100
         assert np.isfinite([each.score for each in found]).all()
+
+
+def scores(index, query, count, **more):
+    return [each.score for each in index.search(query, count, **more)[0]]
+
+
+@pytest.mark.parametrize("distance", DISTANCES)
+def test_many_copies_of_a_vector_hide_no_other_and_are_all_found(distance):
+    others = random_vectors(600, 32, seed=1)
+    copied = list(others.values())[:4]
+    copies = {f"copy-{number}": copied[number % 4] for number in range(800)}
+    mixed = sorted((others | copies).items(), key=lambda each: key_of(each[0]))
+    index, of_colour = (
+        Index(distance, dict(mixed[:900]), 32),
+        [(rows.SCHEMA, rows.digest({"N": "1"}))],
+    )
+
+    def check():
+        exact = Index(distance, index.vectors, 32)
+        for more in ({}, {"digests": of_colour}):
+            for query in [*list(others.values())[::15], copied[1], copied[2]]:
+                expected = pytest.approx(scores(exact, query, 3, **more), abs=1e-5)
+                assert scores(index, query, 3, **more) == expected
+
+    index.build()
+    index.write(dict(mixed[900:]))
+    index.build()
+    check()
+    index.write(dict.fromkeys([name for name, each in mixed if each in copied][:100]))
+    check()
+    index, saved = Index(distance, index.vectors, 32), index.saved()
+    assert index.build(saved) <= len(copied)
+    check()
 
 
 TWO_NODES = links.Links(

@@ -3,11 +3,15 @@
 FAISS releases the interpreter while it works. It cannot add beside a search, and cannot remove. So
 a graph grows in a copy, and a search is told which nodes count. For COSINE it holds the vectors at
 length one.
+
+Of equal vectors only the first has links: many would link only each other, and hold every search
+that meets them. The others are its *copies*, and are found with it.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from dataclasses import replace
 from functools import lru_cache, partial
 from typing import Any, Final
 
@@ -27,21 +31,27 @@ RunStep = Callable[[Callable[[], None]], None]
 
 
 class Graph:
-    def __init__(self, definition: VectorDefinition, index: Any = None, lost: int = 0) -> None:
-        """Without an `index` of FAISS it is empty. `lost` is as `Links` has it."""
-        if index is None:
-            is_distance = definition.distance == "EUCLIDEAN"
-            metric = faiss.METRIC_L2 if is_distance else faiss.METRIC_INNER_PRODUCT
-            index = faiss.IndexHNSWFlat(definition.dimensions, WIDTH, metric)
-            index.hnsw.efConstruction = BUILD_BREADTH
+    def __init__(self, definition: VectorDefinition, nodes: int, lost: int = 0) -> None:
+        """Empty, with room for so many nodes. `lost` is as `Links` has it."""
+        is_distance = definition.distance == "EUCLIDEAN"
+        metric = faiss.METRIC_L2 if is_distance else faiss.METRIC_INNER_PRODUCT
+        index: Any = faiss.IndexHNSWFlat(definition.dimensions, WIDTH, metric)
+        index.hnsw.efConstruction = BUILD_BREADTH
+        # Else FAISS would move the vectors as they grow, and hold them twice meanwhile.
+        storage = faiss.downcast_index(index.storage)
+        storage.codes.resize(nodes * storage.code_size)
+        storage.codes.resize(0)
         self._definition = definition
         self._index = index
+        self._copies = self._originals = np.arange(0)  # pairs of nodes, ordered by the originals
         self.lost = lost
 
     @staticmethod
-    def of_links(definition: VectorDefinition, links: Links, vectors: Iterable[Vectors]) -> Graph:
-        """With a vector for each node, of which there is at least one."""
-        graph = Graph(definition, lost=links.lost)
+    def of_links(
+        definition: VectorDefinition, links: Links, vectors: Iterable[Vectors], nodes: int
+    ) -> Graph:
+        """With a vector for each of their nodes, of which there is at least one."""
+        graph = Graph(definition, nodes, links.lost)
         index, hnsw = graph._index, graph._index.hnsw
         for some in vectors:
             index.storage.add(graph._as_held(some))
@@ -53,10 +63,15 @@ class Graph:
         hnsw.entry_point, hnsw.max_level = int(links.levels.argmax()), int(links.levels.max()) - 1
         return graph
 
-    def links(self, fingerprints: NDArray[np.uint64]) -> Links:
+    def links(self, fingerprints: NDArray[np.uint64], alive: NDArray[np.bool_]) -> Links:
+        """Of the nodes that are alive and no copies."""
         hnsw = self._index.hnsw
         neighbours = faiss.vector_to_array(hnsw.neighbors).reshape(-1, WIDTH)
-        return Links(fingerprints, faiss.vector_to_array(hnsw.levels), neighbours, self.lost)
+        kept = alive.copy()
+        kept[self._copies] = False
+        links = Links(fingerprints, faiss.vector_to_array(hnsw.levels), neighbours, self.lost)
+        links = links.only(kept)
+        return replace(links, lost=links.lost - len(self._copies))
 
     def vectors(self) -> Vectors:
         """FAISS's own memory: keep the graph for as long as these are used."""
@@ -64,8 +79,11 @@ class Graph:
         elements: Vectors = faiss.rev_swig_ptr(storage.get_xb(), storage.ntotal * storage.d)
         return elements.reshape(-1, storage.d)
 
-    def copy(self) -> Graph:
-        return Graph(self._definition, faiss.clone_index(self._index), self.lost)
+    def copy(self, nodes: int) -> Graph:
+        graph = Graph(self._definition, nodes, self.lost)
+        graph._index.storage.add(self.vectors())
+        graph._index.hnsw, graph._index.ntotal = self._index.hnsw, self._index.ntotal
+        return graph
 
     def add(self, vectors: Vectors, rows: Numbers, run_step: RunStep) -> None:
         """Only while nobody searches it."""
@@ -77,13 +95,45 @@ class Graph:
         for at in range(0, len(rows), ADDED_AT_ONCE):
             run_step(partial(step, rows[at : at + ADDED_AT_ONCE]))
 
+    def add_unlinked(self, vectors: Vectors, rows: Numbers) -> None:
+        """Likewise. `note_copies` must follow."""
+        for at in range(0, len(rows), ADDED_AT_ONCE):
+            some = self._as_held(vectors[rows[at : at + ADDED_AT_ONCE]])
+            self._index.storage.add(some)
+            self._index.hnsw.prepare_level_tab(len(some), False)
+            self._index.ntotal += len(some)
+
+    def note_copies(self, originals: Numbers) -> None:
+        """For each node, the first that has its vector."""
+        copies = (originals != np.arange(len(originals))).nonzero()[0]
+        self._copies = copies[originals[copies].argsort(kind="stable")]
+        self._originals = originals[self._copies]
+
     def candidates(
         self, query: Vectors, count: int, breadth: int, selected: NDArray[np.bool_] | None
     ) -> Numbers:
-        """Up to `count` of the `selected` nodes; None selects all. `breadth` is efSearch.
+        """At least `count` of the `selected` nodes, or else none. None selects all.
 
-        The length of the query changes no order of products, so it is not scaled.
+        `breadth` is efSearch.
         """
+        copies, originals, wanted = self._copies, self._originals, selected
+        if selected is not None and len(copies):
+            is_selected, wanted = selected[copies], selected.copy()
+            copies, originals = copies[is_selected], originals[is_selected]
+            wanted[originals] = True
+        found = self._nearest(query, count, breadth, wanted)
+        if found[-1] < 0:
+            return found[:0]
+        if not len(copies):
+            return found
+        starts, ends = originals.searchsorted(found), originals.searchsorted(found, "right")
+        more = [copies[starts[it] : ends[it]][:count] for it in (starts < ends).nonzero()[0]]
+        return np.concatenate([found if selected is None else found[selected[found]], *more])
+
+    def _nearest(
+        self, query: Vectors, count: int, breadth: int, selected: NDArray[np.bool_] | None
+    ) -> Numbers:
+        """-1 for each that is missing. The query's length changes no order, so it is not scaled."""
         faiss.omp_set_num_threads(1)
         parameters = _parameters(breadth)
         if selected is not None:
@@ -96,7 +146,7 @@ class Graph:
         self._index.search_c(
             1, pointer(query), count, pointer(distances), pointer(found), parameters
         )
-        return found if found[-1] >= 0 else found[found >= 0]
+        return found
 
     def _as_held(self, vectors: Vectors) -> Vectors:
         return of_length_one(vectors) if self._definition.distance == "COSINE" else vectors

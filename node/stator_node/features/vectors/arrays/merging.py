@@ -11,13 +11,14 @@ from dataclasses import dataclass
 from typing import Final
 
 import numpy as np
+from numpy.typing import NDArray
 
 from stator_core.model.tables.table import VectorDefinition
 from stator_node.features.vectors.arrays.graph import ADDED_AT_ONCE, Graph, RunStep
 from stator_node.features.vectors.arrays.links import Links
 from stator_node.features.vectors.arrays.parts import Part, exact_rows
 from stator_node.features.vectors.arrays.scores import Numbers, Vectors
-from stator_node.features.vectors.rows import FINGERPRINT
+from stator_node.features.vectors.rows import FINGERPRINT, VECTOR
 
 PLAIN_PARTS_MAX: Final = 3  # without a graph
 WORN_SHARE: Final = 0.25  # of a graph's nodes, dead or lost: it is built anew
@@ -62,8 +63,8 @@ def to_join(parts: Sequence[Part]) -> list[Part]:
     while plain and (not chosen or plain[-1].alive_count <= 2 * rows):
         chosen.insert(0, plain.pop())
         rows += len(chosen[0])
-    wasted = [each for each in plain if 2 * each.alive_count < len(each)]
-    return wasted + chosen if wasted or len(chosen) > PLAIN_PARTS_MAX else []
+    some = [*filter(_is_half_dead, plain), *chosen]
+    return some if len(chosen) > PLAIN_PARTS_MAX or any(map(_is_half_dead, some)) else []
 
 
 def joined(parts: Sequence[Part]) -> Merged:
@@ -99,7 +100,8 @@ def with_graph(
 
     It grows from the graph that there is, or else from the `saved` links, unless those are worn.
     """
-    if sum(each.alive_count for each in parts) <= exact_rows(definition):
+    count = sum(each.alive_count for each in parts)
+    if count <= exact_rows(definition):
         return joined(parts)
     parts = sorted(parts, key=lambda each: each.graph is None)
     first, graph, kept = parts[0], None, np.arange(0)
@@ -110,22 +112,40 @@ def with_graph(
     alive = np.concatenate([each.alive for each in parts])
     starts = np.cumsum([0, *map(len, parts)])
     if first.graph is not None and not _is_worn(first):
-        graph, kept = first.graph.copy(), np.arange(len(first))
+        graph = first.graph.copy(len(first) + count - first.alive_count)
+        kept = np.arange(len(first))
     elif first.graph is None and (links := saved()) is not None:
         graph, kept = _restored(definition, parts, links)
-    graph = graph or Graph(definition)
+    graph = graph or Graph(definition, count)
     is_new = alive.copy()
     is_new[kept] = False
-    for part, start in zip(parts, starts, strict=False):
-        graph.add(part.vectors, is_new[start : start + len(part)].nonzero()[0], run_step)
     sources = np.append(kept, is_new.nonzero()[0])
+    is_copy = np.zeros(len(alive), bool)
+    is_copy[sources] = _originals(facts[sources, VECTOR]) != np.arange(len(sources))
+    is_linked, is_copy = is_new & ~is_copy, is_new & is_copy
+    for part, start in zip(parts, starts, strict=False):
+        graph.add(part.vectors, is_linked[start : start + len(part)].nonzero()[0], run_step)
+    for part, start in zip(parts, starts, strict=False):
+        graph.add_unlinked(part.vectors, is_copy[start : start + len(part)].nonzero()[0])
+    sources = np.concatenate([kept, is_linked.nonzero()[0], is_copy.nonzero()[0]])
+    graph.note_copies(_originals(facts[sources, VECTOR]))
     part = Part.of(keys[sources], facts[sources], graph.vectors(), graph, alive[sources])
-    return Merged(parts, part, sources, len(sources) - len(kept))
+    return Merged(parts, part, sources, int(is_linked.sum()))
 
 
 def links_of(part: Part) -> Links:
     assert part.graph is not None
-    return part.graph.links(part.facts[:, FINGERPRINT]).only(part.alive)
+    return part.graph.links(part.facts[:, FINGERPRINT], part.alive)
+
+
+def _originals(digests: NDArray[np.uint64]) -> Numbers:
+    """For each, where the first that is equal stands."""
+    _, firsts, which = np.unique(digests, return_index=True, return_inverse=True)
+    return firsts[which]
+
+
+def _is_half_dead(part: Part) -> bool:
+    return 2 * part.alive_count < len(part)
 
 
 def _is_worn(part: Part) -> bool:
@@ -158,4 +178,4 @@ def _restored(
     chunks = (
         vectors_of(kept[at : at + ADDED_AT_ONCE]) for at in range(0, len(kept), ADDED_AT_ONCE)
     )
-    return Graph.of_links(definition, links.only(is_kept), chunks), kept
+    return Graph.of_links(definition, links.only(is_kept), chunks, len(rows)), kept

@@ -165,6 +165,6 @@ def _rows_to_score(
         if breadth * ROWS_PER_BREADTH < part.alive_count:
             selected = None if part.alive_count == len(part) else part.alive
             rows = part.graph.candidates(query, wanted.top_k, breadth, selected)
-            if len(rows) == wanted.top_k:  # Else the selected lie far from the query.
+            if len(rows):  # Else the selected lie far from the query.
                 return rows, breadth
     return part.alive.nonzero()[0], 0
