@@ -16,7 +16,7 @@ from typing import Any
 import orjson
 from google.protobuf.message import DecodeError
 
-from fuzz import dax, policies, seeds, statements
+from fuzz import dax, policies, seeds, statements, vectors
 from fuzz.mutation import mutate
 from fuzz.world import ACCOUNT, ITEMS, World, run
 from stator_core.errors import DynamoDBError, InternalServerError, ValidationException
@@ -365,10 +365,12 @@ TARGETS: dict[str, Target] = {
         stored_item,
         dax.dax_frames,
         dax.dax_requests,
+        vectors.search_request,
+        vectors.saved_links,
     )
 }
 # Targets whose input is JSON behind so many bytes: they are mutated as JSON.
-JSON_STARTS_AT = {"requests": 0, "members": 1}
+JSON_STARTS_AT = {"requests": 0, "members": 1, "search_request": 0}
 
 
 def mutated(target: str, data: bytes, random: Random) -> bytes:
@@ -433,5 +435,7 @@ SEEDS: dict[str, list[bytes]] = {
     "stored_item": [b"\0" * 40],
     "dax_frames": [b"\0" + each for each in dax.REQUESTS],
     "dax_requests": dax.REQUESTS,
+    "search_request": vectors.SEARCHES,
+    "saved_links": vectors.SAVED,
 }
 assert SEEDS.keys() == TARGETS.keys()

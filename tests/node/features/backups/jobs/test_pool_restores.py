@@ -5,12 +5,15 @@ import secrets
 
 import pytest
 
+from stator_core.model.keys import keys
 from stator_node.engine.storage.pool_key import PoolKey
 from stator_node.features.encryption.key_source import KeyUnknown
 from stator_node.features.encryption.table_keys import TableKeys
+from stator_node.features.vectors.rows import entry_of
 from support.archived_pool import ArchivedPool, in_virtual_time
 from support.memory_store import at_once
 from support.one_node import item
+from support.vectors import vector, vector_index
 
 
 async def lost_pool(old_key=None, **options):
@@ -50,6 +53,21 @@ async def test_a_transaction_of_which_one_table_is_archived_is_in_neither():
     await pool.restore("Alone", UseLatestRestorableTime=True, **source)
     await pool.ended()
     assert "torn" in await pool.keys("Alone")
+
+
+@in_virtual_time
+async def test_a_vector_index_comes_back_with_its_entries():
+    old = await ArchivedPool().make("Ann", VectorIndexes=[vector_index(hash_="sk")])
+    await old.call("PutItem", TableName="Ann", Item=item("near") | {"v": vector(1, 2, 3)})
+    pool = await old.lose()
+
+    assert (await pool.restore_all())["Status"] == "COMPLETED"
+    table = pool.tables["Ann"]
+    (had,), (has,) = old.tables["Ann"].vector_indexes, table.vector_indexes
+    assert (has.name, has.vector, has.status) == (had.name, had.vector, "ACTIVE")
+    ((start, end),) = keys.scan_bounds(table, has, 0, 1)
+    entries = [entry_of(*each) for each in pool.process.store.cursor("items", start, end)]
+    assert entries == [item("near", v="1,2,3")]
 
 
 @in_virtual_time
