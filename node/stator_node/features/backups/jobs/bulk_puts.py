@@ -22,7 +22,7 @@ from stator_node.engine.object_store.bucket import StoreFailed
 from stator_node.features.backups.jobs import transfers
 from stator_node.features.backups.jobs.bulk_run import BulkRun, shares_of, total_of
 from stator_node.features.backups.jobs.context import BackupContext, Members, Operation
-from stator_node.features.backups.jobs.jobs import PASSING, Job, in_turn
+from stator_node.features.backups.jobs.jobs import FOR_TURN, PASSING, Job, in_turn
 from stator_node.features.backups.jobs.transfers import TransferFailed
 from stator_node.interfaces import Caller
 
@@ -142,6 +142,9 @@ class BulkPuts:
         if table is None or table.table_id != table_id or table.status == "DELETING":
             why = f"Table {name} was deleted during the bulk operation"
             raise TransferFailed("ResourceNotFoundException", why)
+        if table.strong is not None:  # Other replicas get its writes like any client's.
+            why = f"Table {name} became strongly consistent over Regions, and takes no bulk put"
+            raise TransferFailed("ValidationException", why)
         return table
 
 
@@ -170,6 +173,8 @@ def _described(job: Job) -> Members:
         shown |= CANCELLED
     elif shown.get("FailureCode") == "S3AccessDenied":
         shown["FailureMessage"] = f"Access Denied: {shown['FailureMessage']}"
+    elif status == "IN_PROGRESS" and job.waits_for == FOR_TURN:  # Under a rate, that may be days.
+        shown["FailureMessage"] = f"Waiting: {FOR_TURN}"
     if "objects" in job.facts or job.ended is not None:
         shown |= {"ProcessedItemCount": total["rows"], "FailedItemCount": total["errors"]}
     if "objects" in job.facts:

@@ -11,6 +11,7 @@ from support.bulk_putting import (
     SLOW,
     SOURCE,
     TABLE,
+    BulkPutting,
     boat,
     boats,
     counts,
@@ -19,9 +20,10 @@ from support.bulk_putting import (
     request,
     with_boats,
 )
-from support.one_node import ACCOUNT
+from support.memory_store import MemoryBucket
+from support.one_node import ACCOUNT, item
 from support.vectors import vector_index
-from support.virtual_regions import in_regions, linked, refusal
+from support.virtual_regions import in_regions, linked, make_strong, refusal, together
 
 
 def test_it_is_described_at_once_and_with_its_counts_at_the_end():
@@ -102,6 +104,55 @@ async def test_a_table_with_replicas_is_refused(west, east):
     await linked(west, east)
     said = await refusal(west.call("StartBulkPutItems", **request(TableName="Music")))
     assert said == "ValidationException: Bulk operations are not supported for tables with replicas"
+
+
+async def started_in(region, count):
+    await region.create()
+    region.node.object_store.buckets["files"] = MemoryBucket()
+    bulk = BulkPutting(region.node)
+    bulk.bucket.objects["in/a"] = lines(*({"Item": item(f"{n}")} for n in range(count)))
+    await bulk.start(TableName="Music", **SLOW)
+    return bulk
+
+
+@in_regions
+async def test_a_replica_that_is_added_meanwhile_gets_every_record(west, east):
+    bulk = await started_in(west, 4000)
+    await bulk.begun()
+    await west.change("Create", "east")
+    await together(west, east)
+    assert "EndTime" not in await bulk.shown()
+
+    assert counts(await bulk.ended()) == ("COMPLETED", 4000, 0)
+    await asyncio.sleep(5)
+    assert (await east.call("Scan", Select="COUNT"))["Count"] == 4000
+
+
+@in_regions
+async def test_a_table_that_becomes_strong_while_it_waits_fails_it(west, east, south):
+    bulk = await started_in(west, 5)
+    usual = bulk.bucket.before
+    fail_at(bulk.bucket, "list", StoreFailed)
+    await make_strong(west, east, south)
+    await together(west, east, south)
+    bulk.bucket.before = usual
+    done = await bulk.ended()
+
+    assert counts(done) == ("FAILED", 0, 0) and "strongly consistent" in done["FailureMessage"]
+
+
+def test_one_that_waits_for_two_others_says_so():
+    @with_boats
+    async def _(bulk):
+        bulk.bucket.objects["in/a"] = boats(range(600))
+        for name in ("second", "third"):
+            await bulk.create(TableName=name)
+        for name in ("boats", "second", "third"):
+            await bulk.start(TableName=name, **SLOW)
+        await asyncio.sleep(0.2)
+
+        assert (await bulk.shown())["FailureMessage"] == "Waiting: other jobs come first"
+        assert "FailureMessage" not in await bulk.ended()
 
 
 def test_a_vector_index_must_be_built_and_takes_no_acceleration():
