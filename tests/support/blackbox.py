@@ -230,12 +230,14 @@ class Connection:
             sent = dict(request.headers)
         return self.send("POST", "/", text, sent)
 
-    def surely(self, operation: str, body: Any) -> Answer:
+    def surely(self, operation: str, body: Any, **headers: str) -> Answer:
         """A call that is safe to repeat, repeated while it gets a 5xx: leaders may change."""
         deadline = time.monotonic() + SURELY_SECONDS
-        while (answer := self.call(operation, body)).status >= 500 and time.monotonic() < deadline:
+        while True:
+            answer = self.call(operation, body, **headers)
+            if answer.status < 500 or time.monotonic() >= deadline:
+                return answer
             time.sleep(0.1)
-        return answer
 
     def send(self, method: str, path: str, body: bytes, headers: dict[str, str]) -> Answer:
         """One request; a connection that the server has closed since is opened again once."""

@@ -15,6 +15,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 from support import blackbox
 from support.blackbox import Connection, Server, free_port, wait_for
+from support.linked_regions import signed_for
 
 # boto3 is to look nowhere else.
 ENVIRONMENT = {
@@ -47,13 +48,14 @@ def key(number):
 class Side:
     """A server, asked in the JSON of the wire."""
 
-    def __init__(self, url):
+    def __init__(self, url, region=None):
         self.url = url
+        self._headers = signed_for(region) if region else {}
 
     def call(self, operation, **body):
         connection = Connection(self.url)
         try:
-            answer = connection.surely(operation, body)
+            answer = connection.surely(operation, body, **self._headers)
         finally:
             connection.close()
         assert answer.error is None, answer.text

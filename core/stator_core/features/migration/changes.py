@@ -7,6 +7,7 @@ from typing import Any
 
 import orjson
 
+from stator_core.model.feeds.expiry import is_due, second_of
 from stator_core.model.values.item import Item
 from stator_core.model.values.number import canonical
 
@@ -51,8 +52,19 @@ def last_changes(records: Iterable[Record], names: Sequence[str]) -> tuple[Chang
     return changes, unknown
 
 
-def is_by_client(record: Record) -> bool:
-    """Time to live goes on deleting when all writers have stopped."""
+def has_expired(item: Item | None, expiry: str | None, now: float) -> bool:
+    """`expiry` is the attribute of time to live. A time such as 0 is too long ago to count."""
+    return expiry is not None and is_due(second_of(item, expiry), now)
+
+
+def is_by_client(record: Record, expiry: str | None, now: float) -> bool:
+    """Time to live goes on deleting when all writers have stopped.
+
+    Only the Region that deleted marks its record, so in a replica the old image must tell.
+    """
+    old = record["dynamodb"].get("OldImage")
+    if record["eventName"] == "REMOVE" and has_expired(old, expiry, now):
+        return False
     identity = record.get("userIdentity") or {}
     return identity.get("Type", identity.get("type")) != "Service"
 

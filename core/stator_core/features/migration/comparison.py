@@ -17,7 +17,7 @@ import orjson
 from xxhash import xxh3_64_intdigest, xxh3_128_intdigest
 
 from stator_core.errors import DynamoDBError
-from stator_core.features.migration.changes import Key, shown
+from stator_core.features.migration.changes import Key, has_expired, shown
 from stator_core.model.values.item import Item, validate_item
 
 BUCKETS: Final = 1 << 20  # 8 MB
@@ -81,8 +81,7 @@ def finding(
         return None
     if source is not None and target is not None:
         return None if digest(source) == digest(target) else Finding.DIFFERENT
-    expires = (source or target or {}).get(expiry or "", {}).get("N")
-    if expires is not None and float(expires) <= now:
+    if has_expired(source or target, expiry, now):
         return None
     return Finding.MISSING if target is None else Finding.EXTRA
 

@@ -58,10 +58,24 @@ def creation(source: Description, name: str, tags: list[dict[str, str]]) -> dict
 
 
 def not_copied(source: Description) -> str:
-    regions = ", ".join(each["RegionName"] for each in source.get("Replicas", ()))
+    regions = ", ".join(other_regions(source))
     replicas = f", the replicas in {regions}" if regions else ""
     key = ", the KMS key" if source.get("SSEDescription", {}).get("KMSMasterKeyArn") else ""
     return f"not copied: {_NEVER_COPIED}{replicas}{key}"
+
+
+def other_regions(table: Description) -> list[str]:
+    regions = (each["RegionName"] for each in table.get("Replicas", ()))
+    return [each for each in regions if each != _region(table)]
+
+
+def are_replicas(one: Description, other: Description) -> bool:
+    """Of one global table, as far as descriptions tell."""
+    return (
+        one["TableArn"].split(":")[4:] == other["TableArn"].split(":")[4:]
+        and _region(one) in other_regions(other)
+        and _region(other) in other_regions(one)
+    )
 
 
 def key_names(table: Description) -> tuple[str, ...]:
@@ -108,6 +122,10 @@ def read_units(table: Description) -> float:
         return float(cap)
     warm = table.get("WarmThroughput", {}).get("ReadUnitsPerSecond")
     return float(warm or ON_DEMAND_WARM_READ_UNITS)
+
+
+def _region(table: Description) -> str:
+    return "".join(table.get("TableArn", "").split(":")[3:4])
 
 
 def _is_provisioned(table: Description) -> bool:

@@ -17,7 +17,9 @@ from stator_core.limits import STREAM_RETENTION_SECONDS
 
 MARGIN_SECONDS: Final = 300  # A record's time is approximate, and clocks differ.
 KEPT_SECONDS: Final = STREAM_RETENTION_SECONDS - 2 * MARGIN_SECONDS  # surely still in the stream
-EMPTY_PAGES_MAX: Final = 100
+DENSE_SECONDS: Final = 100  # An empty page is taken to pass one of these,
+EMPTY_PAGE_SECONDS: Final = 10  # and so many of a longer time without writes.
+OPEN_SECONDS_MAX: Final = 4 * 3600  # Then DynamoDB closes a shard.
 TRIMMED: Final = (
     "the source's stream keeps changes for 24 hours, and some were trimmed before they were read. "
     + BEGIN_AGAIN
@@ -54,12 +56,16 @@ def with_listing(
     new = {name: each for name, each in listed.items() if name not in known}
     if not shards:
         for name, each in new.items():
-            is_closed = "EndingSequenceNumber" in each.get("SequenceNumberRange", {})
-            known[name] = Shard(each.get("ParentShardId"), since, is_old=is_closed)
+            known[name] = Shard(each.get("ParentShardId"), since, is_old=is_closed(each))
         return known
     while found := [n for n, each in new.items() if each.get("ParentShardId") in (None, *known)]:
         known |= {name: Shard(new.pop(name).get("ParentShardId"), since) for name in found}
     return known
+
+
+def is_closed(listed: Mapping[str, Any]) -> bool:
+    """Such a shard has an end, so no number of empty pages stands for that."""
+    return "EndingSequenceNumber" in listed.get("SequenceNumberRange", {})
 
 
 def readable(shards: Shards) -> dict[str, Shard]:
@@ -141,7 +147,8 @@ def empty_pages_needed(seconds_behind: float) -> int:
 
     DynamoDB also gives empty pages in the middle, where the iterator passes a time without writes.
     """
-    return min(1 + int(max(seconds_behind, 0)), EMPTY_PAGES_MAX)
+    seconds = int(min(max(seconds_behind, 0), OPEN_SECONDS_MAX))
+    return max(min(1 + seconds, DENSE_SECONDS), seconds // EMPTY_PAGE_SECONDS)
 
 
 def _time(record: Record) -> float:

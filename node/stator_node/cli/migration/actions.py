@@ -16,7 +16,7 @@ from typing import Any, Final
 
 import orjson
 
-from stator_core.features.migration.failure import MigrationFailed, NeedsDecision
+from stator_core.features.migration.failure import BEGIN_AGAIN, MigrationFailed, NeedsDecision
 from stator_core.features.migration.progress import Progress, State
 from stator_node.features.migration import preparing, running
 from stator_node.features.migration.comparing import Comparison
@@ -62,7 +62,8 @@ def run(settings: MigrateSettings) -> int:
 def _run(settings: MigrateSettings, stop: Stop) -> None:
     source, target = (_endpoint(side, settings, stop) for side in ("source", "target"))
     migrations = running.run(source, target, settings, _say)
-    _say_finished({each.names.target: each.progress for each in migrations if each.progress})
+    finished = {each.names.target: each.progress for each in migrations if each.progress}
+    _say_finished(finished, [each.names.target for each in migrations if each.was_finished])
 
 
 def _status(settings: MigrateSettings, stop: Stop) -> None:
@@ -96,6 +97,7 @@ def _finish(settings: MigrateSettings, stop: Stop) -> None:
     for name, item in items.items():
         if item.read().progress() is None:
             raise MigrationFailed(f"{name}: the target knows no migration into it")
+    earlier = [name for name, item in items.items() if _is_finished(item.read())]
     began = reported_at = time.monotonic()
     with suppress(Stopped):
         while (left := _unfinished(items)) and time.monotonic() - began < settings.wait_seconds:
@@ -114,7 +116,8 @@ def _finish(settings: MigrateSettings, stop: Stop) -> None:
             advice += f" No longer followed, for they are finished: {', '.join(finished)}"
         reports = (f"{name}: {_report(entry, target)}" for name, entry in left.items())
         raise MigrationFailed("\n".join((advice, *reports)))
-    _say_finished({name: done for name, item in items.items() if (done := item.read().progress())})
+    ended = {name: done for name, item in items.items() if (done := item.read().progress())}
+    _say_finished(ended, earlier)
 
 
 def _compare(settings: MigrateSettings, stop: Stop) -> None:
@@ -181,10 +184,17 @@ def _report(entry: Entry, target: Endpoint) -> str:
     return f"no run is at work; the last said {ago:.0f} s ago: {entry.report}"
 
 
-def _say_finished(finished: dict[str, Progress]) -> None:
+def _say_finished(finished: dict[str, Progress], earlier: list[str]) -> None:
+    """`earlier`: those that were finished before this command. Nobody has watched them since."""
     for name, progress in finished.items():
         for line in (progress.line(0), *(f"warning: {note}" for note in progress.notes)):
             _say(name, line)
+    if earlier:
+        raise NeedsDecision(
+            f"finished earlier, and no longer followed: {', '.join(earlier)}. What was written to "
+            "the source since is not at the target: `stator migrate compare` tells. "
+            f"{BEGIN_AGAIN}, but not if the writers are at the target already"
+        )
     announce(SAFE)
 
 

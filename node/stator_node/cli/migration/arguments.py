@@ -10,7 +10,7 @@ from typing import Any, Final
 
 from stator_core.requests.members.constraints import is_table_name
 from stator_node.cli.options import endpoint_of
-from stator_node.features.migration.settings import Address, MigrateSettings, Names
+from stator_node.features.migration.settings import PROGRESS_TABLE, Address, MigrateSettings, Names
 
 WORKERS_MAX: Final = 256
 _ACTIONS: Final = {
@@ -53,6 +53,8 @@ def settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> Mig
         given[side] = Address(*(given.pop(f"{side}_{name}", None) for name in Address._fields))
     if len({each.target for each in tables}) < len(tables):
         parser.error("a table of the target is named twice")
+    if any(each.target == PROGRESS_TABLE for each in tables):
+        parser.error(f"the target's table {PROGRESS_TABLE} holds the progress: leave it out")
     if "export" in given and len(tables) > 1:
         parser.error("--export is of one table")
     if "export_endpoint_url" in given and not given.get("export", "").startswith("s3://"):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import random
+import re
 import threading
 import time
 from collections.abc import Callable, Iterator
@@ -19,7 +20,12 @@ from botocore.config import Config
 from stator_core.features.migration.definition import Description
 from stator_core.features.migration.failure import MigrationFailed
 from stator_node.clock import SystemClock
-from stator_node.features.migration.json_client import ANSWER_SECONDS, CONNECT_SECONDS, JsonClient
+from stator_node.features.migration.json_client import (
+    ANSWER_SECONDS,
+    CONNECT_SECONDS,
+    JsonClient,
+    UnsendableKey,
+)
 from stator_node.features.migration.settings import Address
 
 T = TypeVar("T")
@@ -51,6 +57,8 @@ _PASSING: Final = (
     exceptions.HTTPClientError,
     exceptions.IncompleteReadError,
 )
+# For a wrong signature, AWS goes on to quote the signed headers, and so the session token.
+_SIGNED: Final = re.compile(r"\s*(?:The Canonical String|x-amz-security-token)", re.IGNORECASE)
 _RENEW: Final = "Renew them and run the same command again; the progress is kept"
 
 
@@ -191,13 +199,15 @@ class Endpoint:
         code, message = (error.response["Error"].get(each, "") for each in ("Code", "Message"))
         if code in _THROTTLES or (code == "LimitExceededException" and operation in _STREAMS):
             return None
-        said = f"{code}: {message}"
+        said = f"{code}: {_SIGNED.split(message)[0]}"
         if error.response["ResponseMetadata"].get("HTTPStatusCode", 0) >= 500:
             return said
         if code in _BAD_CREDENTIALS:
             raise MigrationFailed(
                 f"the {self.side}'s credentials have ended or are wrong ({said}). {_RENEW}"
             )
+        if code == "UnknownOperationException" and operation in _STREAMS:
+            said += ". If its streams have a host of their own, give --source-streams-endpoint-url"
         raise Refused(f"the {self.side} refuses {operation}: {said}", code)
 
     @contextmanager
@@ -210,6 +220,11 @@ class Endpoint:
             raise MigrationFailed(
                 f"boto3 finds no credentials for the {self.side}: give --{self.side}-profile, "
                 "or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
+            ) from None
+        except UnsendableKey:
+            raise MigrationFailed(
+                f"the {self.side}'s access key or session token has a line end, or another "
+                "character that none has"
             ) from None
         except exceptions.BotoCoreError as error:
             raise MigrationFailed(f"the {self.side} cannot be asked: {error}") from None

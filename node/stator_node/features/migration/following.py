@@ -15,6 +15,7 @@ from stator_core.features.migration.changes import Key, Record
 from stator_core.features.migration.failure import BEGIN_AGAIN, NeedsDecision
 from stator_core.features.migration.progress import Progress
 from stator_core.features.migration.shards import Shard
+from stator_node.features.migration import tables
 from stator_node.features.migration.endpoint import Refused
 from stator_node.features.migration.items import Reader, Writer
 
@@ -47,7 +48,16 @@ class Follower:
         self._on_written = on_written
         self._iterators: dict[str, _Iterator] = {}
         self._listed_at = -LISTING_SECONDS
+        self._closed: set[str] = set()
+        self._begun_after: dict[str, float] = {}  # of each listed shard, by the source's clock
+        self._unlisted_after = 0.0  # likewise, of those that are not listed yet
+        self._expiry = tables.expiry_attribute(source.endpoint, source.name)
         self._lock = threading.Lock()
+
+    @property
+    def has_closed_shard_to_read(self) -> bool:
+        known = self._progress.shards
+        return any(not known[name].has_ended for name in self._closed if name in known)
 
     def follow(self, seconds: float) -> None:
         """Until the changes that the stream has now are at the target, or the time is up."""
@@ -75,10 +85,16 @@ class Follower:
             raise NeedsDecision(
                 f"the source's stream was switched off, so changes are unknown. {BEGIN_AGAIN}"
             )
-        listing, now = self._listing(), self._endpoint.now()
+        now, listing = self._endpoint.now(), self._listing()
         progress.shards = shards.with_listing(progress.shards, listing, progress.since, now)
-        self._listed_at = time.monotonic()
-        if shards.without_children(progress.shards):
+        self._closed = {each["ShardId"] for each in listing if shards.is_closed(each)}
+        self._begun_after = {
+            name: self._begun_after.get(name, self._unlisted_after) for name in progress.shards
+        }
+        self._listed_at, self._unlisted_after = time.monotonic(), now
+        if not progress.shards:
+            self._endpoint.note_trouble("has not listed a shard of the stream yet", 1)
+        elif shards.without_children(progress.shards):
             self._endpoint.note_trouble("has not listed the children of a closed shard yet", 1)
 
     def _listing(self) -> list[dict[str, Any]]:
@@ -87,6 +103,7 @@ class Follower:
         while True:
             page = self._endpoint.call("DescribeStream", request)["StreamDescription"]
             listing += page["Shards"]
+            self._unlisted_after = self._unlisted_after or page["CreationRequestDateTime"]
             if not page.get("LastEvaluatedShardId"):
                 return listing
             request["ExclusiveStartShardId"] = page["LastEvaluatedShardId"]
@@ -124,12 +141,15 @@ class Follower:
             progress.shards[name], page["Records"], progress.since, asked_at
         )
         self._apply(records)
+        needed = shards.empty_pages_needed(asked_at - iterator.at)
         if not (text := page.get("NextShardIterator")):
             shard = replace(shard, has_ended=True)
         elif page["Records"]:
             self._iterators[name] = _Iterator(text, shard.sequence_time)
-        elif iterator.empty_pages + 1 < shards.empty_pages_needed(asked_at - iterator.at):
+        elif name in self._closed or iterator.empty_pages + 1 < needed:
             self._iterators[name] = _Iterator(text, iterator.at, iterator.empty_pages + 1)
+            if iterator.empty_pages > shards.DENSE_SECONDS:
+                self._endpoint.note_trouble("gives empty pages for a time without writes", 1)
         else:
             self._iterators[name] = _Iterator(text, asked_at)
             shard = replace(shard, read_until=max(shard.read_until, asked_at))
@@ -144,8 +164,10 @@ class Follower:
             request["ShardIteratorType"] = "AFTER_SEQUENCE_NUMBER"
             request["SequenceNumber"] = shard.sequence
         text = self._endpoint.call("GetShardIterator", request)["ShardIterator"]
-        shards.check_kept(shard.read_until, self._endpoint.now())  # The call may have waited.
-        return _Iterator(text)
+        now = self._endpoint.now()
+        shards.check_kept(shard.read_until, now)  # The call may have waited.
+        at = max(shard.sequence_time, self._begun_after[name])
+        return _Iterator(text, min(at, now - shards.DENSE_SECONDS))  # A shard may be listed late.
 
     def _apply(self, records: list[Record]) -> None:
         if not records:
@@ -154,7 +176,8 @@ class Follower:
         self._writer.apply(changed)
         self._writer.copy(self._source, unknown)
         self._on_written([*changed, *unknown])
+        now = self._endpoint.now()
         with self._lock:
             self._progress.changes += len(records)
-            if any(map(changes.is_by_client, records)):
+            if any(changes.is_by_client(each, self._expiry, now) for each in records):
                 self._progress.last_write_at = self._endpoint.now()

@@ -22,6 +22,7 @@ from stator_node.features.migration.endpoint import Endpoint, Refused, pauses
 T = TypeVar("T")
 
 PAGE_ITEMS_MAX: Final = 1000
+SHOWN_WAIT_SECONDS: Final = 2.0  # for units. A shorter wait is the usual pace.
 
 
 def slices(whole: Sequence[T], length: int) -> Iterator[Sequence[T]]:
@@ -87,6 +88,8 @@ class Reader:
         if self._bucket is None:
             return self.endpoint.call(operation, request), expected
         while (wait := self._take(self._bucket, expected)) > 0:
+            if wait > SHOWN_WAIT_SECONDS:
+                self.endpoint.note_trouble("is read slowly, for --share or --read-units", 1)
             self.endpoint.stop.sleep(min(wait, 0.1))  # Others may give some back.
         answer = self.endpoint.call(operation, request | {"ReturnConsumedCapacity": "TOTAL"})
         consumed = answer.get("ConsumedCapacity") or []

@@ -25,6 +25,10 @@ CONNECT_SECONDS: Final = 5
 ANSWER_SECONDS: Final = 30
 
 
+class UnsendableKey(Exception):
+    """It fits no header. The error of `http.client` would quote it."""
+
+
 class JsonClient:
     """Threads share it. `client` is boto3's for the same service; `session` is botocore's."""
 
@@ -50,6 +54,9 @@ class JsonClient:
     def send(self, operation: str, body: bytes) -> tuple[dict[str, Any], str | None]:
         """One try. Returns the answer and its `Date`."""
         found = self._credentials.get_frozen_credentials()  # It renews them when they are to end.
+        shown = found.access_key + (found.token or "")
+        if not (shown.isascii() and shown.isprintable()):
+            raise UnsendableKey
         key = AccessKey(found.access_key, found.secret_key, found.token or None)
         headers = self._headers | {"x-amz-target": f"{self._prefix}.{operation}"}
         signed = with_signature(headers, body, key, self.region, b"dynamodb", time.time())
@@ -82,7 +89,8 @@ def _object_of(body: bytes) -> dict[str, Any] | None:
 
 def _refusal(operation: str, status: int, answer: dict[str, Any]) -> Exception:
     code = str(answer.get("__type", status)).rpartition("#")[2]
-    error = {"Code": code, "Message": answer.get("message") or answer.get("Message") or ""}
+    unsaid = "" if "__type" in answer else "this is no answer of DynamoDB's: check host and port"
+    error = {"Code": code, "Message": answer.get("message") or answer.get("Message") or unsaid}
     refusal: Exception = exceptions.ClientError(
         {"Error": error, "ResponseMetadata": {"HTTPStatusCode": status}}, operation
     )

@@ -6,6 +6,7 @@ Every step can be done again, so a run that is killed here leaves nothing in the
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import suppress
 from typing import Final
 
 from stator_core.features.migration import definition, progress, shards
@@ -14,7 +15,7 @@ from stator_core.features.migration.exports import Export
 from stator_core.features.migration.failure import NeedsDecision
 from stator_core.features.migration.progress import Part, Progress
 from stator_node.features.migration import tables
-from stator_node.features.migration.endpoint import CLOCK_STEP_SECONDS, Endpoint
+from stator_node.features.migration.endpoint import CLOCK_STEP_SECONDS, Endpoint, Refused
 from stator_node.features.migration.progress_table import ProgressItem
 from stator_node.features.migration.settings import MigrateSettings, Names
 
@@ -32,6 +33,24 @@ def check_pair(source: Description, target: Description) -> None:
     keys = definition.key_text(source), definition.key_text(target)
     if keys[0] != keys[1]:
         raise NeedsDecision(f"{name}: the source's key is {keys[0]}, and the target's {keys[1]}")
+
+
+def check_spares_source(source: Endpoint, table: Description, present: Description) -> None:
+    """Refuses a target whose writes would come back to the source, or that is the real source."""
+    name = present["TableName"]
+    if definition.are_replicas(table, present):
+        raise NeedsDecision(
+            f"{name}: source and target are replicas of one global table, so the copy would "
+            "replace newer items at the source"
+        )
+    forward = None
+    with suppress(Refused, NeedsDecision):  # Only --back needs the permission to read it.
+        forward = _forward(source, table, present)
+    if forward is not None and forward.finished_at is None:
+        raise NeedsDecision(
+            f"{name}: the migration in the other direction is not finished. "
+            "Are source and target swapped? Else finish or forget that one first"
+        )
 
 
 def prepare(
@@ -66,13 +85,14 @@ def prepare(
     if present is None:
         tags = tables.tags(source, table)
         target.call("CreateTable", definition.creation(table, names.target, tags))
+        tables.when_described(target, names.target)
         say("created at the target")
     else:
         say("the target has the table already, and keeps its definition and tags")
     if not settings.back:
         say(definition.not_copied(table))
     made = tables.when_active(target, names.target)
-    for each in tables.lacking_indexes(table, made):
+    for each in (*tables.lacking_indexes(table, made), *tables.late_writers(table)):
         say(f"warning: {each}")
     return Progress(
         definition.identity(table),
@@ -96,11 +116,15 @@ def _check_empty(target: Endpoint, name: str) -> None:
 
 
 def _switched_at(source: Endpoint, table: Description, present: Description | None) -> float:
-    """When the migration in the other direction finished. Two at once would feed each other."""
-    forward = ProgressItem(source, table["TableName"]).read().progress()
-    sides = present and definition.identity(present), definition.identity(table)
-    if forward is None or (forward.source, forward.target) != sides:
+    """When the migration in the other direction finished."""
+    forward = _forward(source, table, present) if present else None
+    if forward is None or forward.finished_at is None:
         raise NeedsDecision("--back needs a migration from the target's table into the source's")
-    if forward.finished_at is None:
-        raise NeedsDecision("the migration in the other direction is not finished")
     return forward.finished_at
+
+
+def _forward(source: Endpoint, table: Description, present: Description) -> Progress | None:
+    """The migration in the other direction."""
+    forward = ProgressItem(source, table["TableName"]).read().progress()
+    sides = definition.identity(present), definition.identity(table)
+    return forward if forward and (forward.source, forward.target) == sides else None

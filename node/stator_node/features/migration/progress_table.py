@@ -19,8 +19,8 @@ from stator_core.features.migration.failure import BEGIN_AGAIN, MigrationFailed,
 from stator_core.features.migration.progress import Progress
 from stator_node.clock import SystemClock
 from stator_node.features.migration.endpoint import POLL_SECONDS, Endpoint, Refused
+from stator_node.features.migration.settings import PROGRESS_TABLE as NAME
 
-NAME: Final = "stator-migrations"
 FINISH_SECONDS: Final = 15.0
 _CREATION: Final = {
     "TableName": NAME,

@@ -29,6 +29,7 @@ def run(
         table = source.table(names.source)
         if (present := target.describe(names.target)) is not None:
             preparing.check_pair(table, present)
+            preparing.check_spares_source(source, table, present)
     progress_table.create(target)
     migrations: list[TableMigration] = []
     are_all_safe = lambda: all(each.is_safe for each in migrations)

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import NamedTuple
+from typing import Final, NamedTuple
+
+PROGRESS_TABLE: Final = "stator-migrations"
 
 
 class Address(NamedTuple):

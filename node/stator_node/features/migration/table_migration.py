@@ -54,6 +54,7 @@ class TableMigration:
         self.say = say
         self.progress: Progress | None = None
         self.is_safe = False
+        self.was_finished = False  # before this run
         self._source, self._target = source, target
         self._settings = settings
         self._are_all_safe = are_all_safe
@@ -96,6 +97,7 @@ class TableMigration:
                 self._source, self._target, names, settings, export, self.say
             )
         elif progress.state is State.FINISHED:
+            self.was_finished = True
             self.say("it was finished earlier: what was written to the source since is not copied")
         else:
             self.say(f"going on from: {progress.line(self._source.now())}")
@@ -171,10 +173,13 @@ class TableMigration:
 
     def _finish_if_safe(self, progress: Progress, follower: Follower) -> None:
         asked_at, quiet = self._asked_at, self._settings.quiet_seconds
-        self.is_safe = asked_at is not None and progress.is_safe(asked_at, quiet)
+        if asked_at is None or not progress.is_safe(asked_at, quiet):
+            self.is_safe = False
+            return
+        follower.list_shards()  # A stream that is off is quiet too, and a shard may be new.
+        self.is_safe = progress.is_safe(asked_at, quiet) and not follower.has_closed_shard_to_read
         if not self._are_all_safe():
             return
-        follower.list_shards()  # A stream that is off is quiet too.
         if self._settings.finish:
             self._lease.item.ask_to_finish(True)
         finished = replace(progress, finished_at=self._target.now())

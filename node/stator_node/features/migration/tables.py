@@ -23,6 +23,13 @@ def when_active(endpoint: Endpoint, name: str, *, with_indexes: bool = False) ->
         endpoint.wait_because(f"has {name} or one of its indexes not ACTIVE yet")
 
 
+def when_described(endpoint: Endpoint, name: str) -> None:
+    """DynamoDB's DescribeTable may not know a table right after CreateTable."""
+    until = time.monotonic() + SETTING_SECONDS
+    while endpoint.describe(name) is None and time.monotonic() < until:
+        endpoint.wait_because(f"does not show {name} yet")
+
+
 def stream_that_is_on(source: Endpoint, name: str, may_enable: bool) -> Description:
     """The StreamDescription, once it records every change."""
     if definition.stream_of(source.table(name)) is None:
@@ -84,7 +91,19 @@ def copy_settings(source: Endpoint, source_name: str, target: Endpoint, name: st
                     continue
                 lacking.append(f"{what} is off at the target: {error}")
             break
-    return lacking + lacking_indexes(table, when_active(target, name, with_indexes=True))
+    made = when_active(target, name, with_indexes=True)
+    return lacking + lacking_indexes(table, made) + late_writers(table)
+
+
+def late_writers(source: Description) -> list[str]:
+    """Nothing in a stream tells how far replication is behind."""
+    if not (regions := definition.other_regions(source)):
+        return []
+    warning = (
+        f"a write in {', '.join(regions)} is copied only if it reaches the source's Region before "
+        "the end: stop the writers there too, and let replication catch up before `finish`"
+    )
+    return [warning]
 
 
 def lacking_indexes(source: Description, target: Description) -> list[str]:

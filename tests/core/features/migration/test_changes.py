@@ -28,4 +28,13 @@ def test_each_key_gets_its_last_change_however_its_number_is_spelled():
 def test_deletes_by_time_to_live_are_no_writes_of_clients():
     expired = record("REMOVE", "1") | {"userIdentity": {"Type": "Service"}}
 
-    assert not changes.is_by_client(expired) and changes.is_by_client(record("REMOVE", "1"))
+    assert not changes.is_by_client(expired, None, 0)
+    assert changes.is_by_client(record("REMOVE", "1"), "until", 0)
+
+
+def test_in_a_replica_the_old_image_tells_a_delete_by_time_to_live():
+    old = {"until": {"N": "100"}}
+
+    assert not changes.is_by_client(record("REMOVE", "1", OldImage=old), "until", 101)
+    assert changes.is_by_client(record("REMOVE", "1", OldImage=old), "until", 99)
+    assert changes.is_by_client(record("MODIFY", "1", OldImage=old), "until", 101)

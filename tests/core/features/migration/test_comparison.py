@@ -35,6 +35,11 @@ def test_an_expired_item_may_be_on_either_side_alone():
     assert finding(None, item, None, 101) is Finding.EXTRA
 
 
+@pytest.mark.parametrize("never", ["0", "-1", "86400"])
+def test_an_item_whose_time_is_over_five_years_ago_never_expires(never):
+    assert finding({"until": {"N": never}}, None, "until", 1.8e9) is Finding.MISSING
+
+
 def test_keys_of_both_sides_cancel_out_and_few_others_are_marked():
     keys = [(("id", "N", f"{each}"),) for each in range(1001)]
     sums = KeySums(256)

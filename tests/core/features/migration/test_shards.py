@@ -90,4 +90,10 @@ def test_a_shard_may_vanish_only_if_it_was_closed_before_the_copy():
 
 
 def test_the_further_behind_an_iterator_is_the_more_empty_pages_it_needs():
-    assert [shards.empty_pages_needed(each) for each in (-1, 0.3, 10, DAY)] == [1, 1, 11, 100]
+    assert [shards.empty_pages_needed(each) for each in (-1, 0.3, 10, 500, DAY)] == [
+        1,
+        1,
+        11,
+        100,
+        1440,
+    ]

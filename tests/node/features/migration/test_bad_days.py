@@ -102,16 +102,145 @@ def test_empty_pages_in_the_middle_of_a_shard_are_not_its_end(source, target, si
     name = source.create(3)
     migrate.interrupt_when_ready(name)
     source.put(name, 99)
-    calls = itertools.count()
-    at_source.rules["GetRecords"] = lambda body, send: (
-        send(body)
-        if next(calls) > 60
-        else (200, {"Records": [], "NextShardIterator": body["ShardIterator"]})
-    )
+    at_source.rules["GetRecords"] = empty_pages(60)
 
     migrate("run", name, "--finish")
 
     assert 99 in target.items(name)
+
+
+def empty_pages(count):
+    calls = itertools.count()
+    return lambda body, send: (
+        send(body)
+        if next(calls) > count
+        else (200, {"Records": [], "NextShardIterator": body["ShardIterator"]})
+    )
+
+
+def described_as(change):
+    def describe(body, send):
+        status, answer = send(body)
+        change(answer["StreamDescription"])
+        return status, answer
+
+    return describe
+
+
+@pytest.mark.thorough
+def test_a_shard_that_was_idle_for_hours_may_begin_with_hundreds_of_empty_pages(
+    source, target, sides
+):
+    at_source, _, migrate = sides
+    name = source.create(3)
+    migrate.interrupt_when_ready(name)
+    source.put(name, 99)
+    older = lambda stream: stream.update(CreationRequestDateTime=time.time() - 4000)
+    at_source.rules |= {"GetRecords": empty_pages(300), "DescribeStream": described_as(older)}
+
+    migrate("run", name, "--finish")
+
+    assert 99 in target.items(name)
+
+
+@pytest.mark.thorough
+def test_a_closed_shard_is_read_to_its_end_however_many_pages_are_empty(source, target, sides):
+    """The proxy shows the one shard as the child of another."""
+    at_source, _, migrate = sides
+    name = source.create(3)
+    parent = {"ShardId": "parent", "SequenceNumberRange": {"EndingSequenceNumber": "1"}}
+    has_ended = threading.Event()
+
+    def with_parent(stream):
+        stream["Shards"] = [parent, stream["Shards"][0] | {"ParentShardId": "parent"}]
+
+    def records(body, send):
+        if body["ShardIterator"] != "idle":
+            return send(body)
+        return 200, {"Records": [], "NextShardIterator": None if has_ended.is_set() else "idle"}
+
+    at_source.rules |= {
+        "DescribeStream": described_as(with_parent),
+        "GetShardIterator": lambda body, send: (
+            (200, {"ShardIterator": "idle"}) if body["ShardId"] == "parent" else send(body)
+        ),
+        "GetRecords": records,
+    }
+    run = migrate.start("run", name, "--finish")
+    run.wait_until_said("gives empty pages")
+    source.put(name, 99)
+    has_ended.set()
+
+    run.ends_with(0)
+    assert 99 in target.items(name)
+
+
+@pytest.mark.thorough
+def test_a_shard_that_the_last_listing_shows_is_read_before_the_end(source, target, sides):
+    """The one shard is hidden behind an idle one until the run is ready."""
+    at_source, _, migrate = sides
+    name = source.create(3)
+    is_listed = threading.Event()
+
+    def late(stream):
+        stream["Shards"] = [{"ShardId": "idle"}, *(stream["Shards"] if is_listed.is_set() else ())]
+
+    idle = 200, {"ShardIterator": "idle", "Records": [], "NextShardIterator": "idle"}
+    at_source.rules |= {
+        "DescribeStream": described_as(late),
+        "GetShardIterator": lambda body, send: idle if body["ShardId"] == "idle" else send(body),
+        "GetRecords": lambda body, send: idle if body["ShardIterator"] == "idle" else send(body),
+    }
+    migrate.start("run", name).wait_until_said("ready: stop")
+    source.put(name, 99)
+    is_listed.set()
+
+    migrate("finish", name)
+
+    assert 99 in target.items(name)
+
+
+@pytest.mark.thorough
+def test_a_new_table_may_be_unknown_to_describe_table_at_first(source, sides):
+    _, at_target, migrate = sides
+    name, unknown = source.create(1), [error("ResourceNotFoundException")] * 4
+    at_target.rules["DescribeTable"] = lambda body, send: (
+        unknown.pop() if unknown and body["TableName"] == name else send(body)
+    )
+
+    migrate("run", name, "--finish")
+
+
+@pytest.mark.thorough
+def test_no_message_has_the_session_token(source, sides):
+    at_source, _, migrate = sides
+    name, token = source.create(1), "very-secret"
+    status, answer = error("InvalidSignatureException")
+    quoted = f"\n\nThe Canonical String should have been\n'x-amz-security-token:{token}'"
+    at_source.rules["Scan"] = every(1, (status, answer | {"message": f"No match.{quoted}"}))
+
+    said = migrate("run", name, code=1, AWS_SESSION_TOKEN=token) + migrate("status", name)
+    assert "No match.)" in said and token not in said
+    said = migrate("run", name, code=1, AWS_SESSION_TOKEN=f"{token}\n")
+    assert "has a line end" in said and token not in said
+
+
+@pytest.mark.thorough
+def test_a_wait_for_units_is_shown(source, migrate):
+    run = migrate.start("run", source.create(9), "--read-units=0.1")
+
+    run.wait_until_said("the source is read slowly, for --share or --read-units")
+
+
+@pytest.mark.thorough
+def test_a_wrong_endpoint_gets_advice(source, sides):
+    at_source, _, migrate = sides
+    at_source.rules["DescribeTable"] = every(1, (404, "Not found"))
+    assert "check host and port" in migrate("run", "Orders", code=1)
+    at_source.rules.clear()
+    at_source.rules["DescribeStream"] = every(1, error("UnknownOperationException"))
+
+    assert "give --source-streams-endpoint-url" in migrate("run", source.create(1), code=1)
 
 
 @pytest.mark.thorough

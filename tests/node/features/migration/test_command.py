@@ -110,6 +110,30 @@ def test_the_way_back_waits_for_the_way_there(migrate, source, target, tmp_path)
 
 @long
 @thorough
+def test_swapped_sides_leave_the_real_source_alone(migrate, source, target, tmp_path):
+    name = source.create(3)
+    migrate.interrupt_when_ready(name)
+    source.put(name, 99)
+    with Migrate(tmp_path, target, source) as swapped:
+        said = swapped("run", name, "--overwrite", "--enable-stream", "--finish", code=3)
+
+    assert "swapped?" in said and 99 in source.items(name)
+
+
+@long
+@thorough
+def test_what_was_finished_earlier_is_not_called_safe(migrate, source):
+    name, other = source.create(3), source.create(3)
+    migrate("run", name, "--finish")
+    source.put(name, 99)
+
+    for words in (("finish", name), ("run", name, other, "--finish")):
+        said = migrate(*words, code=3)
+        assert f"no longer followed: {name}." in said and SAFE not in said
+
+
+@long
+@thorough
 def test_finish_gives_up_while_one_of_the_tables_is_written(migrate, source, target):
     quiet, busy = source.create(5), source.create(5)
     with Load(source, busy, 9, seed=3) as load:
@@ -327,6 +351,7 @@ def test_an_export_is_read_from_s3(migrate, source, target, tmp_path):
         ("run Orders --workers 0", "from 1 to 256"),
         ("run Orders=", "no table's name"),
         ("run One=Same Two=Same", "named twice"),
+        ("run One stator-migrations", "holds the progress"),
         ("run One Two --export folder", "of one table"),
         ("run One --export folder --back", "not allowed with"),
         ("run One --source-endpoint-url localhost", "https://HOST"),
