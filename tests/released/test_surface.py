@@ -9,6 +9,7 @@ from released.narrowings import narrowings
 from released.releases import HERE, RELEASES
 from stator_operator.resources.backup_resources import RESTORE
 from stator_operator.resources.scaling_schema import has_fitting_units
+from stator_operator.resources.table_resource import TABLE
 from stator_operator.resources.table_settings_schema import CAPS_RULES
 
 # What the comparison tells -> why no program that worked can notice it.
@@ -81,6 +82,17 @@ HARMLESS |= {
 HARMLESS |= {
     f"{RESOURCE} Restore.spec: rules {rule.expression}": "without `all` they say what was said"
     for rule in RESTORE.spec.rules[:3]
+}
+_OF_TABLES = [each.expression for each in TABLE.spec.rules]
+HARMLESS |= {
+    f"{RESOURCE} Table.spec: rules {rule}": "without vectorIndexes it says what was said before"
+    for rule in _OF_TABLES
+    if "vectorIndexes" in rule
+}
+HARMLESS |= {
+    f"{RESOURCE} Table.spec: rules {rule}": "`in` says what `exists` said, and costs less"
+    for rule in _OF_TABLES
+    if "in self.attributeDefinitions.map" in rule
 }
 HARMLESS["command stator archive restore word 1: nargs"] = "only --all goes without it"
 HARMLESS["chart values.operator: default"] = "a second operator waits for the Lease"

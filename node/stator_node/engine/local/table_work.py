@@ -32,6 +32,7 @@ from stator_node.engine.usage.pace import Pace
 from stator_node.interfaces import StorageFailed
 
 logger = logging.getLogger(__name__)
+SLICE_VECTORS = 8  # Their items are large.
 
 
 class LocalTableWork:
@@ -113,9 +114,10 @@ class LocalTableWork:
         table, store = self._catalog.tables[name], self._replica.store
         size, began_at = 0, asyncio.get_running_loop().time()
         # Taken at once: a cursor that lives through a rest would keep the database from reopening.
-        taken = store.cursor("items", start, end).take(SLICE_ENTRIES + 1)
+        limit = SLICE_ENTRIES if index.vector is None else SLICE_VECTORS
+        taken = store.cursor("items", start, end).take(limit + 1)
         for count, (key, stored) in enumerate(taken):
-            if count == SLICE_ENTRIES:
+            if count == limit:
                 return key
             if index.vector is not None:
                 if self._pace.is_full_of_vectors(size := size + len(stored)):

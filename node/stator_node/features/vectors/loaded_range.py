@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 logger = logging.getLogger(__name__)
 
 CHANGES_MAX: Final = 64  # are noted before they become a part
-PAGE_ENTRIES: Final = 100
+PAGE_ENTRIES: Final = 8  # are read without a pause
 OWN_BYTES: Final = 4_096  # of a range without vectors
 REST_SECONDS: Final = 1.0  # without a write
 SEARCHED_SECONDS: Final = 10.0  # so long after a search, more are expected

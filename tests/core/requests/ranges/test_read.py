@@ -100,12 +100,12 @@ def test_capacity_names_the_arm_that_pays() -> None:
 
 
 def test_only_a_local_index_can_be_read_consistently() -> None:
-    assert find_index(TABLE, None, True) is None
-    assert find_index(TABLE, "local", True) is LOCAL
+    assert find_index(TABLE, None, True, "Query") is None
+    assert find_index(TABLE, "local", True, "Query") is LOCAL
     with pytest.raises(ValidationException, match="Consistent reads are not supported"):
-        find_index(TABLE, "global", True)
+        find_index(TABLE, "global", True, "Query")
     with pytest.raises(ValidationException, match="does not have the specified index: other"):
-        find_index(TABLE, "other", False)
+        find_index(TABLE, "other", False, "Query")
 
 
 def test_an_index_that_comes_or_goes_is_not_read() -> None:
@@ -115,9 +115,9 @@ def test_an_index_that_comes_or_goes_is_not_read() -> None:
     ):
         changing = table("S", "N", replace(GLOBAL, status=status))
         with pytest.raises(ValidationException, match=message):
-            find_index(changing, "global", False)
+            find_index(changing, "global", False, "Query")
     updating = table("S", "N", replace(GLOBAL, status="UPDATING"))
-    assert find_index(updating, "global", False) is not None
+    assert find_index(updating, "global", False, "Query") is not None
 
 
 @pytest.mark.parametrize("index", [{}, {"IndexName": LOCAL.name}])

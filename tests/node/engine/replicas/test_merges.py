@@ -16,6 +16,7 @@ from stator_core.model.formats.entry_format import EntryKind
 from stator_core.model.formats.log_format import REPLICA_MAX
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.routing import router
 from stator_node.engine.storage.log_store import read_replica, stored_partitions
 from stator_node.engine.transport.frame_format import Status
 from support import virtual_hosts
@@ -123,7 +124,7 @@ def test_two_halves_become_one_and_every_item_is_there_and_can_be_written() -> N
     virtual_hosts.run(run())
 
 
-def test_a_scan_by_an_old_map_sees_every_item_once() -> None:
+def test_a_scan_by_an_old_map_sees_every_item_once(monkeypatch) -> None:
     async def run() -> None:
         async with SmallCluster() as cluster:
             await cluster.create_table()
@@ -131,17 +132,17 @@ def test_a_scan_by_an_old_map_sees_every_item_once() -> None:
             await split(cluster)
             await cluster.until(lambda: len(partitions_known(cluster)) == 2)
             asked: list[int] = []
-            honest = cluster.router._partition
+            honest = router.partition_holding
 
-            async def first_then_merged(holder: int, place: int) -> Any:
-                found = await honest(holder, place)
+            async def first_then_merged(view: Any, holder: int, place: int) -> Any:
+                found = await honest(view, holder, place)
                 if asked and len(asked) == 1:
                     await merge(cluster)
                     await merged(cluster)
                 asked.append(place)
                 return found
 
-            cluster.router._partition = first_then_merged  # type: ignore[method-assign]
+            monkeypatch.setattr(router, "partition_holding", first_then_merged)
             assert await numbers_of(cluster) == list(range(ITEMS))
             assert asked == [0, MIDDLE]
 

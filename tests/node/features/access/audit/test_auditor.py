@@ -15,6 +15,7 @@ from support.accounts import document, trust
 from support.audits import client, create, id_of, records_in
 from support.blackbox import Connection, Stator, wait_for
 from support.linked_regions import regions_flag, signed_for
+from support.vectors import search
 
 KEY, VALUE, NUMBER = {"pk": {"S": "hush-key"}}, {"S": "hush-value"}, "73737373737373"
 ITEM = KEY | {"a": VALUE, "n": {"N": NUMBER}, "m": {"M": {"hush-inner": VALUE}}}
@@ -54,6 +55,7 @@ CALLS = [
     ("batch_execute_statement", {"Statements": STATEMENTS[:2]}),
     ("execute_transaction", {"TransactStatements": STATEMENTS[:1]}),
     ("execute_transaction", {"TransactStatements": STATEMENTS[1:2]}),
+    ("search_vectors", T | search(NUMBER, where={"a": VALUE})),
 ]
 
 
