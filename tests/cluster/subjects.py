@@ -319,7 +319,7 @@ class Recovery(Subject):
 
 
 class Jobs(Subject):
-    """A restore, export, import and bulk put are under way at each fault: the store holds them."""
+    """A restore, an export and an import are under way at each fault: the store holds them up."""
 
     def prepare(self):
         self._table = _archived_table(self.api, "Source")
@@ -355,20 +355,13 @@ class Jobs(Subject):
             InputFormat="DYNAMODB_JSON",
             TableCreationParameters=create_body(TableName=f"imported-{name}"),
         )["ImportTableDescription"]["ImportArn"]
-        bulk = api("StartBulkPutItems", **self._bulk_put(name))["BulkOperationDescription"]
         self._jobs = {
-            "DescribeBulkOperation": {"BulkOperationArn": bulk["BulkOperationArn"]},
             "DescribeExport": {"ExportArn": export},
             "DescribeImport": {"ImportArn": imported},
         }
         assert self._is_held.wait(60)
         placed = lambda: {each["table"] for each in self.pool.steer("status")["partitions"]}
         until(lambda: {f"restored-{name}", f"imported-{name}"} <= placed(), "the jobs' partitions")
-
-    def _bulk_put(self, name):
-        """It writes the items that the table has."""
-        rows, output = {"S3Bucket": FILES, "S3KeyPrefix": "rows.json"}, {"S3Bucket": FILES}
-        return bulk_putting.request(rows, output | {"S3KeyPrefix": name}, TableName="Source")
 
     def _are_all(self, status):
         said = [str(self.api(operation, **job)) for operation, job in self._jobs.items()]
@@ -384,9 +377,7 @@ class Jobs(Subject):
         restored = api("DescribeTable", TableName=f"restored-{name}")["Table"]
         assert restored["RestoreSummary"]["RestoreInProgress"]
         self._is_let_go.set()
-        until(lambda: self._are_all("COMPLETED"), "the export, the import and the bulk put")
-        bulk = api("DescribeBulkOperation", **self._jobs["DescribeBulkOperation"])
-        assert bulk_putting.counts(bulk["BulkOperationDescription"]) == ("COMPLETED", len(ROWS), 0)
+        until(lambda: self._are_all("COMPLETED"), "the jobs")
         for table in (f"restored-{name}", f"imported-{name}"):
             active(api, table)
             assert items(api, table) == ROWS
@@ -401,6 +392,22 @@ class Jobs(Subject):
             json.loads(it)["Item"] for each in files for it in gzip.decompress(each).splitlines()
         ]
         assert sorted(rows, key=str) == ROWS
+
+
+class JobsAndBulkPut(Jobs):
+    """The releases have no bulk put. This one writes the items that its table has."""
+
+    def change(self, name):
+        super().change(name)
+        rows, output = {"S3Bucket": FILES, "S3KeyPrefix": "rows.json"}, {"S3Bucket": FILES}
+        asked = bulk_putting.request(rows, output | {"S3KeyPrefix": name}, TableName="Source")
+        bulk = self.api("StartBulkPutItems", **asked)["BulkOperationDescription"]
+        self._jobs["DescribeBulkOperation"] = {"BulkOperationArn": bulk["BulkOperationArn"]}
+
+    def check(self):
+        super().check()
+        bulk = self.api("DescribeBulkOperation", **self._jobs["DescribeBulkOperation"])
+        assert bulk_putting.counts(bulk["BulkOperationDescription"]) == ("COMPLETED", len(ROWS), 0)
 
 
 WRITTEN_UNITS = {

@@ -12,7 +12,7 @@ import pytest
 
 from cluster.cache_subjects import Cache
 from cluster.separate import ZONES
-from cluster.subjects import SUBJECTS
+from cluster.subjects import SUBJECTS, Jobs, JobsAndBulkPut
 from cluster.trigger_subjects import TRIGGER_SUBJECTS
 from cluster.vector_subjects import Vectors
 from cluster.whole_pool import Site, bank_load, held_by, history_load, new_users
@@ -22,9 +22,9 @@ from cluster.zoned_pool import ZonedPool, key_file
 @pytest.mark.timeout(900)
 def test_everything_acknowledged_survives_the_loss_of_each_zone(tmp_path):
     with contextlib.ExitStack() as stack:
-        site = Site(
-            pool := ZonedPool(tmp_path), stack, (*SUBJECTS, *TRIGGER_SUBJECTS, Cache, Vectors)
-        )
+        released = (JobsAndBulkPut if each is Jobs else each for each in SUBJECTS)
+        subjects = (*released, *TRIGGER_SUBJECTS, Cache, Vectors)
+        site = Site(pool := ZonedPool(tmp_path), stack, subjects)
         site.switch_everything_on()
         pool.give("supervisor gateway", f"--pool-key={key_file(tmp_path / 'pool-key')}")
         stack.enter_context(pool).start()

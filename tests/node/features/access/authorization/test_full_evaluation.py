@@ -221,6 +221,7 @@ ROWS = [
     row("Scan", ON, T),
     row("Scan", BY_A, INDEX),
     row("Query", QUERY_A, INDEX),
+    row("SearchVectors", {**BY_A, "SearchVector": [{"N": "1"}], "TopK": 1}, INDEX),
     ("ExecuteStatement", SELECT_A, [("PartiQLSelect", INDEX)]),
     row("DescribeStream", lambda world: {"StreamArn": world.stream}, STREAM),
     row("GetShardIterator", lambda world: world.shard, STREAM),
