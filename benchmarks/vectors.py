@@ -171,10 +171,10 @@ def p99s(turns: list[Turn]) -> NDArray[np.float64]:
     return np.array([np.percentile(np.concatenate(each), 99) for each in zip(*turns, strict=True)])
 
 
-def multiples(during: list[Turn], at_rest: list[Turn]) -> str:
+def multiples(during: list[Turn], at_rest: NDArray[np.float64]) -> str:
     if not during:
         return "too short"
-    return " and ".join(f"{each:.2f}" for each in p99s(during) / p99s(at_rest))
+    return " and ".join(f"{each:.2f}" for each in p99s(during) / at_rest)
 
 
 def elements(vector: Vectors) -> list[dict[str, str]]:
@@ -202,7 +202,7 @@ def has_graphs(metrics_port: int, wanted: int) -> bool:
 
 def building(server: Server, others: Others, is_built: Callable[[], bool]) -> dict[str, str]:
     """The others read for a third of the time. The build has the cores for the rest."""
-    at_rest = [others.turn() for _ in range(ROUNDS)]
+    before = [others.turn() for _ in range(ROUNDS)]
     index = {"IndexName": "near", "VectorAttribute": {"AttributeName": "v"}}
     made = {"Dimensions": DIMENSIONS, "DistanceFunction": "COSINE"}
     create = {"Create": index | made | {"Projection": {"ProjectionType": "ALL"}}}
@@ -212,7 +212,7 @@ def building(server: Server, others: Others, is_built: Callable[[], bool]) -> di
         (shown,) = ask(server.port, SIGNER, "DescribeTable", of_table)["Table"]["VectorIndexes"]
         return bool(shown["IndexStatus"] == "ACTIVE")
 
-    began, figures = time.perf_counter(), {}
+    began, figures, phases = time.perf_counter(), {}, {}
     ask(server.port, SIGNER, "UpdateTable", of_table | {"VectorIndexUpdates": [create]})
     for state, phase, is_done in (
         ("is ACTIVE", "is filled", is_active),
@@ -223,8 +223,11 @@ def building(server: Server, others: Others, is_built: Callable[[], bool]) -> di
             during.append(others.turn())
             time.sleep(4 * TURN_SECONDS)
         figures[f"a new index {state} after"] = f"{time.perf_counter() - began:.0f} s"
-        figures[f"others' p99 while it {phase}"] = multiples(during, at_rest)
-    return figures
+        phases[f"others' p99 while it {phase}"] = during
+    time.sleep(5)
+    after = [others.turn() for _ in range(ROUNDS)]
+    at_rest = np.minimum(p99s(before), p99s(after))  # Compactions may have disturbed either.
+    return figures | {name: multiples(during, at_rest) for name, during in phases.items()}
 
 
 def searching(server: Server, others: Others, library: Library) -> dict[str, str]:
@@ -241,13 +244,14 @@ def searching(server: Server, others: Others, library: Library) -> dict[str, str
         at_rest.append(others.turn())
         with searched(port, searches):
             during.append(others.turn())
+    beside = multiples(during, p99s(at_rest))
     search, get, alone = np.median(times, 0)
     return {
         "recall (aim: 0.95)": f"{recall:.3f}",
         "a search": f"{search:.2f} ms",
         "FAISS alone; a GetItem": f"{alone:.2f} ms; {get:.2f} ms",
         "a search, of 3 times FAISS and a GetItem (aim: 1)": f"{search / (3 * alone + get):.2f}",
-        f"others' p99 beside {SEARCHES_PER_SECOND} searches a second": multiples(during, at_rest),
+        f"others' p99 beside {SEARCHES_PER_SECOND} searches a second": beside,
     }
 
 
