@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from stator_core.model.tables.description import ON_DEMAND_WARM_READ_UNITS
+from stator_core.requests.tables.vector_index import VECTOR_INDEX_MEMBERS
 
 Description = dict[str, Any]
 
@@ -16,14 +17,7 @@ _KEYED: Final = ("IndexName", "KeySchema", "Projection")
 _INDEX_MEMBERS: Final = {
     "LocalSecondaryIndexes": _KEYED,
     "GlobalSecondaryIndexes": _KEYED,
-    "VectorIndexes": (
-        "IndexName",
-        "VectorAttribute",
-        "Dimensions",
-        "DistanceFunction",
-        "Projection",
-        "SearchSchema",
-    ),
+    "VectorIndexes": tuple(VECTOR_INDEX_MEMBERS),
 }
 _NEVER_COPIED: Final = (
     "resource policy, auto scaling, warm throughput, triggers, Kinesis destinations, "

@@ -13,12 +13,11 @@ from stator_core.errors import (
     ResourceInUseException,
     ValidationException,
 )
-from stator_core.features.backups.transfers.lookups import PAGE_ENTRIES_MAX, page
+from stator_core.features.backups.transfers.lookups import check_page, page
 from stator_core.features.backups.transfers.members import (
     PREFIX_CHARACTERS_MAX,
     Members,
     collect_bucket,
-    collect_pattern,
     collect_token,
     invalid,
     known,
@@ -153,11 +152,7 @@ def already_ended(ended_as: str) -> ValidationException:
 
 def list_operations(body: Members, operations: Iterable[Members]) -> Members:
     check(body, LIST)
-    violations = Violations()
-    violations.range("maxResults", size := body.get("MaxResults"), 1, PAGE_ENTRIES_MAX)
-    violations.length("nextToken", token := body.get("NextToken"), 1, 1024)
-    violations.raise_any()
-    collect_pattern(violations, "nextToken", token, "([0-9a-f]{16})+")
-    violations.raise_any()
+    size, token = body.get("MaxResults"), body.get("NextToken")
+    check_page("maxResults", size, token, token_characters_min=1)
     placed = {each["BulkOperationArn"].rpartition("/")[2]: each for each in operations}
     return page("BulkOperationsSummaryList", placed, _SUMMARY, size, token)

@@ -74,17 +74,25 @@ def list_exports(
 
 def list_imports(body: Members, imports: Iterable[Members], account: str) -> Members:
     check(body, LIST_IMPORTS)
-    violations = Violations()
-    violations.range("pageSize", size := body.get("PageSize"), 1, PAGE_ENTRIES_MAX)
-    violations.length("nextToken", token := body.get("NextToken"), 112, 1024)
-    violations.raise_any()
-    collect_pattern(violations, "nextToken", token, "([0-9a-f]{16})+")
-    violations.raise_any()
+    size, token = body.get("PageSize"), body.get("NextToken")
+    check_page("pageSize", size, token, token_characters_min=112)
     if "TableArn" in body:
         name = table_name_in(body["TableArn"], account)
         imports = [each for each in imports if table_name_of(each["TableArn"]) == name]
     placed = {each["ImportArn"].rpartition("/")[2]: each for each in imports}
     return page("ImportSummaryList", placed, _OF_IMPORT, size, token)
+
+
+def check_page(
+    size_member: str, size: int | None, token: str | None, *, token_characters_min: int
+) -> None:
+    """The token's pattern is judged only when the size and the token's length are right."""
+    violations = Violations()
+    violations.range(size_member, size, 1, PAGE_ENTRIES_MAX)
+    violations.length("nextToken", token, token_characters_min, 1024)
+    violations.raise_any()
+    collect_pattern(violations, "nextToken", token, "([0-9a-f]{16})+")
+    violations.raise_any()
 
 
 def page(

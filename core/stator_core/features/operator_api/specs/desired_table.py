@@ -16,8 +16,8 @@ from stator_core.errors import ValidationException
 from stator_core.features.capacity.scaling import specs
 from stator_core.features.capacity.scaling.targets import DIRECTIONS, Key
 from stator_core.features.operator_api.specs import settings
-from stator_core.model.tables.description import index_members
-from stator_core.model.tables.table import Index, KeySchema, Table, Throughput
+from stator_core.model.tables.description import index_members, key_schema_members
+from stator_core.model.tables.table import Index, Table, Throughput
 from stator_core.requests.tables import create_table
 from stator_core.requests.tables.create_table import CreateTable
 from stator_core.requests.tables.throughput import Units
@@ -153,7 +153,7 @@ def body_of(table: Table, *, with_warm: bool = False) -> Members:
     body: Members = {
         "TableName": table.name,
         "AttributeDefinitions": _definitions(table, indexes),
-        "KeySchema": key_elements(table.key_schema),
+        "KeySchema": key_schema_members(table.key_schema),
         "BillingMode": table.billing_mode,
     }
     if table.local_indexes:
@@ -178,13 +178,6 @@ def body_of(table: Table, *, with_warm: bool = False) -> Members:
     if table.expires_by is not None:
         body[TIME_TO_LIVE] = {"AttributeName": table.expires_by, "Enabled": True}
     return body
-
-
-def key_elements(schema: KeySchema) -> list[Members]:
-    """A KeySchema as requests have it."""
-    return [{"AttributeName": each.name, "KeyType": "HASH"} for each in schema.hash] + [
-        {"AttributeName": each.name, "KeyType": "RANGE"} for each in schema.range
-    ]
 
 
 def _definitions(table: Table, indexes: list[Index]) -> list[Members]:
