@@ -60,6 +60,13 @@ def runnable(page: Path) -> list[Block]:
     return [block for block in blocks(page) if block.language in RUN and block.reason is None]
 
 
+def installed_namespace() -> str:
+    """The namespace in which the install page puts the operator and the first pool."""
+    page = (ROOT / "docs" / "production" / "install.md").read_text(encoding="utf-8")
+    (namespace,) = re.findall(r"helm install .*--namespace (\S+)", page)
+    return namespace
+
+
 def table_rows(text: str, first_cell: str) -> list[list[str]]:
     """The rows of the Markdown table whose head begins with this cell."""
     lines = iter(text.splitlines())

@@ -12,6 +12,8 @@ import pytest
 from amazondax import AmazonDaxClient
 from botocore.exceptions import ClientError
 
+from cluster_pages import run_page_in
+from docs.pages import ROOT
 from pools import is_serving
 from support.blackbox import surely, wait_for
 from support.dax_clusters import NEW
@@ -30,6 +32,12 @@ def dax_of(pool):
         key, secret = gateway.key
         with closing(client_of("dax", f"http://{gateway.http}", key=key, secret=secret)) as dax:
             yield dax, gateway.key
+
+
+def the_page_makes_a_cache(pool, folder):
+    said = run_page_in(pool, ROOT / "docs" / "cache" / "kubernetes.md", folder)
+    assert f"dax://shop-cache.{pool.namespace}.svc" in said
+    pool.kubectl("delete", "cache", "shop", pool.own)
 
 
 def ask_for_a_cache(pool):

@@ -22,7 +22,6 @@ from service_account_pods import check_pods_without_keys
 from stator_core.features.access.manifests.manifest import KEY_ID, SECRET_KEY, entries_of
 from stator_operator import naming
 from support.blackbox import boto3_client, surely, wait_for
-from testbed.kubectl import Kubectl
 
 PAGE = ROOT / "docs" / "access" / "declare.md"
 CUSTOMER = {"customerId": {"S": "ann"}}
@@ -72,11 +71,8 @@ def the_audit_has_the_change_and_the_refusal(pool: Pool) -> None:
 def the_page_is_true(pool: Pool, folder: Path) -> None:
     folder.mkdir()
     (folder / "examples").symlink_to(ROOT / "examples")
-    here = Kubectl(pool.kubectl.program, folder / "kubeconfig")
-    here.kubeconfig.write_bytes(pool.kubectl.kubeconfig.read_bytes())
-    here("config", "set-context", "--current", pool.own)
     environment = {"AWS_ENDPOINT_URL": gateway_urls(pool)[0], "AWS_DEFAULT_REGION": "us-east-1"}
-    run_page(PAGE, folder, here, environment=environment)
+    run_page(PAGE, folder, pool.kubectl, environment=environment, namespace=pool.namespace)
 
 
 def gateway_urls(pool: Pool) -> list[str]:

@@ -1,33 +1,28 @@
 """The steps of docs/triggers/kubernetes.md, in a pool that serves."""
 
+import base64
 import json
+import shutil
 
-import yaml
-
+from cluster_pages import run_page_in
 from docs.pages import ROOT
 from support.blackbox import surely, wait_for
 from support.service_clients import client_of
 
-EXAMPLE = ROOT / "examples" / "triggers"
-TOKEN = "Bearer of-this-test"
+PAGE = ROOT / "docs" / "triggers" / "kubernetes.md"
 SECONDS = 120
 
 
-def apply_the_example(pool, image):
-    """The product's image has Python, and is on the nodes."""
-    kubectl, own = pool.kubectl, pool.own
-    kubectl("apply", own, f"--filename={ROOT / 'examples/manifests/table-with-indexes.yaml'}")
-    kubectl("create", own, "configmap", "order-handler", f"--from-file={EXAMPLE / 'handler.py'}")
-    token = f"--from-literal=authorization={TOKEN}"
-    kubectl("create", own, "secret", "generic", "order-handler", token)
-    deployment, service = yaml.safe_load_all((EXAMPLE / "deployment.yaml").read_text())
-    deployment["spec"]["template"]["spec"]["containers"][0]["image"] = image
-    for each in (deployment, service):
-        kubectl.apply(each, namespace=pool.namespace)
-    kubectl("apply", own, f"--filename={EXAMPLE / 'trigger.yaml'}")
+def apply_the_example(pool, image, folder):
+    """The handler runs in the product's image, which has Python and is on the nodes."""
+    for name in ("manifests", "triggers"):
+        shutil.copytree(ROOT / "examples" / name, folder / "examples" / name)
+    deployment = folder / "examples" / "triggers" / "deployment.yaml"
+    deployment.write_text(deployment.read_text().replace("python:3.13-slim", image))
+    run_page_in(pool, PAGE, folder, only="apply")
 
 
-def orders_call_the_handler(pool, client):
+def orders_call_the_handler(pool, client, folder):
     kubectl, own = pool.kubectl, pool.own
 
     def order(number, **more):
@@ -41,8 +36,7 @@ def orders_call_the_handler(pool, client):
         status = kubectl.get("trigger", "new-orders", own)["status"]
         return status if status.get("deadLetters") else None
 
-    kubectl.wait("condition=Available", "deployment/order-handler", own, seconds=SECONDS)
-    kubectl.wait("condition=Ready", "table/orders", "trigger/new-orders", own, seconds=SECONDS)
+    assert "order 0: jam" in run_page_in(pool, PAGE, folder, only="an order")
     order("1")  # without a product
     order("2", productId="tea")
     wait_for(lambda: "order 2: tea" in log() or None, "the order arrives", SECONDS)
@@ -50,7 +44,8 @@ def orders_call_the_handler(pool, client):
     assert status["lastError"] == "KeyError: 'productId'"
     (letter,) = surely(client.scan, TableName="Orders.dead-letters", ConsistentRead=True)["Items"]
     assert letter["trigger"]["S"] == status["uuid"]
-    assert TOKEN not in json.dumps(kubectl.items("triggers,events", own))
+    token = base64.b64decode(kubectl.get("secret", "order-handler", own)["data"]["authorization"])
+    assert token.decode() not in json.dumps(kubectl.items("triggers,events", own))
 
     kubectl("delete", own, "trigger", "new-orders")
     with pool.gateway() as gateway:

@@ -8,6 +8,8 @@ from dataclasses import replace
 
 import pytest
 
+from cluster_pages import namespace_of_the_pages, run_page_in
+from docs.pages import ROOT
 from gateways import MORE, PAUSE_SECONDS, TABLE, create_table
 from operators import OperatorProcess, define_resources
 from pools import LIFE_SECONDS, POOL, Pool
@@ -33,7 +35,7 @@ def pools(own_cluster, stator_image, tmp_path):
     with (
         S3Server(tmp_path / "s3", GATEWAY) as store,
         kubectl.namespace("lost") as lost,
-        kubectl.namespace("new") as new,
+        namespace_of_the_pages(own_cluster) as new,
     ):
         archive = {
             "url": f"s3://{BUCKET}/stator",
@@ -152,3 +154,6 @@ def test_a_deleted_namespace_is_restored_into_another(pools, tmp_path, monkeypat
     load.abandon()
     assert restored.keys() - {*load.registers, *load.counters} == {"before", "after"}
     judged_with_copy(load, restored, restorable - ROUNDING_SECONDS)
+
+    said = run_page_in(new, ROOT / "docs" / "backups" / "kubernetes.md", tmp_path / "page")
+    assert "undo-migration condition met" in said

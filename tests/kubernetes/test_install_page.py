@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from cluster_pages import run_page
+from cluster_pages import NAMESPACE, OWN, run_page, wait_until_namespace_is_free
 from docs.pages import ROOT
 from support.blackbox import wait_for
 from testbed.chart import CHART, Helm
@@ -18,7 +18,6 @@ from testbed.given import GivenCluster
 from testbed.kubectl import Kubectl
 
 PAGE = ROOT / "docs" / "production" / "install.md"
-NAMESPACE = "--namespace=stator-system"
 VERSION = yaml.safe_load((CHART / "Chart.yaml").read_text())["appVersion"]
 IMAGE = f"localhost/stator:{VERSION}"
 
@@ -36,13 +35,14 @@ def kubectl(
     running_cluster.tag(stator_image, IMAGE)
     made = running_cluster.kubectl
     with running_cluster.entered():
+        wait_until_namespace_is_free(made)
         yield made
         own = Helm(helm, tmp_path_factory.mktemp("helm"), made.kubeconfig)
-        own("uninstall", "stator", NAMESPACE, "--wait", "--ignore-not-found")
-        made("delete", "storagepools", "--all", NAMESPACE)
+        own("uninstall", "stator", OWN, "--wait", "--ignore-not-found")
+        made("delete", "storagepools", "--all", OWN)
         gone = made.items
-        wait_for(lambda: True if gone("pods", NAMESPACE) == [] else None, "all gone", 120)
-        made("delete", "namespace", "stator-system", "--ignore-not-found", "--wait=false")
+        wait_for(lambda: True if gone("pods", OWN) == [] else None, "all gone", 120)
+        made("delete", "namespace", NAMESPACE, "--ignore-not-found", "--wait=false")
 
 
 @pytest.mark.thorough
@@ -57,7 +57,7 @@ def test_the_page_installs_a_pool_and_makes_a_table(
     assert "default-zone-1-0" in said, "`kubectl stator status` shows the pods"
     assert (tmp_path / "ca.crt").read_text().startswith("-----BEGIN CERTIFICATE-----")
     # As the page says: what the operator has to do with goes before it.
-    kubectl("delete", "tables", "--all", NAMESPACE)
+    kubectl("delete", "tables", "--all", OWN)
 
 
 def test_the_page_names_the_image_that_the_chart_takes() -> None:

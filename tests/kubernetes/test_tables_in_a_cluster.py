@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator
+from contextlib import AbstractContextManager
 from pathlib import Path
 from typing import Any
 
 import pytest
 
-from cache_under_load import a_cache_node_is_killed, ask_for_a_cache
-from cluster_pages import run_page
+from cache_under_load import a_cache_node_is_killed, ask_for_a_cache, the_page_makes_a_cache
+from cluster_pages import namespace_of_the_pages, run_page_in
 from declared_access import access_is_declared
 from docs.pages import ROOT
 from example_trigger import apply_the_example, orders_call_the_handler
@@ -24,7 +25,6 @@ from support.traced_cluster import written
 from support.traces import paths, traceparent
 from support.vectors import search, vector
 from testbed.collector import Collector, collector
-from testbed.kubectl import Kubectl
 
 Object = dict[str, Any]
 STARTED_SECONDS = 180.0
@@ -94,8 +94,18 @@ def operator(cluster: AnyCluster, stator_image: str, tmp_path: Path) -> Iterator
 
 @pytest.fixture
 def place(cluster: AnyCluster, operator: OperatorProcess) -> Iterator[Place]:
-    with operator.kubectl.namespace("tables") as namespace:
-        made = Place(cluster, namespace)
+    yield from place_in(cluster, operator.kubectl.namespace("tables"))
+
+
+@pytest.fixture
+def installed(cluster: AnyCluster, operator: OperatorProcess) -> Iterator[Place]:
+    """A pool where the install page puts it."""
+    yield from place_in(cluster, namespace_of_the_pages(cluster))
+
+
+def place_in(cluster: AnyCluster, namespace: AbstractContextManager[str]) -> Iterator[Place]:
+    with namespace as name:
+        made = Place(cluster, name)
         made.make()
         yield made
         made.remove()
@@ -112,14 +122,15 @@ def has(client: Any, table: str, key: str = "a") -> bool:
 
 @pytest.mark.timeout(600, func_only=True)
 def test_tables_of_kubectl_and_of_boto3_are_the_same(
-    place: Place, operator: OperatorProcess, stator_image: str, tmp_path: Path
+    installed: Place, operator: OperatorProcess, stator_image: str, tmp_path: Path
 ) -> None:
+    place = installed
     place.apply("films", pool=POOL)
     place.wait_for("Ready", "films", STARTED_SECONDS)
     with place.client() as client:
         put(client, "Films")
         assert has(client, "Films")
-        apply_the_example(place, stator_image)
+        apply_the_example(place, stator_image, tmp_path / "triggers")
         a_statement_reads_what_a_transaction_wrote(client)
         partitions_are_shown(place)
         a_clients_table_is_an_object(place, client)
@@ -127,32 +138,19 @@ def test_tables_of_kubectl_and_of_boto3_are_the_same(
         a_vector_index_is_searched(place, client)
         ask_for_a_cache(place)
         nobody_is_needed_for_items(place, operator, client)
-        orders_call_the_handler(place, client)
+        orders_call_the_handler(place, client, tmp_path / "triggers")
         a_cache_node_is_killed(place, client, "Films", tmp_path)
         what_cannot_be_is_told(place)
         scaling_changes_an_object(place, client)
         tables_go_both_ways(place, client)
         retained_items_are_adopted(place, client)
         client.delete_table(TableName="Kept")
-    the_page_is_true(place, tmp_path)
+    run_page_in(place, PAGE, tmp_path / "tables")
+    with place.client() as client:
+        assert client.list_tables()["TableNames"] == []
+    the_page_makes_a_cache(place, tmp_path / "cache")
     access_is_declared(place, stator_image, tmp_path / "access")
     assert "Traceback" not in operator.says()
-
-
-def the_page_is_true(place: Place, folder: Path) -> None:
-    """What docs/production/tables-as-objects.md says works as printed, in one shell."""
-    kubeconfig = folder / "kubeconfig"
-    kubeconfig.write_bytes(place.kubectl.kubeconfig.read_bytes())
-    here = Kubectl(place.kubectl.program, kubeconfig)
-    here("config", "set-context", "--current", place.own)
-    with place.gateway() as gateway:
-        environment = {
-            "AWS_ENDPOINT_URL": f"http://{gateway.http}",
-            "AWS_ACCESS_KEY_ID": gateway.key[0],
-            "AWS_SECRET_ACCESS_KEY": gateway.key[1],
-            "AWS_DEFAULT_REGION": "us-east-1",
-        }
-        run_page(PAGE, folder, here, environment=environment)
 
 
 def a_statement_reads_what_a_transaction_wrote(client: Any) -> None:
