@@ -363,6 +363,7 @@ def test_an_alarms_action_is_stored_and_its_state_logged(start_stator: Start) ->
 
     assert (found["AlarmActions"], found["StateValue"]) == ([topic], "ALARM")
     assert "alarm 'Drill' goes from INSUFFICIENT_DATA to ALARM" in server.written
+    assert "a drill" not in server.written
 
 
 def test_a_kinesis_stream_may_be_of_another_account_and_region() -> None:

@@ -1,5 +1,6 @@
 """The table Music with the operations on its destination, and a Kinesis in memory."""
 
+import asyncio
 import base64
 from dataclasses import replace
 
@@ -21,10 +22,14 @@ THROTTLED = {"ErrorCode": "ProvisionedThroughputExceededException", "ErrorMessag
 
 
 class Kinesis:
-    """A `Call`. It has the stream `changes`, and refuses once each record in `throttled`."""
+    """A `Call`. It has the stream `changes`, and refuses once each record in `throttled`.
+
+    It also refuses a record while `is_full(number)`. `times` are those of its PutRecords.
+    """
 
     def __init__(self):
         self.is_away, self.throttled, self.taken, self.keys = False, set(), [], []
+        self.is_full, self.times = lambda _: False, []
 
     async def __call__(self, definition, event, _confirm=None):
         signing = replace(definition, target=TARGET)
@@ -40,9 +45,10 @@ class Kinesis:
         if asked["StreamName"] != "changes":
             return Answer(400, {}, b'{"__type":"ResourceNotFoundException","message":"No stream"}')
         answer = {"StreamDescriptionSummary": {}, "Records": []}
+        self.times += [asyncio.get_running_loop().time()] * ("Records" in asked)
         for entry in asked.get("Records", ()):
             record = orjson.loads(base64.b64decode(entry["Data"]))
-            is_throttled = number_of(record) in self.throttled
+            is_throttled = number_of(record) in self.throttled or self.is_full(number_of(record))
             answer["Records"].append(THROTTLED if is_throttled else {"SequenceNumber": "1"})
             self.throttled.discard(number_of(record))
             if not is_throttled:

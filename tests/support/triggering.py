@@ -37,7 +37,7 @@ class Function:
         self.handler, self.events, self.taken = lambda _: None, [], []
 
     async def __call__(self, definition, event, _confirm=None):
-        sent, is_error = orjson.loads(event.json()), False
+        sent, is_error = orjson.loads(event.json()), None
         try:
             answer = self.handler(sent)
             answer = await answer if inspect.isawaitable(answer) else answer

@@ -1,6 +1,7 @@
 """Decides what follows each call for one batch: go on, send again, halve it, or give it up.
 
-Invariants: records leave in their order; each is delivered or given up, and only one of these.
+Invariants: those that are left keep their order; each record is delivered or given up, and only
+one of these.
 """
 
 from __future__ import annotations
@@ -49,8 +50,14 @@ class Attempts:
 
     def note(self, outcome: Outcome) -> GivenUp | None:
         records, settings, self._problem = self.records, self._settings, outcome.problem
-        if outcome.problem is None or outcome.done:
-            self._pass(len(records) if outcome.problem is None else outcome.done)
+        if outcome.problem is None:
+            self._pass(len(records))
+        elif outcome.done or outcome.also_done:
+            # The target takes a part, as one that throttles does: go on sooner, but never at once.
+            pause = max(self.pause / 2, PAUSE_SECONDS_MIN)
+            self._parts[0] = [it for at, it in enumerate(records) if at not in outcome.also_done]
+            self._pass(outcome.done)
+            self.pause = pause
         elif settings.bisects and len(records) > 1 and not outcome.is_away:
             half = len(records) // 2
             self._parts[0] = records[half:]

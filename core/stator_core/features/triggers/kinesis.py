@@ -6,6 +6,7 @@ AWS: Kinesis API reference, PutRecords and DescribeStreamSummary.
 from __future__ import annotations
 
 import base64
+from collections import Counter, defaultdict, deque
 from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
@@ -32,20 +33,81 @@ def is_too_large(record: Record) -> bool:
     return _size(record) > RECORD_BYTES_MAX
 
 
-def requests_of(records: Sequence[Record]) -> Iterator[list[int]]:
-    """The places of those that go into each PutRecords. One that is too large is in none."""
-    places: list[int] = []
-    size = 0
-    for place, record in enumerate(records):
-        if is_too_large(record):
-            continue
-        if len(places) == RECORDS_MAX or size + _size(record) > REQUEST_BYTES_MAX:
-            yield places
-            places, size = [], 0
-        places.append(place)
-        size += _size(record)
-    if places:
-        yield places
+class Puts:
+    """Divides a batch among PutRecords, and finds what has to be sent again.
+
+    Kinesis refuses single records, and may take an item's later change while it refuses an earlier
+    one. The later one must then come again, or the item would end in an old state. To keep such
+    repeats few, the first round has one change of each item, each further round has twice as many,
+    and an item with a refused change is in no further round.
+    """
+
+    def __init__(self, records: Sequence[Record]) -> None:
+        self._records = records
+        self._skipped = {at for at, each in enumerate(records) if is_too_large(each)}
+        self._done = set(self._skipped)
+        self._refused_keys: set[str] = set()
+        self._failure: Outcome | None = None
+        self._is_ended = False
+
+    def requests(self) -> Iterator[list[int]]:
+        """The places of the records of each request. Note its answer before taking the next."""
+        rounds: dict[int, list[int]] = defaultdict(list)
+        seen = Counter[str]()
+        for place, record in enumerate(self._records):
+            if place not in self._skipped:
+                seen[record.partition_key] += 1
+                rounds[seen[record.partition_key].bit_length()].append(place)
+        for its in rounds.values():
+            left = deque(its)
+            while not self._is_ended and (places := self._take(left)):
+                yield places
+
+    def note_answer(self, places: Sequence[int], status: int, answer: bytes) -> None:
+        members = _members(answer)
+        results = members.get("Records")
+        if status != 200:
+            self.note_failure(_refusal(status, members))
+        elif not isinstance(results, list) or len(results) != len(places):
+            self.note_failure(outcomes.failed("The answer is not that of Kinesis' PutRecords"))
+        else:
+            for place, result in zip(places, results, strict=True):
+                self._note_result(place, result if isinstance(result, dict) else {})
+
+    def note_failure(self, failure: Outcome) -> None:
+        """A whole request has failed, so no other is made."""
+        self._failure, self._is_ended = failure, True
+
+    def outcome(self) -> Outcome:
+        count, skipped = len(self._records), len(self._skipped)
+        if self._failure is None:
+            return Outcome(count, skipped=skipped)
+        done = min(set(range(count)) - self._done)
+        later = frozenset(place for place in self._done if place > done)
+        return self._failure._replace(done=done, also_done=later, skipped=skipped)
+
+    def _take(self, left: deque[int]) -> list[int]:
+        places: list[int] = []
+        size = 0
+        while left and len(places) < RECORDS_MAX:
+            record = self._records[left[0]]
+            if record.partition_key in self._refused_keys:
+                left.popleft()
+            elif (size := size + _size(record)) > REQUEST_BYTES_MAX:
+                break
+            else:
+                places.append(left.popleft())
+        return places
+
+    def _note_result(self, place: int, result: Json) -> None:
+        key = self._records[place].partition_key
+        if result.get("ErrorCode") or not result.get("SequenceNumber"):
+            code = str(result.get("ErrorCode"))
+            problem = f"Kinesis refuses a record: {code}: {result.get('ErrorMessage')}"
+            self._failure = self._failure or outcomes.failed(problem, is_away=code in AWAY)
+            self._refused_keys.add(key)
+        elif key not in self._refused_keys:
+            self._done.add(place)
 
 
 def naming(stream_arn: str) -> Json:
@@ -59,23 +121,6 @@ def put_records(stream_arn: str, records: Sequence[Record]) -> Json:
         for each in records
     ]
     return naming(stream_arn) | {"Records": entries}
-
-
-def of_put_records(count: int, status: int, answer: bytes) -> Outcome:
-    """Those after the first that has failed are sent again, so an item's last change comes last."""
-    members = _members(answer)
-    if status != 200:
-        return _refusal(status, members)
-    results = members.get("Records")
-    if not isinstance(results, list) or len(results) != count:
-        return outcomes.failed("The answer is not that of Kinesis' PutRecords")
-    for place, each in enumerate(results):
-        result = each if isinstance(each, dict) else {}
-        if result.get("ErrorCode") or not result.get("SequenceNumber"):
-            code = str(result.get("ErrorCode"))
-            problem = f"Kinesis refuses a record: {code}: {result.get('ErrorMessage')}"
-            return outcomes.failed(problem, place, is_away=code in AWAY)
-    return Outcome(count)
 
 
 def of_summary(status: int, answer: bytes) -> Outcome:

@@ -10,13 +10,21 @@ from stator_core.features.triggers.batches import Event
 from stator_core.features.triggers.trigger import Settings
 
 PROBLEM_CHARACTERS_MAX: Final = 500
+FUNCTION_FAILED: Final = "The function has failed"
+NO_JSON: Final = "The answer is no JSON"
+EMULATORS_TIMEOUT: Final = b"Task timed out after "
+# The members, in small letters, that Lambda's runtimes give an error.
+_ERROR_MEMBERS: Final = frozenset(
+    ("errortype", "errormessage", "stacktrace", "trace", "stack", "requestid", "cause", "causes")
+)
 
 
 class Outcome(NamedTuple):
     """The first `done` records are delivered. `problem` None: all are, and a window has `state`.
 
-    `is_away`: the others have not reached the function, so no retry is used. `skipped`: so many of
-    the first were passed over instead, being too large.
+    `is_away`: the others have not reached the function, so no retry is used. `also_done` has the
+    places of later records that need not be sent again. `skipped`: so many of all that are done
+    were passed over instead, being too large. `cause` is set where `problem` quotes the target.
     """
 
     done: int
@@ -24,26 +32,76 @@ class Outcome(NamedTuple):
     is_away: bool = False
     state: Any = None
     skipped: int = 0
+    also_done: frozenset[int] = frozenset()
+    cause: str = ""
+
+    @property
+    def delivered(self) -> int:
+        return self.done + len(self.also_done) - self.skipped
+
+    @property
+    def for_log(self) -> str | None:
+        """The problem without the target's words, which may quote an item. Logs are plain text."""
+        return self.cause or self.problem
 
 
-def failed(problem: str, done: int = 0, *, is_away: bool = False) -> Outcome:
+def failed(problem: str, done: int = 0, *, is_away: bool = False, cause: str = "") -> Outcome:
     """The text may be a function's, so it is cut and made one printable line."""
     line = "".join(it if it.isprintable() else " " for it in problem[:PROBLEM_CHARACTERS_MAX])
-    return Outcome(done, line, is_away)
+    return Outcome(done, line, is_away, cause=cause)
+
+
+def failure_in(answer: bytes, *, is_error: bool | None) -> Outcome | None:
+    """The function's failure, if an answer with a status of success tells of one.
+
+    `is_error` None: the target does not say. AWS's runtime interface emulator never does, and
+    hands on a runtime's error like a result, so the body has to tell them apart.
+    """
+    if is_error is False:
+        return None
+    try:
+        found = orjson.loads(answer)
+    except orjson.JSONDecodeError:
+        text = answer[:100].decode(errors="replace")
+        if is_error or answer.startswith(EMULATORS_TIMEOUT):
+            return failed(f"Error: {text}", cause=FUNCTION_FAILED)
+        return None
+    members = {name.lower(): it for name, it in found.items()} if isinstance(found, dict) else {}
+    if not is_error and not _is_runtimes_error(members):
+        return None
+    kind = members.get("errortype") or "Error"
+    message = members.get("errormessage", "" if "errortype" in members else found)
+    return failed(f"{kind}: {message}" if message else str(kind), cause=FUNCTION_FAILED)
+
+
+def _is_runtimes_error(members: dict[str, Any]) -> bool:
+    """Runtimes leave out the type or the message where an error has none, and custom ones add more.
+
+    A result may have a member errorMessage too. So beside unknown members, one of the two counts
+    only together with the other or with a stack trace.
+    """
+    kind, message = members.get("errortype"), members.get("errormessage")
+    if members.keys() <= _ERROR_MEMBERS:
+        return kind is not None or message is not None or bool(members.get("stacktrace"))
+    has_both = {"errortype", "errormessage"} <= members.keys()
+    has_trace = any(isinstance(members.get(it), list) for it in ("stacktrace", "trace", "stack"))
+    return bool(kind or message) and (has_both or has_trace)
 
 
 def of_answer(
-    settings: Settings, event: Event, answer: bytes, *, is_error: bool = False
+    settings: Settings, event: Event, answer: bytes, *, is_error: bool | None = None
 ) -> Outcome:
-    """Of Invoke's status 200. `is_error`: it had the header X-Amz-Function-Error."""
+    """Of Invoke's status 200. `is_error` is that of `failure_in`."""
     try:
         found = orjson.loads(answer) if answer.strip() else None
     except orjson.JSONDecodeError:
-        return failed(f"The answer is no JSON: {answer[:100].decode(errors='replace')}")
+        # Unless the target says otherwise, it may be a custom runtime's error.
+        if is_error is not False or settings.reports_failures:
+            return failed(f"{NO_JSON}: {answer[:100].decode(errors='replace')}", cause=NO_JSON)
+        found = None
+    if (failure := failure_in(answer, is_error=is_error)) is not None:
+        return failure
     members = found if isinstance(found, dict) else {}
-    # AWS's runtime interface emulator never sets the header.
-    if is_error or {"errorType", "errorMessage"} <= members.keys():
-        return failed(f"{members.get('errorType', 'Error')}: {members.get('errorMessage', found)}")
     if event.window is not None and event.records and "state" not in members:
         return failed("The answer in a tumbling window has no state")
     state, count = members.get("state"), len(event.records)

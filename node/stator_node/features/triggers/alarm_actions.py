@@ -165,13 +165,13 @@ class AlarmActions:
         waiting.due = asyncio.get_running_loop().time() + waiting.pause
 
     async def _send(self, name: str, action: Action) -> str | None:
-        """Returns the problem. Raises StoreAway."""
+        """Returns the problem, as the log may have it. Raises StoreAway."""
         if (target := self._functions.of_flags.get(action.function)) is None:
             return "Nothing is bound to it any more"
         await self._role.leadership.confirm()
         record = Record(NO_STAMP, "", name, name, orjson.dumps(action.event))
         definition = Definition(KIND, action.function, Settings(), target)
-        return (await self._call(definition, Event([record], is_bare=True))).problem
+        return (await self._call(definition, Event([record], is_bare=True))).for_log
 
     def _end(self, function: str, names: list[str], outcome: str) -> None:
         """Raises StorageFailed."""

@@ -40,3 +40,12 @@ def test_each_record_is_delivered_or_given_up_once_and_in_order(data, retries, b
         left += given_up.records if given_up else ()
 
     assert left == RECORDS
+
+
+def test_a_call_that_delivers_a_part_is_followed_by_a_pause_too():
+    attempts, pauses = Attempts(RECORDS, Settings()), []
+    for done in (1, 0, 0, 1, 1, 1):
+        attempts.note(failed("throttled", done, is_away=True))
+        pauses.append(attempts.pause)
+
+    assert pauses == [0.1, 0.2, 0.4, 0.2, 0.1, 0.1]

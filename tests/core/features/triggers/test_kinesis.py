@@ -10,8 +10,12 @@ TAKEN = {"SequenceNumber": "1", "ShardId": "shardId-000000000000"}
 
 
 def places(*sizes):
-    records = [Record(1, "", "", "", bytes(size - 1), "K") for size in sizes]
-    return list(kinesis.requests_of(records))
+    records = [Record(1, "", "", "", bytes(size - 3), f"{at:03}") for at, size in enumerate(sizes)]
+    return list(kinesis.Puts(records).requests())
+
+
+def puts_of(keys):
+    return kinesis.Puts([Record(1, "", "", "", b"{}", key) for key in keys])
 
 
 def test_a_request_has_500_records_and_5_mib_and_none_over_1_mib():
@@ -36,7 +40,9 @@ def test_a_request_has_500_records_and_5_mib_and_none_over_1_mib():
     ],
 )
 def test_only_what_kinesis_has_numbered_is_delivered(status, answer, done, is_away, words):
-    outcome = kinesis.of_put_records(2, status, orjson.dumps(answer))
+    puts = puts_of("ab")
+    puts.note_answer(next(puts.requests()), status, orjson.dumps(answer))
+    outcome = puts.outcome()
 
     assert (outcome.done, outcome.is_away) == (done, is_away)
     assert words in outcome.problem and "token" not in outcome.problem
@@ -45,3 +51,14 @@ def test_only_what_kinesis_has_numbered_is_delivered(status, answer, done, is_aw
 @pytest.mark.parametrize("answer", [{}, {"StreamDescriptionSummary": {"StreamStatus": "DELETING"}}])
 def test_a_status_200_alone_shows_no_stream(answer):
     assert kinesis.of_summary(200, orjson.dumps(answer)).problem
+
+
+def test_what_follows_a_refused_change_of_its_item_comes_again_and_nothing_else():
+    puts, sent = puts_of("abababab"), []
+    for request in puts.requests():
+        results = [{"ErrorCode": "InternalFailure"} if at == 2 else TAKEN for at in request]
+        puts.note_answer(request, 200, orjson.dumps({"Records": results}))
+        sent.append(request)
+
+    assert sent == [[0, 1], [2, 3, 4, 5], [7]]
+    assert (puts.outcome().done, puts.outcome().also_done) == (2, {3, 5, 7})

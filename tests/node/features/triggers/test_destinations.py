@@ -1,6 +1,8 @@
 """Kinesis destinations from Enable to the stream, in virtual time, with a Kinesis in memory."""
 
 import asyncio
+import itertools
+import random
 
 import orjson
 import pytest
@@ -116,6 +118,43 @@ async def test_a_throttled_record_comes_again_before_later_ones_and_a_huge_one_i
     assert (music.status.counts["Delivered"], music.status.counts["Skipped"]) == (4, 1)
     metrics = {each.name: each.samples for each in music.role.families()}
     assert [count for _, count in metrics["stator_trigger_skipped_records_total"]] == [1]
+
+
+async def write_behind_one(music, numbers, keys):
+    """They make one batch, which follows that of the number -1."""
+    await music.enable()
+    music.function.is_away = True
+    await music.put(-1, pk="first")
+    await asyncio.sleep(0.05)
+    for number in numbers:
+        await music.put(number, pk=str(number % keys))
+    music.function.is_away = False
+
+
+@story_of
+async def test_a_throttled_shard_doubles_no_record_and_is_asked_ever_more_rarely(music):
+    music.function.is_full = lambda number: number % 2 == 0
+    await write_behind_one(music, range(200), keys=200)
+    await music.until(lambda: len(music.function.times) >= 7)
+    pauses = [round(b - a, 1) for a, b in itertools.pairwise(music.function.times[1:])]
+    music.function.is_full = lambda _: False
+
+    await music.has_taken(-1, *range(1, 200, 2), *range(0, 200, 2))
+    assert pauses == [0.1, 0.2, 0.4, 0.8, 1.6]
+    await music.until(lambda: music.status.counts["Delivered"] == 201)
+
+
+@story_of
+async def test_under_throttling_each_item_ends_in_order_with_few_repeats(music):
+    chance = random.Random(1)
+    music.function.is_full = lambda number: number % 2 == 0 and chance.random() < 0.5
+    await write_behind_one(music, range(200), keys=10)
+    await music.until(lambda: music.status.counts["Delivered"] == 201)
+
+    for key in range(10):
+        taken = iter(each for each in music.function.numbers[1:] if each % 10 == key)
+        assert all(number in taken for number in range(key, 200, 10)) and not [*taken]
+    assert len(music.function.taken) < 230
 
 
 @story_of

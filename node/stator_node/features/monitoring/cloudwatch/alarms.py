@@ -195,8 +195,9 @@ class Alarms:
         self._records.save({new["AlarmName"]: new for _, new in current})
         for old, new in transitions:
             level = logging.WARNING if new["StateValue"] == "ALARM" else logging.INFO
-            told = new["AlarmName"], old["StateValue"], new["StateValue"], new["StateReason"]
-            logger.log(level, "alarm %r goes from %s to %s: %r", *told)
+            # The reason is a user's text or has a metric's values, and the log is not encrypted.
+            told = new["AlarmName"], old["StateValue"], new["StateValue"]
+            logger.log(level, "alarm %r goes from %s to %s", *told)
 
     async def _described(
         self, asks: Callable[[Members], bool], after: str, state: str | None, most: int

@@ -255,7 +255,7 @@ class Deliverer:
         self._called_at = asyncio.get_running_loop().time()
         outcome = await self._context.call(definition, Event(records, self._window), self._confirm)
         calls.called_at = clock.now()
-        calls.counts[DELIVERED] += outcome.done - outcome.skipped
+        calls.counts[DELIVERED] += outcome.delivered
         calls.counts[SKIPPED] += outcome.skipped
         if self._window is not None and (outcome.done or outcome.problem is None):
             self._window.state = outcome.state
@@ -264,7 +264,7 @@ class Deliverer:
         else:
             calls.failed_at, calls.last_error = calls.called_at, outcome.problem
             calls.counts[ERRORS] += 1
-            self._complain(outcome.problem)
+            self._complain(outcome.problem, outcome.for_log)
         return outcome
 
     async def _confirm(self) -> None:
@@ -333,8 +333,9 @@ class Deliverer:
     def _milliseconds(self) -> int:
         return int(self._context.clock.now() * 1000)
 
-    def _complain(self, problem: str) -> None:
-        if self._problem is None and self._calls.last_logged != problem:
-            logger.warning("trigger %s waits: %s", self.uuid, problem)
-            self._calls.last_logged = problem
+    def _complain(self, problem: str, for_log: str | None = None) -> None:
+        logged = for_log or problem
+        if self._problem is None and self._calls.last_logged != logged:
+            logger.warning("trigger %s waits: %s (see `stator triggers`)", self.uuid, logged)
+            self._calls.last_logged = logged
         self._problem = problem

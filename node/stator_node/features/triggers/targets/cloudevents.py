@@ -1,7 +1,7 @@
 """Sends each record as one CloudEvent in binary mode, in order, until one fails.
 
-Every status but 2xx is a failure. Knative would drop an event after most of 4xx; here it is
-retried, and at last becomes a dead letter.
+Every status but 2xx is a failure, and so is the error of a Lambda runtime. Knative would drop an
+event after most of 4xx; here it is retried, and at last becomes a dead letter.
 """
 
 from __future__ import annotations
@@ -36,6 +36,8 @@ async def send(post: Post, target: Target, _: Settings, event: Event) -> Outcome
             return error.failure(done)
         if not 200 <= answer.status < 300:
             return answer.failure(done)
+        if (failure := outcomes.failure_in(answer.body, is_error=answer.is_error)) is not None:
+            return failure._replace(done=done)
     return Outcome(len(event.records))
 
 

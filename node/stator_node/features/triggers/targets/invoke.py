@@ -11,7 +11,6 @@ from stator_core.features.triggers.outcomes import Outcome
 from stator_core.features.triggers.trigger import Settings, Target
 from stator_node.features.triggers.targets.posts import Post
 
-ERROR_HEADER: Final = "X-Amz-Function-Error"
 HEADERS: Final = {"Content-Type": "application/json", "X-Amz-Invocation-Type": "RequestResponse"}
 
 
@@ -30,5 +29,4 @@ async def send(post: Post, target: Target, settings: Settings, event: Event) -> 
     answer = await post(target, event.json(), HEADERS)
     if not 200 <= answer.status < 300:
         return answer.failure()
-    is_error = ERROR_HEADER in answer.headers
-    return outcomes.of_answer(settings, event, answer.body, is_error=is_error)
+    return outcomes.of_answer(settings, event, answer.body, is_error=answer.is_error)

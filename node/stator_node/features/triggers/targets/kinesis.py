@@ -39,17 +39,15 @@ async def send(post: Post, definition: Definition, event: Event) -> Outcome:
     if not records:
         answer = await ask("DescribeStreamSummary", kinesis.naming(arn))
         return kinesis.of_summary(answer.status, answer.body)
-    whole = Outcome(len(records))
-    for places in kinesis.requests_of(records):
+    puts = kinesis.Puts(records)
+    for places in puts.requests():
         try:
             answer = await ask("PutRecords", kinesis.put_records(arn, [records[i] for i in places]))
-            outcome = kinesis.of_put_records(len(places), answer.status, answer.body)
         except NoAnswer as error:
-            outcome = error.failure()
-        if outcome.problem is not None:
-            whole = outcome._replace(done=places[outcome.done])
-            break
-    return whole._replace(skipped=sum(map(kinesis.is_too_large, records[: whole.done])))
+            puts.note_failure(error.failure())
+        else:
+            puts.note_answer(places, answer.status, answer.body)
+    return puts.outcome()
 
 
 def signed_headers(

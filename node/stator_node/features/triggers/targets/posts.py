@@ -14,6 +14,8 @@ from stator_core.features.triggers.trigger import Target
 ANSWER_BYTES_MAX: Final = 6_291_556  # Lambda's
 AWAY_STATUSES: Final = (429, 503)
 DENIED_STATUSES: Final = (401, 403)
+ERROR_HEADER: Final = "X-Amz-Function-Error"
+LOCAL_HEADER: Final = "X-Stator-Local-Function"  # in each answer of a function of `stator local`
 
 
 class Answer(NamedTuple):
@@ -23,13 +25,22 @@ class Answer(NamedTuple):
     headers: Mapping[str, str]
     body: bytes
 
+    @property
+    def is_error(self) -> bool | None:
+        """Whether the function has failed. None: the headers do not tell."""
+        if ERROR_HEADER in self.headers:
+            return True
+        return False if LOCAL_HEADER in self.headers else None
+
     def failure(self, done: int = 0) -> Outcome:
         """For a status that is no success. A denial may quote the secret, so it is not shown."""
-        said = "" if self.status in DENIED_STATUSES else _message(self.body)
+        problem, cause = f"The target answers {self.status}", ""
         if 300 <= self.status < 400:
-            said = "no redirect is followed"
-        problem = f"The target answers {self.status}{': ' if said else ''}{said}"
-        return outcomes.failed(problem, done, is_away=self.status in AWAY_STATUSES)
+            problem += ": no redirect is followed"
+        elif self.status not in DENIED_STATUSES and (said := _message(self.body)):
+            # With such a status, a local function's listener speaks, and no handler.
+            problem, cause = f"{problem}: {said}", "" if LOCAL_HEADER in self.headers else problem
+        return outcomes.failed(problem, done, is_away=self.status in AWAY_STATUSES, cause=cause)
 
 
 class NoAnswer(Exception):

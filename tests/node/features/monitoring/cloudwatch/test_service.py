@@ -94,6 +94,7 @@ async def test_an_alarm_follows_its_metric_each_minute_and_says_so(world, caplog
 
     assert states == ["INSUFFICIENT_DATA", "ALARM", "ALARM", "OK"]
     assert caplog.text.count("alarm 'Busy' goes from INSUFFICIENT_DATA to ALARM") == 1
+    assert "Threshold Crossed" not in caplog.text
 
 
 @in_a_world

@@ -375,3 +375,15 @@ async def test_without_a_stream_the_feed_has_both_images_until_they_are_delivere
     await music.until(lambda: not feed_of(music), 70)
     await music.service.delete("k")
     await music.until(lambda: not music.process.streams.feeds and music.table.is_plain)
+
+
+def test_the_log_does_not_quote_a_functions_error(caplog):
+    async def story(music):
+        music.function.handler = poisoned(1)
+        await music.add()
+        await music.put(1)
+        await music.until(lambda: music.status.progress.problem == "ValueError: poison")
+
+    in_one_process(story)()
+
+    assert "trigger uuid-1 waits" in caplog.text and "poison" not in caplog.text

@@ -287,3 +287,33 @@ def test_aiohttp_is_not_loaded_before_the_first_call() -> None:
     )
 
     assert subprocess.run([sys.executable, "-c", program], check=False).returncode == 0
+
+
+@pytest.mark.parametrize(
+    "reply",
+    [
+        answer(200, b'{"errorMessage":"no"}'),
+        answer(200, b"Task timed out after 3.00 seconds"),
+        answer(200, b"", "X-Amz-Function-Error: Unhandled"),
+    ],
+)
+def test_a_cloudevent_that_a_function_has_failed_on_is_not_delivered(reply: Reply) -> None:
+    (found,), _ = outcomes(answer(200), reply, protocol="cloudevents")
+
+    assert (found.done, found.is_away) == (1, False)
+
+
+@pytest.mark.parametrize(
+    "reply",
+    [
+        answer(200, b'{"errorType":"Alice","errorMessage":"Alice"}'),
+        answer(200, b"Alice"),
+        answer(500, b'{"message":"Alice"}'),
+        answer(503, b'{"message":"Alice"}'),
+    ],
+)
+def test_what_a_target_answers_is_in_the_status_but_not_for_the_log(reply: Reply) -> None:
+    (found,), _ = outcomes(reply)
+
+    assert "Alice" in str(found.problem)
+    assert found.for_log and "Alice" not in found.for_log
