@@ -197,9 +197,7 @@ TESTED_ELSEWHERE: dict[str, str] = {
         "judged by what comes back: test_reader, test_keeper, test_remote"
     ),
     "node/features/backups/archive/node_requests.py": "asked by the keeper: test_remote",
-    "node/features/backups/files/": (
-        "stages of reading a file: tests/node/features/backups/files, by format"
-    ),
+    "node/item_files/": "stages of reading a file: tests/node/item_files, by format",
     "node/features/backups/jobs/context.py": "every test of its package",
     "node/features/backups/jobs/export_task.py": "test_exports, test_workers",
     "node/features/backups/jobs/fill_requests.py": "likewise: backups/test_filling",

@@ -9,7 +9,7 @@ import re
 from contextlib import closing
 
 from stator_core.model.values.item import validate_item
-from stator_node.features.console.items.schemas import Key, Schema
+from stator_node.item_files.schemas import Key, Schema
 from support import sample_values
 from support.access_policies import document
 from support.console_visitor import Shown, Visitor

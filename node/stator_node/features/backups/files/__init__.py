@@ -1,5 +1,5 @@
-"""Reads and writes the file formats of imports and exports: DynamoDB JSON, Ion and CSV.
+"""The objects of imports, bulk puts and exports.
 
-In: an object's bytes, or items. Out: rows (`reading.py`), or lines and manifests (`writing.py`).
-Invariant: memory does not grow with a file, whatever it holds.
+`reading.py` turns an object's bytes into checked rows, with the parsers of `item_files/`.
+`writing.py` turns items into lines and manifests. Memory does not grow with a file.
 """

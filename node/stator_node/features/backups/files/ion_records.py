@@ -7,9 +7,9 @@ from typing import Any, Final
 
 from stator_core.features.backups.bulk_put.records import CONDITION, ITEM_TWICE, NAMES
 from stator_core.model.values.item import AttributeValue
-from stator_node.features.backups.files.ion_rows import IonRows
-from stator_node.features.backups.files.ion_values import SETS, Parser
-from stator_node.features.backups.files.rows import CUT_OFF, Unreadable, shown
+from stator_node.item_files.ion_rows import IonRows
+from stator_node.item_files.ion_values import SETS, Parser
+from stator_node.item_files.rows import CUT_OFF, Unreadable, shown
 
 # A decimal, a bool, null or a blob. An int has neither point nor `d`, and a float has `e`.
 _TAKEN = re.compile(r"-?[\d_]+(?:\.[\d_]*|(?:\.[\d_]*)?[dD][+-]?\d+)|true|false|null(?:\.null)?")

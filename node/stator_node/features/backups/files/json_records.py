@@ -10,8 +10,8 @@ import orjson
 
 from stator_core.features.backups.bulk_put.records import ITEM_TWICE
 from stator_core.model.values.rules import NESTING
-from stator_node.features.backups.files.json_rows import check_tokens, count_members
-from stator_node.features.backups.files.rows import (
+from stator_node.item_files.json_rows import check_tokens, count_members
+from stator_node.item_files.rows import (
     CUT_OFF,
     Row,
     RowText,

@@ -11,11 +11,11 @@ from stator_core.errors import DynamoDBError
 from stator_core.features.backups.bulk_put.records import fault_of
 from stator_core.model.tables.table import Table
 from stator_core.requests.items import put_item
-from stator_node.features.backups.files.csv_rows import CsvRows
-from stator_node.features.backups.files.ion_rows import IonRows
-from stator_node.features.backups.files.json_rows import JsonRows
-from stator_node.features.backups.files.rows import Format, Row, Unreadable
-from stator_node.features.backups.files.unpacking import decoded, unpacked
+from stator_node.item_files.csv_rows import CsvRows
+from stator_node.item_files.ion_rows import IonRows
+from stator_node.item_files.json_rows import JsonRows
+from stator_node.item_files.rows import Format, Row, Unreadable
+from stator_node.item_files.unpacking import decoded, unpacked
 
 T = TypeVar("T")
 # A longer row may take a second to parse and check, so a thread does it and others are served.

@@ -16,7 +16,7 @@ from typing import Any
 import orjson
 
 from stator_core.model.values.item import Item
-from stator_node.features.backups.files import ion_values
+from stator_node.item_files import ion_values
 
 
 def item_line(export_format: str, item: Item) -> bytes:

@@ -36,10 +36,10 @@ from stator_node.engine.usage import pace
 from stator_node.features.backups.files import reading
 from stator_node.features.backups.files.ion_records import IonRecords
 from stator_node.features.backups.files.json_records import JsonRecords
-from stator_node.features.backups.files.rows import Row
 from stator_node.features.backups.jobs import tasks, transfers
 from stator_node.features.backups.jobs.jobs import Job, with_retries
 from stator_node.features.backups.jobs.tasks import Json, Step, TaskContext
+from stator_node.item_files.rows import Row
 
 STEP_SECONDS = 1.0
 CONDITIONS_MAX: Final = 100  # in a batch: each may bring an old item of 400 KB

@@ -17,7 +17,7 @@ from stator_node.features.console.client.api import Api, Problem, Refused
 from stator_node.features.console.client.protocols import Json
 from stator_node.features.console.items.paging import units_of
 from stator_node.features.console.items.saving import put_if_new
-from stator_node.features.console.items.schemas import Schema
+from stator_node.item_files.schemas import Schema
 
 REQUESTS_AT_ONCE: Final = 8
 BATCH_BYTES_MAX: Final = 1 << 20

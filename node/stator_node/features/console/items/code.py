@@ -8,7 +8,7 @@ import shlex
 from typing import Any, Final, NamedTuple
 
 from stator_node.features.console.client.protocols import Json
-from stator_node.features.console.items.json_text import written
+from stator_node.item_files.json_text import written
 
 _VALUE_MAPS: Final = ("ExpressionAttributeValues", "ExclusiveStartKey")
 # The CLI would put a file or a page in the place of such an argument.

@@ -7,9 +7,9 @@ from typing import Final
 
 from stator_core.model.values.item import AttributeValue, Item
 from stator_node.features.console.client.api import Problem
-from stator_node.features.console.items.formulas import guarded
-from stator_node.features.console.items.json_text import written
-from stator_node.features.console.items.values import plain, quoted
+from stator_node.item_files.formulas import guarded
+from stator_node.item_files.json_text import written
+from stator_node.item_files.values import plain, quoted
 
 Pages = Callable[[], AsyncIterator[list[Item]]]  # Each call reads from the beginning.
 

@@ -8,10 +8,10 @@ from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
 from stator_core.model.values.item import AttributeValue, Item, type_of
-from stator_node.features.console.items.json_text import written
-from stator_node.features.console.items.schemas import Schema, texts_of
-from stator_node.features.console.items.values import SETS, TYPES, cut
 from stator_node.features.console.web.visit import url
+from stator_node.item_files.json_text import written
+from stator_node.item_files.schemas import Schema, texts_of
+from stator_node.item_files.values import SETS, TYPES, cut
 
 COLUMNS_MAX: Final = 30
 CELL_CHARACTERS_MAX: Final = 80

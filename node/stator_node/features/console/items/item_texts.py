@@ -12,11 +12,11 @@ import orjson
 
 from stator_core.errors import DynamoDBError
 from stator_core.model.values.item import Item, validate_item
-from stator_node.features.console.items import json_text, values
-from stator_node.features.console.items.json_text import WrongText
 from stator_node.features.console.items.kept_types import with_kept_types
-from stator_node.features.console.items.schemas import Schema
-from stator_node.features.console.items.values import WrongValue
+from stator_node.item_files import json_text, values
+from stator_node.item_files.json_text import WrongText
+from stator_node.item_files.schemas import Schema
+from stator_node.item_files.values import WrongValue
 
 _SCALAR_LINES: Final = re.compile(r'\{\n +("(?:S|N|B|BOOL|NULL)": [^\n{\[][^\n]*)\n *\}')
 

@@ -13,8 +13,8 @@ from typing import Final
 import orjson
 
 from stator_core.model.values.item import AttributeValue, type_of
-from stator_node.features.console.items.json_text import Path, written
-from stator_node.features.console.items.values import (
+from stator_node.item_files.json_text import Path, written
+from stator_node.item_files.values import (
     SETS,
     TYPES,
     WrongValue,

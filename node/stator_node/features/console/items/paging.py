@@ -9,7 +9,7 @@ from typing import Final
 from stator_core.model.values.item import Item
 from stator_node.features.console.client.api import Api
 from stator_node.features.console.client.protocols import Json
-from stator_node.features.console.items.schemas import Key
+from stator_node.item_files.schemas import Key
 
 # A filter may match little. So long a page goes on looking, in ever larger requests.
 LOOK_SECONDS: Final = 0.3

@@ -14,7 +14,7 @@ from stator_core.model.values.item import Item, validate_item
 from stator_node.features.console.client.api import Api, Problem, Refused
 from stator_node.features.console.client.protocols import Json
 from stator_node.features.console.items.paging import units_of
-from stator_node.features.console.items.schemas import Schema
+from stator_node.item_files.schemas import Schema
 
 _FAILED: Final = "ConditionalCheckFailed"
 _TESTS_MAX: Final = EXPRESSION_OPERATORS_MAX // 2  # each with its AND

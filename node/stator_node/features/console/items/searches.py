@@ -13,11 +13,11 @@ from multidict import MultiMapping
 
 from stator_core.model.values.item import AttributeValue
 from stator_node.features.console.client.protocols import Json
-from stator_node.features.console.items import json_text, values
-from stator_node.features.console.items.json_text import WrongText
-from stator_node.features.console.items.schemas import Key, Schema
-from stator_node.features.console.items.values import SETS, TYPES, WrongValue, quoted
 from stator_node.features.console.web.visit import BadInput
+from stator_node.item_files import json_text, values
+from stator_node.item_files.json_text import WrongText
+from stator_node.item_files.schemas import Key, Schema
+from stator_node.item_files.values import SETS, TYPES, WrongValue, quoted
 
 
 class Operator(NamedTuple):

@@ -9,16 +9,16 @@ from functools import partial
 from typing import Any, Final, NamedTuple
 
 from stator_core.model.values.item import Item
-from stator_node.features.backups.files.csv_rows import CsvRows
-from stator_node.features.backups.files.rows import Unreadable, WrongRow, check_encoding
-from stator_node.features.backups.files.unpacking import PIECE_BYTES, decoded
-from stator_node.features.console.items import json_text
-from stator_node.features.console.items.formulas import guarded, unguarded
 from stator_node.features.console.items.item_texts import item_of
-from stator_node.features.console.items.json_text import Path, WrongText, read_at, skip_blanks
-from stator_node.features.console.items.schemas import Schema, texts_of
-from stator_node.features.console.items.values import WrongValue, quoted, scalar
 from stator_node.features.console.web.visit import BadInput
+from stator_node.item_files import json_text
+from stator_node.item_files.csv_rows import CsvRows
+from stator_node.item_files.formulas import guarded, unguarded
+from stator_node.item_files.json_text import Path, WrongText, read_at, skip_blanks
+from stator_node.item_files.rows import Unreadable, WrongRow, check_encoding
+from stator_node.item_files.schemas import Schema, texts_of
+from stator_node.item_files.unpacking import PIECE_BYTES, decoded
+from stator_node.item_files.values import WrongValue, quoted, scalar
 
 FAULTS_MAX: Final = 10
 # Also below comments or a code fence, so that the fault is told as JSON's.

@@ -7,11 +7,11 @@ from typing import Final
 from stator_core.limits import SEARCH_RESULTS_MAX
 from stator_core.model.values.item import AttributeValue, Item
 from stator_node.features.console.client.protocols import Json
-from stator_node.features.console.items import json_text
-from stator_node.features.console.items.json_text import WrongText
-from stator_node.features.console.items.schemas import VectorIndex
-from stator_node.features.console.items.values import WrongValue, from_plain, quoted, scalar
 from stator_node.features.console.web.visit import BadInput, Visit
+from stator_node.item_files import json_text
+from stator_node.item_files.json_text import WrongText
+from stator_node.item_files.schemas import VectorIndex
+from stator_node.item_files.values import WrongValue, from_plain, quoted, scalar
 
 USUAL_COUNT: Final = 10
 TEXT_CHARACTERS_MAX: Final = 1 << 20

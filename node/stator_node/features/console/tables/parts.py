@@ -12,6 +12,7 @@ from aiohttp import web
 from stator_node.features.console.client.api import Api, Problem, Refused
 from stator_node.features.console.client.protocols import Json
 from stator_node.features.console.web.visit import Visit, url
+from stator_node.item_files.schemas import Schema
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,6 +35,10 @@ async def part(asking: Awaitable[Any]) -> Part:
 async def parts(**asking: Awaitable[Any]) -> dict[str, Part]:
     """All are asked at once."""
     return dict(zip(asking, await asyncio.gather(*map(part, asking.values())), strict=True))
+
+
+async def schema_of(api: Api, table: str) -> Schema:
+    return Schema.of((await api("DescribeTable", TableName=table))["Table"])
 
 
 async def listed(api: Api, operation: str, member: str, /, **members: Any) -> list[Json]:

@@ -14,15 +14,17 @@ from aiohttp import web
 
 from stator_core.model.values.item import Item
 from stator_node.features.console.client.api import Problem
-from stator_node.features.console.items import item_texts, json_text, kept_types, saving
+from stator_node.features.console.items import item_texts, kept_types, saving
 from stator_node.features.console.items.grids import cell_of, editor_url, grid_url
 from stator_node.features.console.items.item_texts import Edit
-from stator_node.features.console.items.json_text import WrongText
 from stator_node.features.console.items.saving import Conflict
-from stator_node.features.console.items.schemas import Schema, key_from, schema_of, texts_of
-from stator_node.features.console.items.values import TYPES, WrongValue, cut, item_from_typed
+from stator_node.features.console.tables.parts import schema_of
 from stator_node.features.console.web.rendering import number
 from stator_node.features.console.web.visit import BadInput, Routes, Visit, url
+from stator_node.item_files import json_text
+from stator_node.item_files.json_text import WrongText
+from stator_node.item_files.schemas import Schema, key_from, texts_of
+from stator_node.item_files.values import TYPES, WrongValue, cut, item_from_typed
 
 routes = Routes()
 

@@ -9,15 +9,17 @@ from typing import Any, Final
 from aiohttp import web
 
 from stator_node.features.console.client.api import Problem
-from stator_node.features.console.items import downloads, json_text, paging, searches
+from stator_node.features.console.items import downloads, paging, searches
 from stator_node.features.console.items.bulk import Bulk
 from stator_node.features.console.items.code import code_of
 from stator_node.features.console.items.grids import grid_of
-from stator_node.features.console.items.json_text import WrongText
-from stator_node.features.console.items.schemas import Schema, key_from, schema_of, texts_of
 from stator_node.features.console.items.searches import Search
-from stator_node.features.console.items.values import TYPES, WrongValue
+from stator_node.features.console.tables.parts import schema_of
 from stator_node.features.console.web.visit import BadInput, Routes, Visit, url
+from stator_node.item_files import json_text
+from stator_node.item_files.json_text import WrongText
+from stator_node.item_files.schemas import Schema, key_from, texts_of
+from stator_node.item_files.values import TYPES, WrongValue
 
 routes = Routes()
 

@@ -15,15 +15,17 @@ import orjson
 from aiohttp import web
 
 from stator_node.features.console.client.api import Problem
-from stator_node.features.console.items import json_text, searches, uploads
+from stator_node.features.console.items import searches, uploads
 from stator_node.features.console.items.bulk import Bulk
 from stator_node.features.console.items.grids import grid_url
-from stator_node.features.console.items.json_text import WrongText
-from stator_node.features.console.items.schemas import key_from, schema_of
-from stator_node.features.console.items.values import WrongValue
+from stator_node.features.console.tables.parts import schema_of
 from stator_node.features.console.web.console import BODY_BYTES_MAX
 from stator_node.features.console.web.rendering import number
 from stator_node.features.console.web.visit import BadInput, Routes, Visit
+from stator_node.item_files import json_text
+from stator_node.item_files.json_text import WrongText
+from stator_node.item_files.schemas import key_from
+from stator_node.item_files.values import WrongValue
 
 routes = Routes()
 

@@ -11,13 +11,14 @@ from aiohttp import web
 
 from stator_node.features.console.client.api import Refused
 from stator_node.features.console.client.protocols import Json
-from stator_node.features.console.items import json_text, paging, values
+from stator_node.features.console.items import paging
 from stator_node.features.console.items.code import code_of
 from stator_node.features.console.items.grids import grid_of
-from stator_node.features.console.items.json_text import WrongText
-from stator_node.features.console.items.schemas import schema_of
-from stator_node.features.console.items.values import WrongValue
+from stator_node.features.console.tables.parts import schema_of
 from stator_node.features.console.web.visit import BadInput, Routes, Visit
+from stator_node.item_files import json_text, values
+from stator_node.item_files.json_text import WrongText
+from stator_node.item_files.values import WrongValue
 
 routes = Routes()
 

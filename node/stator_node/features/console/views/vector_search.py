@@ -17,9 +17,10 @@ from stator_node.features.console.client.protocols import Json
 from stator_node.features.console.items import saving, vector_searches
 from stator_node.features.console.items.code import code_of
 from stator_node.features.console.items.grids import grid_of
-from stator_node.features.console.items.schemas import Schema, VectorIndex, key_from, schema_of
-from stator_node.features.console.items.values import TYPES, WrongValue, quoted
+from stator_node.features.console.tables.parts import schema_of
 from stator_node.features.console.web.visit import BadInput, Routes, Visit
+from stator_node.item_files.schemas import Schema, VectorIndex, key_from
+from stator_node.item_files.values import TYPES, WrongValue, quoted
 
 routes = Routes()
 

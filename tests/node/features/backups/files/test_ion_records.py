@@ -4,8 +4,8 @@ import pytest
 
 from stator_core.features.backups.bulk_put import records
 from stator_node.features.backups.files.ion_records import IonRecords
-from stator_node.features.backups.files.rows import Unreadable
 from stator_node.features.backups.files.writing import item_line
+from stator_node.item_files.rows import Unreadable
 from support.file_rows import EVERY_TYPE
 
 

@@ -4,9 +4,9 @@ import json
 
 import pytest
 
-from stator_node.features.backups.files import rows
 from stator_node.features.backups.files.json_records import JsonRecords
-from stator_node.features.backups.files.rows import Unreadable
+from stator_node.item_files import rows
+from stator_node.item_files.rows import Unreadable
 
 RECORDS = [{"Item": {"Item": {"S": text}}} for text in ("a", '}"{\\', "\\", "ü\n")]
 TEXT = "\r\n\n {}{} \r\n{}\n\n{}".format(

@@ -8,7 +8,7 @@ import pytest
 import zstandard
 
 from stator_node.features.backups.files import reading
-from stator_node.features.backups.files.rows import TOO_LONG, TOO_MANY_VALUES
+from stator_node.item_files.rows import TOO_LONG, TOO_MANY_VALUES
 from support.file_rows import boat, read, read_chunks
 
 JSON = "DYNAMODB_JSON"

@@ -4,8 +4,8 @@ import pytest
 from hypothesis import example, given, settings
 
 from stator_node.features.console.items.item_texts import read_edit, text_of
-from stator_node.features.console.items.json_text import WrongText
-from stator_node.features.console.items.schemas import Key, Schema
+from stator_node.item_files.json_text import WrongText
+from stator_node.item_files.schemas import Key, Schema
 from support.console_items import AWKWARD, SCHEMA, items
 
 

@@ -5,9 +5,9 @@ from urllib.parse import parse_qsl
 import pytest
 from multidict import MultiDict
 
-from stator_node.features.console.items.schemas import Key, Schema
 from stator_node.features.console.items.searches import Search
 from stator_node.features.console.web.visit import BadInput
+from stator_node.item_files.schemas import Key, Schema
 
 KEYS = Key("a", "S", False), Key("b", "N", False), Key("c", "N", True), Key("d", "S", True)
 SCHEMA = Schema("Things", {"": (Key("pk", "S", False),), "wide": KEYS})

@@ -2,9 +2,9 @@
 
 import pytest
 
-from stator_node.features.console.items.schemas import Key, Schema
 from stator_node.features.console.items.uploads import Upload
 from stator_node.features.console.web.visit import BadInput
+from stator_node.item_files.schemas import Key, Schema
 from support.console_items import SCHEMA
 
 A, B = '{"pk": {"S": "a"}, "n": {"N": "1"}}', '{"pk": {"S": "b"}}'

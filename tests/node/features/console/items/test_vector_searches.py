@@ -2,9 +2,9 @@
 
 import pytest
 
-from stator_node.features.console.items.schemas import VectorIndex
 from stator_node.features.console.items.vector_searches import of_item, pasted
 from stator_node.features.console.web.visit import BadInput
+from stator_node.item_files.schemas import VectorIndex
 from support.vectors import vector
 
 INDEX = VectorIndex("near", "ACTIVE", "v", 3, "COSINE", ())

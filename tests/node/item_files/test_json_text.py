@@ -2,7 +2,7 @@
 
 import pytest
 
-from stator_node.features.console.items.json_text import WrongText, line_of, read, written
+from stator_node.item_files.json_text import WrongText, line_of, read, written
 from support.console_items import DIGITS
 
 

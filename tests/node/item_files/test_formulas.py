@@ -5,7 +5,7 @@ import re
 from hypothesis import given
 from hypothesis import strategies as st
 
-from stator_node.features.console.items.formulas import guarded, unguarded
+from stator_node.item_files.formulas import guarded, unguarded
 
 
 @given(st.text("=+-@'\";\t\r\n a", max_size=8))

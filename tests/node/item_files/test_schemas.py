@@ -2,8 +2,8 @@
 
 import pytest
 
-from stator_node.features.console.items.schemas import Key, Schema, key_from
-from stator_node.features.console.items.values import WrongValue
+from stator_node.item_files.schemas import Key, Schema, key_from
+from stator_node.item_files.values import WrongValue
 
 PK, RANK = Key("pk", "S", False), Key("rank", "N", True)
 SCHEMA = Schema("Things", {"": (PK,), "ranks": (PK, RANK)})

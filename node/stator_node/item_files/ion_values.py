@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from stator_core.limits import NESTING_LEVELS_MAX
 from stator_core.model.values.item import AttributeValue, Item
-from stator_node.features.backups.files.rows import (
+from stator_node.item_files.rows import (
     ITEM_TWICE,
     ROW_TOKENS_MAX,
     TOO_MANY_VALUES,

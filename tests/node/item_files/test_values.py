@@ -3,8 +3,8 @@
 import pytest
 
 from stator_core.model.values.item import validate_item
-from stator_node.features.console.items.json_text import read
-from stator_node.features.console.items.values import WrongValue, from_plain, from_typed
+from stator_node.item_files.json_text import read
+from stator_node.item_files.values import WrongValue, from_plain, from_typed
 
 
 def test_plain_json_has_six_types():

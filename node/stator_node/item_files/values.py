@@ -11,7 +11,7 @@ from stator_core.errors import DynamoDBError
 from stator_core.limits import NESTING_LEVELS_MAX
 from stator_core.model.values.item import AttributeValue, validate_value
 from stator_core.model.values.number import NOT_CONVERTIBLE, NumberRefused, canonical
-from stator_node.features.console.items.json_text import Number, Path, Repeating, written
+from stator_node.item_files.json_text import Number, Path, Repeating, written
 
 TYPES: Final = {
     "S": "string",

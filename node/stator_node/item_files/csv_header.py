@@ -12,8 +12,8 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import Final, NamedTuple
 
-from stator_node.features.backups.files.csv_records import Records
-from stator_node.features.backups.files.rows import Unreadable, WrongRow, check_encoding, shown
+from stator_node.item_files.csv_records import Records
+from stator_node.item_files.rows import Unreadable, WrongRow, check_encoding, shown
 
 HEAD_ROWS: Final = 20
 BLANK: Final = " \t\xa0\ufeff\x1a"

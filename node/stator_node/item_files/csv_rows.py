@@ -11,14 +11,14 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from stator_core.model.values.number import NumberRefused, canonical
-from stator_node.features.backups.files.csv_header import (
+from stator_node.item_files.csv_header import (
     BLANK,
     check_header_encoding,
     find_header,
     plain,
 )
-from stator_node.features.backups.files.csv_records import Records
-from stator_node.features.backups.files.rows import (
+from stator_node.item_files.csv_records import Records
+from stator_node.item_files.rows import (
     TOO_LONG,
     Row,
     Unreadable,

@@ -9,7 +9,7 @@ from typing import Any
 import orjson
 
 from stator_node.api.http import json_tokens
-from stator_node.features.backups.files.rows import (
+from stator_node.item_files.rows import (
     ITEM_TWICE,
     ROW_TOKENS_MAX,
     TOO_MANY_VALUES,

@@ -12,7 +12,7 @@ import zlib
 from collections.abc import AsyncIterable, AsyncIterator
 from typing import Any, Final
 
-from stator_node.features.backups.files.rows import Unreadable
+from stator_node.item_files.rows import Unreadable
 
 PIECE_BYTES: Final = 32 << 10  # then the event loop serves others
 ZSTD_WINDOW_BYTES_MAX: Final = 32 << 20  # levels up to 20

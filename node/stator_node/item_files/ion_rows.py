@@ -9,8 +9,8 @@ import re
 from collections.abc import Iterator
 from typing import Any, Final
 
-from stator_node.features.backups.files.ion_values import item_of
-from stator_node.features.backups.files.rows import Row, RowText, Unreadable, WrongRow, shown
+from stator_node.item_files.ion_values import item_of
+from stator_node.item_files.rows import Row, RowText, Unreadable, WrongRow, shown
 
 _AHEAD: Final = 32  # characters that show what begins at a place
 _SYMBOL_TABLE: Final = "$ion_symbol_table::"

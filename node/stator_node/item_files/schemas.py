@@ -4,14 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from stator_core.limits import HASH_KEY_BYTES_MAX, ITEM_SIZE_BYTES_MAX, RANGE_KEY_BYTES_MAX
 from stator_core.model.values.item import AttributeValue, Item, item_size, type_of, value_size
 from stator_core.model.values.vector import fits_32_bits
-from stator_node.features.console.client.api import Api
-from stator_node.features.console.client.protocols import Json
-from stator_node.features.console.items.values import TYPES, WrongValue, cut, quoted, scalar
+from stator_node.item_files.values import TYPES, WrongValue, cut, quoted, scalar
 
 
 class Key(NamedTuple):
@@ -37,7 +35,7 @@ class VectorIndex(NamedTuple):
     elements: tuple[Element, ...]
 
     @staticmethod
-    def of(described: Json, types: dict[str, str]) -> VectorIndex:
+    def of(described: dict[str, Any], types: dict[str, str]) -> VectorIndex:
         roles = {
             it["AttributeName"]: it["SearchSchemaElementType"]
             for it in described.get("SearchSchema", ())
@@ -80,7 +78,7 @@ class Schema:
     vectors: dict[str, VectorIndex] = field(default_factory=dict)
 
     @staticmethod
-    def of(described: Json) -> Schema:
+    def of(described: dict[str, Any]) -> Schema:
         types = {
             it["AttributeName"]: it["AttributeType"] for it in described["AttributeDefinitions"]
         }
@@ -134,10 +132,6 @@ class Schema:
                 raise WrongValue(f"{named} takes at most {most:,} bytes", path)
         if (size := item_size(item)) > ITEM_SIZE_BYTES_MAX:
             raise WrongValue(f"An item takes at most 400 KB, and this has {size:,} bytes")
-
-
-async def schema_of(api: Api, table: str) -> Schema:
-    return Schema.of((await api("DescribeTable", TableName=table))["Table"])
 
 
 def texts_of(keys: Sequence[Key], item: Item) -> list[str]:

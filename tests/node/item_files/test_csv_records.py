@@ -7,7 +7,7 @@ import re
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from stator_node.features.backups.files.csv_records import Records
+from stator_node.item_files.csv_records import Records
 
 
 @given(st.lists(st.lists(st.text('a ;"\r\n'), min_size=1)))

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from stator_core.limits import ITEM_SIZE_BYTES_MAX
-from stator_node.features.backups.files.rows import Unreadable, shown
+from stator_node.item_files.rows import Unreadable, shown
 
 RECORD_CHARACTERS_MAX: Final = 3 * ITEM_SIZE_BYTES_MAX  # Quotes are doubled.
 _LINES = re.compile(r"([^\r\n]*)(\r\n?|\n|\Z)")
