@@ -51,7 +51,7 @@ def main() -> None:
     lines = [
         f"Items a second, and beside BatchWriteItem from 16 clients. {count:,} items of one write",
         f"unit go into an empty table, from {FILES} plain files. Under the rate they are as many",
-        f"as it allows in {RATE_SECONDS} s. A write with a condition also stores a memo.",
+        f"as it allows in {RATE_SECONDS} s. Each record also stores a memo.",
         *table(("", "one process", "three zones"), rows),
     ]
     print(*lines, sep="\n")

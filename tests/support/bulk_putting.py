@@ -4,6 +4,7 @@ import asyncio
 import gzip
 import json
 
+from stator_core.model.formats.transaction_format import MEMO, bounds
 from support import virtual_hosts
 from support.memory_store import MemoryStore
 from support.one_node import Node
@@ -122,6 +123,28 @@ class BulkPutting(Restoring):
                 place = page.get("NextShardIterator")
         return keys
 
+    async def overrule(self):
+        """A client changes half of the boats that are there, and deletes the others.
+
+        Returns what it leaves under each of their keys.
+        """
+        found = await self.items(ConsistentRead=True)
+        assert len(found) > 1
+        left = {}
+        for number, name in enumerate(each["pk"]["S"] for each in found):
+            left[name] = boat(name, port="Oslo") if number % 2 else None
+            if left[name]:
+                await self.call("PutItem", TableName="boats", Item=left[name])
+            else:
+                await self.call("DeleteItem", TableName="boats", Key=boat(name))
+        return left
+
+    async def check_left(self, left, count):
+        """The table has all of so many boats, except for what `overrule` has left."""
+        expected = {str(number): boat(number, port="Kiel") for number in range(count)} | left
+        found = {each["pk"]["S"]: each for each in await self.items(ConsistentRead=True)}
+        assert found == {name: item for name, item in expected.items() if item}
+
     def outputs(self):
         own = self.arn.rpartition("/")[2]
         return {name: it for name, it in sorted(self.bucket.objects.items()) if own in name}
@@ -140,6 +163,10 @@ class BulkPutting(Restoring):
             )
             for it in map(json.loads, text.splitlines())
         }
+
+
+def memos_in(store):
+    return [key for key, _ in store.cursor("transactions", *bounds(MEMO))]
 
 
 def fail_at(bucket, only, error):

@@ -179,12 +179,8 @@ def write_and_remember(
     )
     evaluation = evaluate(table, request, write_view.view, write_view.stamp())
     answer = evaluation.answer
-    return [*writes_of(evaluation), remembering(key, answer, write_view)], answer
-
-
-def remembering(key: bytes, answer: bytes, write_view: WriteView) -> StoredWrite:
-    """What keeps an answer under `key`, for `remembered`."""
-    return records.memo_write(key, Memo(write_view.now + TOKEN_SPAN, answer=answer))
+    memo = records.memo_write(key, Memo(write_view.now + TOKEN_SPAN, answer=answer))
+    return [*writes_of(evaluation), memo], answer
 
 
 def _end(attempt: Attempt) -> int:

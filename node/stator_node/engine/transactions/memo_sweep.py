@@ -1,7 +1,7 @@
-"""Deletes expired memos (tokens, answers and aborts), a few hundred at a time.
+"""Deletes expired memos (tokens, answers, aborts and those of series), a few hundred at a time.
 
-Invariant: a memo goes by an ordinary write, whose timestamp is past the memo's end. `steps.is_late`
-relies on that.
+Invariant: an abort's memo goes by an ordinary write, whose timestamp is past the memo's end.
+`steps.is_late` relies on that.
 """
 
 from __future__ import annotations
@@ -12,6 +12,7 @@ from collections.abc import Callable, Mapping
 from functools import partial
 
 from stator_core.clock import HybridClock, stamp_at
+from stator_core.engine.transactions.series import Sweep
 from stator_core.errors import DynamoDBError
 from stator_core.model.formats.transaction_format import MEMO, bounds, read_memo, removal
 from stator_node.engine.commit.group_commit import Commit, GroupCommit
@@ -50,7 +51,7 @@ async def sweep(commit: Commit, held: Held, clock: Clock, stamps: HybridClock) -
     if not commit.open.may_have_memos:
         return
     commit.open.may_have_memos = commit.has_records_in_flight()
-    position = b""
+    position, is_over = b"", Sweep().is_over
     try:
         while (keys := held()) is not None:
             start, now = max(position, keys[0]), stamp_at(int(clock.now() * 1000))
@@ -58,7 +59,7 @@ async def sweep(commit: Commit, held: Held, clock: Clock, stamps: HybridClock) -
             over = [
                 removal(key)
                 for key, stored in found
-                if read_memo(key, stored).until < now and commit.record(key) == stored
+                if is_over(key, read_memo(key, stored), now) and commit.record(key) == stored
             ]
             commit.open.may_have_memos |= len(over) < len(found)
             if over:

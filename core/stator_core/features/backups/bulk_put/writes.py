@@ -1,15 +1,20 @@
 """The writes of a bulk put at a partition, what each has used, and their messages, version 1.
 
-    request   {"version": 1, "puts": [[record, name in hexadecimal], …]}
+    request   {"version": 1, "puts": [[record, name in hexadecimal], …],
+               "positions": [one for each put, in hexadecimal], "marks": [likewise]}
     answer    [[units, usage, fault, old item], …], of the first so many puts, and at least one
 
-Invariant: a record with a condition is remembered with its write, as a client's token is. So for
-ten minutes a repeat is told what the first try did, and does not fail on the item that it wrote.
+Invariant: a record is judged once. Its outcome is stored with its write, in a memo of a series
+(`transactions/series.py`). A repeat is told that outcome and writes nothing, so it neither replaces
+a client's later write nor fails on the item that it wrote itself.
+
+The first release with bulk puts sends no positions or marks, ignores those that it gets, and names
+only records with a condition.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Sequence
 from hashlib import blake2b
 from typing import Final, NamedTuple
 
@@ -17,7 +22,7 @@ import orjson
 
 from stator_core import capacity
 from stator_core.engine.partitions.partition import evaluate_write
-from stator_core.engine.transactions import steps
+from stator_core.engine.transactions import series, steps
 from stator_core.engine.transactions.evaluation import WriteView
 from stator_core.errors import (
     ConditionalCheckFailedException,
@@ -28,7 +33,14 @@ from stator_core.features.backups.bulk_put.records import Record, fault_of, requ
 from stator_core.limits import WRITE_UNIT_BYTES
 from stator_core.model.feeds.indexes import IndexChange, size_in_units
 from stator_core.model.formats.entry_format import StoredWrite
-from stator_core.model.formats.transaction_format import ANCHOR_BYTES, DIGEST_BYTES, MEMO
+from stator_core.model.formats.transaction_format import (
+    ANCHOR_BYTES,
+    DIGEST_BYTES,
+    MEMO,
+    NO_DIGEST,
+    Memo,
+    memo_write,
+)
 from stator_core.model.keys.keys import item_key
 from stator_core.model.tables.table import Table
 from stator_core.model.values.item import Item
@@ -39,18 +51,28 @@ VERSION: Final = 1
 ANSWER_BYTES_MAX: Final = 1 << 20  # of old items. The one that passes it is the last.
 TABLE: Final = "Table"
 VECTORS: Final = "VectorIndexes"
+INDEX_BITS: Final = 48  # of a position's number. The bits above count the objects.
+_COUNTED_BEFORE: Final = b"[0,{}]"
 
 # Bytes by `TABLE`, or by BulkOperationUsage's member for a kind of index, a space and its name.
 Usage = dict[str, int]
 
 
 class Put(NamedTuple):
-    """A valid record with its stored key. `name` is that of `name_of`, if it has a condition."""
+    """A valid record with its stored key. `name` is that of `name_of`."""
 
     key: bytes
     request: PutItem
     record: Record
-    name: bytes = b""
+    name: bytes
+    position: bytes
+
+
+class Request(NamedTuple):
+    """Records for one partition, and the marks that it is to store before it writes them."""
+
+    puts: Sequence[Put]
+    marks: Sequence[bytes]
 
 
 class Outcome(NamedTuple):
@@ -71,20 +93,33 @@ def name_of(operation: str, object_name: str, index: int) -> bytes:
     return blake2b(orjson.dumps((operation, object_name, index)), digest_size=DIGEST_BYTES).digest()
 
 
-def encode(puts: Iterable[Put]) -> bytes:
-    return orjson.dumps({"version": VERSION, "puts": [(e.record, e.name.hex()) for e in puts]})
+def series_of(plan: str, share: int | None = None) -> bytes:
+    """The series of one share's records. Without a share: of tasks that were told no series."""
+    return blake2b(orjson.dumps((plan, share)), digest_size=series.SERIES_BYTES).digest()
 
 
-def decode(table: Table, body: bytes) -> list[Put]:
+def encode(request: Request) -> bytes:
+    return orjson.dumps(
+        {
+            "version": VERSION,
+            "puts": [(each.record, each.name.hex()) for each in request.puts],
+            "positions": [each.position.hex() for each in request.puts],
+            "marks": [each.hex() for each in request.marks],
+        }
+    )
+
+
+def decode(table: Table, body: bytes) -> Request:
     """Raises ValueError."""
     asked = orjson.loads(body)
     if asked["version"] != VERSION:
         raise ValueError(f"a bulk put has version {asked['version']}, this code reads {VERSION}")
-    puts = []
-    for record, name in asked["puts"]:
+    puts, positions = [], asked.get("positions") or [NO_DIGEST.hex()] * len(asked["puts"])
+    for (record, name), position in zip(asked["puts"], positions, strict=True):
         request = request_of(record, table.name)
-        puts.append(Put(item_key(table, request.item), request, record, bytes.fromhex(name)))
-    return puts
+        key = item_key(table, request.item)
+        puts.append(Put(key, request, record, bytes.fromhex(name), bytes.fromhex(position)))
+    return Request(puts, [bytes.fromhex(each) for each in asked.get("marks", ())])
 
 
 def outcomes_of(answer: bytes) -> list[Outcome]:
@@ -93,39 +128,60 @@ def outcomes_of(answer: bytes) -> list[Outcome]:
 
 def write(
     table: Table,
-    puts: Sequence[Put],
+    request: Request,
+    anchor: bytes,
     stage: Callable[[Sequence[StoredWrite]], None],
     write_view: WriteView,
 ) -> bytes:
-    """Stages each write before it evaluates the next, and returns the answer. No meter is asked."""
+    """Stages each write before it evaluates the next, and returns the answer. No meter is asked.
+
+    The partition's range begins at `anchor`.
+    """
+    for mark in request.marks:
+        if marking := series.marking(anchor, mark, write_view):
+            stage(marking)
+    named = {put.position[: series.SERIES_BYTES] for put in request.puts}
+    marks = {each: series.stored_mark(anchor, each, write_view) for each in named}
     told, size = [], 0
-    for put in puts:
-        told.append(_write(table, put, stage, write_view))
-        if (size := size + len(told[-1])) > ANSWER_BYTES_MAX:
+    for put in request.puts:
+        memo_key = MEMO + put.key[:ANCHOR_BYTES] + put.name
+        if put.name and (memo := steps.remembered(memo_key, write_view)) is not None:
+            answer = memo.answer
+        elif put.position < marks[put.position[: series.SERIES_BYTES]]:
+            answer = _COUNTED_BEFORE  # Its memo is gone, because another worker has got beyond it.
+        else:
+            writes, answer = _evaluated(table, put.request, write_view)
+            if put.name:
+                writes.append(_memo(memo_key, put.position, answer, write_view))
+            if writes:
+                stage(writes)
+        told.append(answer)
+        if (size := size + len(answer)) > ANSWER_BYTES_MAX:
             break
     return b"[%b]" % b",".join(told)
 
 
-def _write(
-    table: Table, put: Put, stage: Callable[[Sequence[StoredWrite]], None], write_view: WriteView
-) -> bytes:
-    request, memo_key = put.request, MEMO + put.key[:ANCHOR_BYTES] + put.name
-    if put.name and (memo := steps.remembered(memo_key, write_view)) is not None:
-        return memo.answer
+def _memo(key: bytes, position: bytes, answer: bytes, write_view: WriteView) -> StoredWrite:
+    if position == NO_DIGEST:  # No mark will release it, so it is kept only as long as a token.
+        return memo_write(key, Memo(write_view.now + steps.TOKEN_SPAN, answer=answer))
+    return series.remembering(key, position, answer, write_view)
+
+
+def _evaluated(
+    table: Table, request: PutItem, write_view: WriteView
+) -> tuple[list[StoredWrite], bytes]:
+    """The writes of one record, and its outcome as JSON."""
     try:
         request.check(table)
         evaluation = evaluate_write(table, request, write_view.view, write_view.stamp())
     except ConditionalCheckFailedException as failure:
         old = failure.members.get("Item")
         size = 0 if old is None else max(size_in_units(table, each) for each in (old, request.item))
-        return orjson.dumps((*_used(size, ()), CONDITION_FAILED, old))
+        return [], orjson.dumps((*_used(size, ()), CONDITION_FAILED, old))
     except (ValidationException, ItemCollectionSizeLimitExceededException) as error:
-        return orjson.dumps((0, {}, fault_of(error)))
+        return [], orjson.dumps((0, {}, fault_of(error)))
     size = size_in_units(table, request.item) if table.vector_indexes else request.item_size
-    answer = orjson.dumps(_used(size, evaluation.index_changes))
-    writes = steps.writes_of(evaluation)
-    stage([*writes, steps.remembering(memo_key, answer, write_view)] if put.name else writes)
-    return answer
+    return steps.writes_of(evaluation), orjson.dumps(_used(size, evaluation.index_changes))
 
 
 def _used(size: int, changes: Sequence[IndexChange]) -> tuple[int, Usage]:

@@ -11,6 +11,7 @@ import logging
 import uuid
 from typing import Final
 
+from stator_core.engine.transactions import series
 from stator_core.errors import DynamoDBError, IdempotentParameterMismatchException
 from stator_core.features.access.authorization import requester
 from stator_core.features.backups.bulk_put import outputs, requests
@@ -20,8 +21,15 @@ from stator_core.model.tables.status import bulk_operation_not_found
 from stator_core.model.tables.table import Table
 from stator_node.engine.object_store.bucket import StoreFailed
 from stator_node.features.backups.jobs import transfers
-from stator_node.features.backups.jobs.bulk_run import BulkRun, shares_of, total_of
+from stator_node.features.backups.jobs.bulk_run import (
+    BulkRun,
+    check_repeatable,
+    final_marks,
+    shares_of,
+    total_of,
+)
 from stator_node.features.backups.jobs.context import BackupContext, Members, Operation
+from stator_node.features.backups.jobs.item_sinks import ItemSink
 from stator_node.features.backups.jobs.jobs import FOR_TURN, PASSING, Job, in_turn
 from stator_node.features.backups.jobs.transfers import TransferFailed
 from stator_node.interfaces import Caller
@@ -32,12 +40,17 @@ BULK_PUTS_MAX: Final = 50
 LOOK_SECONDS: Final = 0.25
 CANCELLING_SECONDS_MIN: Final = 1.0  # so that a repeated request is answered like the first
 CANCELLING_SECONDS_MAX: Final = 10.0  # for its tasks to end their steps
+# A table often splits just after a load, and a split's right half must be told the marks again.
+MARKING_SECONDS: Final = 3_600  # after a job's end
+MARKING_PAUSE_SECONDS: Final = 300
 CANCELLED: Final = TransferFailed("RequestCancelled", "The request was cancelled").outcome
 
 
 class BulkPuts:
-    def __init__(self, context: BackupContext) -> None:
+    def __init__(self, context: BackupContext, sink: ItemSink) -> None:
         self._context = context
+        self._sink = sink
+        self._marked_at: dict[str, float] = {}  # by job
         self._turn = asyncio.Semaphore(transfers.WORKING_AT_ONCE)
         context.jobs.register(KIND, self._work)
 
@@ -48,6 +61,30 @@ class BulkPuts:
             "CancelBulkOperation": self._cancel,
             "ListBulkOperations": self._list,
         }
+
+    async def release_ended(self) -> None:
+        """Have the partitions delete the memos of the jobs that have ended. A chore."""
+        now = self._context.clock.now()
+        for job in self._context.jobs.of(KIND):
+            if (
+                job.ended is None
+                or "objects" not in job.facts
+                or now - job.ended > series.KEPT_SECONDS
+            ):
+                self._marked_at.pop(job.name, None)
+                continue
+            if (marked_at := self._marked_at.get(job.name)) is not None and (
+                marked_at > job.ended + MARKING_SECONDS or now < marked_at + MARKING_PAUSE_SECONDS
+            ):
+                continue
+            try:
+                await self._sink.mark(self._table_of(job), final_marks(job))
+            except PASSING as error:
+                logger.warning("the memos of bulk put %s stay for now: %s", job.name, error)
+                return
+            except (TransferFailed, DynamoDBError):
+                pass  # The table is gone or takes no writes. What is left of the memos expires.
+            self._marked_at[job.name] = now
 
     async def _start(self, body: Members, caller: Caller) -> Members:
         context, asked = self._context, requests.parse_start(body)
@@ -115,6 +152,7 @@ class BulkPuts:
         try:
             while not (await asyncio.wait([putting], timeout=LOOK_SECONDS))[0]:
                 self._table_of(job)
+                check_repeatable(job, self._context.clock.now())
                 if job.facts.get("is_cancelled"):
                     if job.waits_for is not None or patience <= 0:
                         return

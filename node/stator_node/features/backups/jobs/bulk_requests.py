@@ -11,7 +11,12 @@ from stator_node.engine.replicas.hosted import HostedPartition
 from stator_node.engine.storage_node.item_requests import served_table
 from stator_node.engine.storage_node.node import Node
 from stator_node.engine.storage_node.partition_requests import OfBytes, RequestKinds
-from stator_node.features.backups.jobs.item_sinks import BULK_PUTS, check_disk_space, put_in_use
+from stator_node.features.backups.jobs.item_sinks import (
+    BULK_PUTS,
+    NAMES_ALL_RECORDS,
+    check_disk_space,
+    put_in_use,
+)
 
 
 def register(node: Node) -> None:
@@ -19,12 +24,14 @@ def register(node: Node) -> None:
         def put(body: bytes) -> Answer:
             check_disk_space(node.free_bytes())
             table = served_table(hosted)()
-            puts = writes.decode(table, body)
-            fence.check_all([each.key for each in puts])
-            return put_in_use(replica, table, puts)
+            request = writes.decode(table, body)
+            fence.check_all([each.key for each in request.puts])
+            assert hosted.state is not None
+            return put_in_use(replica, table, request, hosted.state.descriptor.range.start)
 
         return {OperationCode.BULK_PUT: put}
 
     codes = (OperationCode.BULK_PUT,)
     node.items.register(RequestKinds(of, writes=codes, in_steps=codes))
     node.requests.reported[BULK_PUTS] = lambda: 1
+    node.requests.reported[NAMES_ALL_RECORDS] = lambda: 1

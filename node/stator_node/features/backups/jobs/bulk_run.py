@@ -1,6 +1,7 @@
 """Runs one attempt of a bulk put: lists its input, gives it to tasks, and writes its outputs.
 
-    facts    objects, total_bytes: of the input; shares: a `Share` each; is_cancelled
+    facts    objects, total_bytes: of the input; shares: a `Share` each; is_cancelled;
+             plan: a random name of this division into shares; stepped_at: when each last saved
     parts    listed-N: [name, size, ETag] of a thousand objects; read-N: [status, records] of one
 
 The input is listed once. A share is a range of that list, whose objects are read in order, each by
@@ -12,6 +13,7 @@ from __future__ import annotations
 
 import asyncio
 import gzip
+import uuid
 from collections import Counter
 from contextlib import suppress
 from dataclasses import asdict, dataclass, field
@@ -19,15 +21,16 @@ from functools import partial
 from itertools import accumulate, pairwise
 from typing import Final
 
+from stator_core.engine.transactions import series
 from stator_core.errors import ServiceUnavailable
-from stator_core.features.backups.bulk_put import outputs
+from stator_core.features.backups.bulk_put import outputs, writes
 from stator_core.features.backups.bulk_put.requests import INPUT, OUTPUT, WRITE_UNITS_MIN
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.table import Table, to_json
 from stator_node.engine.object_store.bucket import Listed, Tagged
 from stator_node.features.backups.jobs import bulk_task, import_run
 from stator_node.features.backups.jobs.context import BackupContext
-from stator_node.features.backups.jobs.item_sinks import BULK_PUTS
+from stator_node.features.backups.jobs.item_sinks import BULK_PUTS, NAMES_ALL_RECORDS
 from stator_node.features.backups.jobs.jobs import Job
 from stator_node.features.backups.jobs.tasks import Json, Step
 from stator_node.features.backups.jobs.transfers import (
@@ -45,6 +48,7 @@ OBJECTS_IN_A_PART: Final = 1_000
 EVEN_PART: Final = 0.1  # of a rate is divided evenly among shares, the rest by their bytes
 OLDER_NODE: Final = "a storage node is of a release without bulk puts: finish the upgrade"
 MODIFIED: Final = "ObjectModifiedInS3DuringImport"
+STANDSTILL_DAYS_MAX: Final = series.KEPT_SECONDS // 86_400 - 1  # A day is left for wrong clocks.
 
 
 @dataclass(slots=True)
@@ -66,6 +70,25 @@ class Share:
 
 def shares_of(job: Job) -> list[Share]:
     return [Share(**each) for each in job.facts.get("shares", ())]
+
+
+def check_repeatable(job: Job, now: float) -> None:
+    """Raises TransferFailed if the memos of a share's unsaved step may be gone soon."""
+    for share, stepped_at in zip(shares_of(job), job.facts.get("stepped_at", ()), strict=False):
+        if share.at < share.end and now - stepped_at > STANDSTILL_DAYS_MAX * 86_400:
+            raise TransferFailed(
+                "TimedOut",
+                f"It stood still for more than {STANDSTILL_DAYS_MAX} days, so going on could write "
+                "some records twice. Start a new bulk put for what the manifest lacks",
+            )
+
+
+def final_marks(job: Job) -> list[bytes]:
+    """The marks that release all memos of a job that has ended, and stop its late writes."""
+    named = [writes.series_of(job.name)]
+    if plan := job.facts.get("plan"):
+        named += (writes.series_of(plan, share) for share in range(len(job.facts["shares"])))
+    return [series.position_of(each, series.NUMBER_MAX) for each in named]
 
 
 def total_of(progresses: list[Json]) -> Json:
@@ -109,6 +132,13 @@ class BulkRun:
             raise ServiceUnavailable(OLDER_NODE)
         if "objects" not in self._job.facts:
             await self._plan()
+        if "plan" not in self._job.facts:
+            # If a plan is lost before it is durable, the next may give a share other objects. The
+            # marks of the lost one must not count for those, so the series have a random part.
+            began = [self._context.clock.now()] * len(self._shares)
+            self._job.facts |= {"plan": uuid.uuid4().hex, "stepped_at": began}
+            self._save()
+        check_repeatable(self._job, self._context.clock.now())
         objects = await self._objects()
         await side_by_side(self._read(table, objects, n) for n in range(len(self._shares)))
         if self._job.facts.get("is_cancelled"):
@@ -184,6 +214,7 @@ class BulkRun:
         share, job = self._shares[number], self._job
         facts = {"work": job.kind, "shown": job.facts["shown"], "table": to_json(table)}
         place = number * HASH_SPACE // len(self._shares)  # So tasks run where clients are served.
+        own_series = writes.series_of(job.facts["plan"], number).hex()
         with suppress(_Cancelled):
             while share.at < share.end and not job.facts.get("is_cancelled"):
                 listed = objects[share.at]
@@ -192,8 +223,8 @@ class BulkRun:
                     await note(Step(bulk_task.BEGINNING | {"is_done": True}, {}))
                     await asyncio.sleep(0)
                     continue
-                own = {"object": list(listed), "rate": share.rate}
-                task = Task(number, facts | own, table.identifier, place)
+                own = {"object": list(listed), "rate": share.rate, "series": [own_series, share.at]}
+                task = Task(number, facts | own, table.identifier, place, needs=NAMES_ALL_RECORDS)
                 try:
                     await self._context.workers.run(job, task, share.progress, note)
                 except TransferFailed as failed:
@@ -211,6 +242,7 @@ class BulkRun:
             await self._upload(self._names.rows(number, kind, share.files.get(kind, 0)), content)
         share.files |= {kind: share.files.get(kind, 0) + 1 for kind in step.found}
         share.progress = reached
+        self._job.facts["stepped_at"][number] = self._context.clock.now()
         if reached["is_done"]:
             is_stopped = reached["is_stopped"]
             status = outputs.PARTIALLY_PROCESSED if is_stopped else outputs.FULLY_PROCESSED

@@ -1,11 +1,13 @@
 """The task of a bulk put: writes the records of one object, and tells of those that it could not.
 
-    facts      shown (as in `transfers.py`), table, object: [name, size, ETag], rate: units a second
+    facts      shown (as in `transfers.py`), table, object: [name, size, ETag],
+               rate: units a second, series: [its share's in hexadecimal, the object's number]
     progress   rows, errors, usage, bytes_read: so far, of this object; is_stopped, is_done
     found      by OutputType: the rows of the output
 
 Invariant: progress counts only records whose writes are durable. The next attempt reads the object
-from its start and passes over those, so each record counts once and has at most one row.
+from its start and passes over those, so each record counts once and has at most one row. It sends
+the records of the unsaved step again, and the partitions answer those from their memos.
 """
 
 from __future__ import annotations
@@ -20,6 +22,7 @@ from typing import Final, NamedTuple
 
 import orjson
 
+from stator_core.engine.transactions.series import position_of
 from stator_core.errors import DynamoDBError
 from stator_core.features.backups.bulk_put import outputs, records, writes
 from stator_core.features.backups.bulk_put.requests import (
@@ -28,7 +31,7 @@ from stator_core.features.backups.bulk_put.requests import (
     INPUT,
     OUTPUT,
 )
-from stator_core.features.backups.bulk_put.writes import Outcome, Put
+from stator_core.features.backups.bulk_put.writes import Outcome, Put, Request
 from stator_core.limits import WRITE_UNIT_BYTES
 from stator_core.model.keys import keys
 from stator_core.model.tables.table import from_json
@@ -67,24 +70,26 @@ async def steps(context: TaskContext, task: Job, progress: Json) -> AsyncGenerat
     is_accelerated = task.facts["shown"]["PerformanceTier"] == "ACCELERATED"
     pacing = pace.Pace() if is_accelerated else context.live_pace  # The first sees no clients.
     told_at = due_at = now()
-    began_at = None
+    began_at, marks = None, source.marks(tally.rows)
     async with aclosing(source.batches(pacing, rate / BATCHES_A_SECOND)) as batches:
         async for batch in batches:
             puts = [each.put for each in batch if each.put is not None]
             # What a pause has saved is not made up for, beyond one batch.
             due_at = max(due_at, now() - 1 / BATCHES_A_SECOND)
-            written = await context.sink.put(source.table, puts, partial(with_retries, task))
+            request = Request(puts, marks)
+            written = await context.sink.put(source.table, request, partial(with_retries, task))
             due_at += sum(each.units for each in written) / rate
             outcomes = iter(written)
             for read in batch:
                 tally.add(read, next(outcomes) if read.put else Outcome(0, {}, read.fault))
                 if tally.found_size >= tasks.STEP_BYTES:
                     yield tally.step(source.bytes_read)
+                    marks = source.marks(tally.rows)
             await pacing.rest(began_at)
             await asyncio.sleep(due_at - now())
             if now() - told_at >= STEP_SECONDS and not tally.is_stopped:
                 yield tally.step(source.bytes_read)
-                told_at = now()
+                told_at, marks = now(), source.marks(tally.rows)
             began_at = now()
     yield tally.step(source.bytes_read, is_done=True)
 
@@ -103,6 +108,17 @@ class _Source:
         self._name, _, self._etag = task.facts["object"]
         self._passed_over = passed_over
         self._index = -1
+        # A supervisor of the first release with bulk puts names no series.
+        self._has_own_series = "series" in task.facts
+        named, number = task.facts.get("series") or (writes.series_of(task.name).hex(), 0)
+        self._series, self._first_number = bytes.fromhex(named), number << writes.INDEX_BITS
+
+    def marks(self, saved_rows: int) -> list[bytes]:
+        """What tells the partitions that so many records of this object will not come again."""
+        return [self._position(saved_rows)] if self._has_own_series else []
+
+    def _position(self, index: int) -> bytes:
+        return position_of(self._series, self._first_number + index)
 
     async def batches(self, pacing: pace.Pace, units_max: float) -> AsyncGenerator[list[_Read]]:
         reader = IonRecords() if self._asked["InputFormat"] == "ION" else JsonRecords()
@@ -117,7 +133,7 @@ class _Source:
             if (put := read.put) is not None:
                 size += put.request.item_size
                 units += self._copies * (1 + put.request.item_size // WRITE_UNIT_BYTES)
-                if put.name:
+                if put.request.condition is not None:
                     size += len(orjson.dumps(put.record.get(records.VALUES)))
                     conditions += 1
             size += len(read.image)
@@ -153,11 +169,11 @@ class _Source:
         except DynamoDBError as error:
             fault = records.fault_of(error)
             return _Read(None, fault, outputs.image_of(record["Item"], fault))
-        key, item = keys.item_key(table, request.item), request.item
         if request.condition is None:
-            return _Read(Put(key, request, {"Item": item}))
+            record = {"Item": request.item}
+        key = keys.item_key(table, request.item)
         name = writes.name_of(self._operation, self._name, self._index)
-        return _Read(Put(key, request, record, name))
+        return _Read(Put(key, request, record, name, self._position(self._index)))
 
 
 def _stop(fault: str) -> _Read:
@@ -171,7 +187,7 @@ class _Tally:
         shown = task.facts["shown"]
         self._source = outputs.source_arn(shown[INPUT]["S3Bucket"], task.facts["object"][0])
         self._wanted = shown[OUTPUT]["OutputType"]
-        self._rows, self._errors = progress["rows"], progress["errors"]
+        self.rows, self._errors = progress["rows"], progress["errors"]
         self._usage = Counter[str](progress["usage"])
         self._found: dict[str, list[str]] = {}
         self.found_size = 0
@@ -185,16 +201,16 @@ class _Tally:
             self.is_stopped = read.stops
             kind = ERROR if outcome.is_error else CONDITION_CHECK_FAILURE
             if kind in self._wanted:
-                index = None if read.stops else self._rows
+                index = None if read.stops else self.rows
                 item = read.put and read.put.request.item
                 image = outputs.image_of(item, outcome.fault) if item else read.image
                 row = outputs.row(self._source, index, image, outcome)
                 self._found.setdefault(kind, []).append(row)
                 self.found_size += len(row)
-        self._rows += 1
+        self.rows += 1
 
     def step(self, bytes_read: int, *, is_done: bool = False) -> Step:
         found, self._found, self.found_size = self._found, {}, 0
-        progress = {"rows": self._rows, "errors": self._errors, "usage": dict(self._usage)}
+        progress = {"rows": self.rows, "errors": self._errors, "usage": dict(self._usage)}
         ending = {"is_stopped": self.is_stopped, "is_done": is_done or self.is_stopped}
         return Step(progress | {"bytes_read": bytes_read} | ending, found)

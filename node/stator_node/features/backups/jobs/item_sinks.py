@@ -20,6 +20,7 @@ from typing import Any, Protocol, TypeVar
 
 import orjson
 
+from stator_core.engine.partitions.state import place_key
 from stator_core.errors import (
     ResourceNotFoundException,
     ServiceUnavailable,
@@ -28,7 +29,7 @@ from stator_core.errors import (
 from stator_core.features.backups import bulk
 from stator_core.features.backups.bulk import SizedItem
 from stator_core.features.backups.bulk_put import writes as bulk_writes
-from stator_core.features.backups.bulk_put.writes import Outcome, Put
+from stator_core.features.backups.bulk_put.writes import Outcome, Put, Request
 from stator_core.model.keys.key_format import HASH_SPACE, hash_of
 from stator_core.model.tables.table import Table
 from stator_core.model.values.item import Item, item_size
@@ -36,12 +37,14 @@ from stator_core.requests.items.put_item import PutItem
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.cluster.partition_call import PartitionCalls, Scattered
 from stator_node.engine.commit.replica import Replica
+from stator_node.engine.routing.router import partition_holding
 from stator_node.engine.transactions.staging import run_step
 from stator_node.features.backups.archive.changed_items import SPARED_MEBIBYTES
 from stator_node.pending import Pending, side_by_side, then, wait
 
 TASKS = "tasks"  # in the report of every node that answers TASK and LOAD
 BULK_PUTS = "bulk_puts"  # likewise, BULK_PUT
+NAMES_ALL_RECORDS = "bulk_put_series"  # of every node whose tasks have each record remembered
 LOCKED = "a transaction holds one of the items"
 
 Keyed = TypeVar("Keyed", SizedItem, Put)
@@ -57,8 +60,11 @@ class ItemSink(Protocol):
     async def is_indexed(self, table: Table) -> bool:
         """Whether the global indexes have all that was written."""
 
-    async def put(self, table: Table, puts: Sequence[Put], retried: Retried) -> list[Outcome]:
+    async def put(self, table: Table, request: Request, retried: Retried) -> list[Outcome]:
         """To a table in use, durable on return. Only a part that has failed is `retried`."""
+
+    async def mark(self, table: Table, marks: Sequence[bytes]) -> None:
+        """Store these marks of series in every partition of the table."""
 
 
 class LocalSink:
@@ -76,17 +82,20 @@ class LocalSink:
     async def is_indexed(self, table: Table) -> bool:
         return True  # One process writes the entries with their item.
 
-    async def put(self, table: Table, puts: Sequence[Put], retried: Retried) -> list[Outcome]:
+    async def put(self, table: Table, request: Request, retried: Retried) -> list[Outcome]:
         outcomes: list[Outcome] = []
-        while len(outcomes) < len(puts):
-            outcomes += await retried(partial(self._put_some, table, puts[len(outcomes) :]))
+        while rest := request.puts[len(outcomes) :]:
+            outcomes += await retried(partial(self._put_some, table, Request(rest, request.marks)))
         return outcomes
 
-    async def _put_some(self, table: Table, puts: Sequence[Put]) -> list[Outcome]:
+    async def mark(self, table: Table, marks: Sequence[bytes]) -> None:
+        await self._put_some(table, Request((), marks))
+
+    async def _put_some(self, table: Table, request: Request) -> list[Outcome]:
         check_disk_space(self._free_bytes())
         if (present := self._serving(table.name)).identifier != table.identifier:
             raise ResourceNotFoundException("Requested resource not found")
-        return bulk_writes.outcomes_of(await wait(put_in_use(self._replica, present, puts)))
+        return bulk_writes.outcomes_of(await wait(put_in_use(self._replica, present, request, 0)))
 
 
 class ClusterSink:
@@ -101,34 +110,46 @@ class ClusterSink:
             except Scattered:
                 await self.write(table, part)
 
-    async def put(self, table: Table, puts: Sequence[Put], retried: Retried) -> list[Outcome]:
+    async def put(self, table: Table, request: Request, retried: Retried) -> list[Outcome]:
+        puts, marks = request
         order = sorted(range(len(puts)), key=lambda number: puts[number].key)
         parts = self._parts(table, [puts[number] for number in order])
-        told = await side_by_side(self._put_part(table, part, retried) for part in parts)
+        told = await side_by_side(
+            self._put_part(table, Request(part, marks), retried) for part in parts
+        )
         outcomes = dict(zip(order, (each for some in told for each in some), strict=True))
         return [outcomes[number] for number in range(len(puts))]
 
-    async def _put_part(self, table: Table, part: Sequence[Put], retried: Retried) -> list[Outcome]:
+    async def mark(self, table: Table, marks: Sequence[bytes]) -> None:
+        calls, body, place = self._partition_calls, bulk_writes.encode(Request((), marks)), 0
+        while place < HASH_SPACE:
+            await wait(calls.send(table.identifier, (place,), OperationCode.BULK_PUT, body))
+            place = (await partition_holding(calls.view, table.identifier, place)).range.end
+
+    async def _put_part(self, table: Table, part: Request, retried: Retried) -> list[Outcome]:
         outcomes: list[Outcome] = []
-        while rest := part[len(outcomes) :]:
+        while puts := part.puts[len(outcomes) :]:
+            rest = Request(puts, part.marks)
             try:
                 outcomes += await retried(partial(self._put_some, table, rest))
             except Scattered:
                 await asyncio.sleep(0)
                 outcomes += await self.put(table, rest, retried)
             except TransactionConflictException:  # Nothing was begun. One half may meet no lock.
-                outcomes += await self._put_part(table, rest[: len(rest) // 2], retried)
+                half = Request(puts[: len(puts) // 2], part.marks)
+                outcomes += await self._put_part(table, half, retried)
         return outcomes
 
-    async def _put_some(self, table: Table, puts: Sequence[Put]) -> list[Outcome]:
-        calls, places = self._partition_calls, (_place(puts[0]), _place(puts[-1]))
-        sent = calls.send(
-            table.identifier, places, OperationCode.BULK_PUT, bulk_writes.encode(puts)
+    async def _put_some(self, table: Table, request: Request) -> list[Outcome]:
+        places, body = (
+            (_place(request.puts[0]), _place(request.puts[-1])),
+            bulk_writes.encode(request),
         )
+        sent = self._partition_calls.send(table.identifier, places, OperationCode.BULK_PUT, body)
         try:
             return bulk_writes.outcomes_of(await wait(sent))
         except TransactionConflictException:
-            if len(puts) > 1:
+            if len(request.puts) > 1:
                 raise
             raise ServiceUnavailable(LOCKED) from None
 
@@ -181,9 +202,14 @@ def put_all(replica: Replica, table: Table, items: list[Item]) -> Pending[bytes]
     return then(replica.write_all(puts, is_free=True), lambda _: b"")
 
 
-def put_in_use(replica: Replica, table: Table, puts: Sequence[Put]) -> Pending[bytes]:
-    """The answer of `bulk_put/writes.py`. Raises, or fails with, DynamoDBError."""
-    return run_step(replica, (table,), partial(bulk_writes.write, table, puts, replica.stage))
+def put_in_use(replica: Replica, table: Table, request: Request, start: int) -> Pending[bytes]:
+    """The answer of `bulk_put/writes.py`, from a replica whose hashes begin at `start`.
+
+    Raises, or fails with, DynamoDBError.
+    """
+    anchor = place_key(table.identifier, start)
+    step = partial(bulk_writes.write, table, request, anchor, replica.stage)
+    return run_step(replica, (table,), step)
 
 
 def _place(item: SizedItem | Put) -> int:

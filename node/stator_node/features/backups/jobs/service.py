@@ -91,11 +91,10 @@ class BackupService:
             own = TaskRunner(TaskContext(store, reader, sink, pace, pace), WORKS)
             workers = Workers(own, view)
             working = self.jobs, TableLoader(catalog, lifecycle, sink, workers), workers
-            self._register(
-                BackupContext(catalog, lifecycle, archive_manager, store, reader, *working, clock)
-            )
+            parts = catalog, lifecycle, archive_manager, store, reader, *working, clock
+            self._register(BackupContext(*parts), sink)
 
-    def _register(self, context: BackupContext) -> None:
+    def _register(self, context: BackupContext, sink: ItemSink) -> None:
         backups = TableBackups(context)
         restores = Restores(context, backups)
         self._restoring = context, restores
@@ -104,13 +103,15 @@ class BackupService:
         self._operations |= StatorOperations(context, backups, restores).operations()
         exports = Exports(context)
         self._operations |= exports.operations() | Imports(context).operations()
-        self._operations |= BulkPuts(context).operations()
+        bulk_puts = BulkPuts(context, sink)
+        self._operations |= bulk_puts.operations()
         self._chores += (context.jobs.end_overdue, backups.end_overdue)
         self._chores += (backups.expire, restores.release_ended, exports.release_orphans)
         rehearsals = Rehearsals(context, restores, self._scan)
         self._operations |= rehearsals.operations()
         self._chores.append(rehearsals.clear_away)
         self._chores.append(partial(context.filling.clear_orphans, context.jobs))
+        self._chores.append(bulk_puts.release_ended)
 
     def restore_pools(self, records: ControlRecords) -> None:
         """Answer StatorRestoreAll, if there is an archive. Call it before `run`."""

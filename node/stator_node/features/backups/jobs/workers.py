@@ -39,13 +39,17 @@ NO_NODE = "no storage node answers"
 
 @dataclass(frozen=True, slots=True)
 class Task:
-    """It writes to the table `fills`, from the hash `place` on. `reader`: of another Region."""
+    """It writes to the table `fills`, from the hash `place` on. `reader`: of another Region.
+
+    Nodes get it only while all of them have the member `needs` in their reports.
+    """
 
     share: int
     facts: Json
     fills: int | None = None
     place: int | None = None
     reader: Reader | None = None
+    needs: str = TASKS
 
 
 class Workers:
@@ -154,14 +158,14 @@ class _Assignment:
 
     def _assign(self) -> Json | None:
         """None: a process has it. Else the answer for now."""
-        view, tasks = self._view, self._workers.tasks
-        if view is None or not view.all_know(TASKS):
+        view, tasks, needs = self._view, self._workers.tasks, self._task.needs
+        if view is None or not view.all_know(needs):
             self.give_to(OWN)
             return None
         able = [
             node.node_id
             for node in view.fresh()
-            if TASKS in node.report and view.links.is_up(node.node_id) and not node.report["ending"]
+            if needs in node.report and view.links.is_up(node.node_id) and not node.report["ending"]
         ]
         is_stuck = self._now() - self._unhindered_at > STUCK_SECONDS
         if self._node_id in able and not is_stuck:

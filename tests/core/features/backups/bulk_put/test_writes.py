@@ -15,11 +15,13 @@ GOLDEN = (
 
 
 def test_a_request_of_version_1_stays_readable():
-    plain, conditional = puts = writes.decode(TABLE, GOLDEN)
+    (plain, conditional), marks = writes.decode(TABLE, GOLDEN)
 
     assert (plain.name, plain.request.condition) == (b"", None)
     assert (conditional.name, conditional.request.needs_previous) == (b"\x00\xff", True)
-    assert writes.encode(puts) == GOLDEN
+    assert (conditional.position, marks) == (bytes(16), [])
+    with_series = GOLDEN[:-1] + b',"positions":["01","02"],"marks":["03"]}'
+    assert writes.encode(writes.decode(TABLE, with_series)) == with_series
     with pytest.raises(ValueError, match="has version 2"):
         writes.decode(TABLE, GOLDEN.replace(b'"version":1', b'"version":2'))
 

@@ -1,14 +1,17 @@
 """Bulk puts in a cluster: through splits, locks, lost leaders and a new supervisor."""
 
 import asyncio
+from functools import partial
 
 import pytest
 
 from stator_core.engine.placement.types import SplitPartition
 from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.transactions import memo_sweep
 from stator_node.engine.transport.frame_format import Status
-from stator_node.features.backups.jobs import bulk_run
-from stator_node.features.backups.jobs.item_sinks import BULK_PUTS
+from stator_node.features.backups.jobs import bulk_run, service
+from stator_node.features.backups.jobs.item_sinks import BULK_PUTS, NAMES_ALL_RECORDS
+from stator_node.memory import ManualClock
 from support import virtual_hosts
 from support.bulk_putting import IS_NEW, BulkPutting, boat, boats, counts, lines
 from support.memory_store import MemoryStore
@@ -108,6 +111,55 @@ async def test_a_batch_whose_answer_is_lost_is_told_the_same_again(pool):
     await pool.begin()
     await pool.check()
     assert len(lost) == 9
+
+
+@in_a_pool
+async def test_a_repeat_after_a_lost_answer_a_split_and_a_new_leader_leaves_later_writes(pool):
+    lost, is_cut_off = [], True
+
+    def losing(ask):
+        def lose(*words):
+            *first, answered = words
+            if words[2] != OperationCode.BULK_PUT or not is_cut_off:
+                return ask(*words)
+            return ask(*first, lambda *_: (lost.append(1), answered(Status.UNKNOWN, b"")))
+
+        return lose
+
+    for pod in pool.process.pods:
+        links = pod.node.partition_calls.view.links
+        links.ask = losing(links.ask)
+    pool.bucket.objects["in/a"] = boats(range(40))
+    await pool.start()
+    await pool.until(lambda: lost)
+    left = await pool.overrule()
+    await pool.split()
+    await pool.process.leader(pool.partition().partition_id).kill()
+    is_cut_off = False
+
+    assert counts(await pool.ended()) == ("COMPLETED", 40, 0)
+    await pool.check_left(left, 40)
+    await asyncio.sleep(service.ROUND_SECONDS + 1)
+    for place in (0, 1 << 63):
+        host = pool.process.leader(pool.partition(place).partition_id).node.host
+        hosted = host.partitions[pool.partition(place).partition_id]
+        later = ManualClock(host.clock.now() + 601)
+        await memo_sweep.sweep(
+            hosted.commit, partial(memo_sweep._held_by, hosted), later, host.stamps
+        )
+        kept = hosted.commit.store.cursor("transactions", *memo_sweep._held_by(hosted))
+        assert len(list(kept)) == 2  # marks alone
+
+
+@in_a_pool
+async def test_a_node_of_a_release_that_names_only_some_records_gets_no_task(pool):
+    del pool.process.pods[0].node.requests.reported[NAMES_ALL_RECORDS]
+    await pool.until(lambda: not pool.process.view.all_know(NAMES_ALL_RECORDS))
+    asked, ask = [], pool.process.links.ask
+    pool.process.links.ask = lambda *words: (asked.append(words[2]), ask(*words))[1]
+
+    assert counts(await pool.put(boats(range(9)))) == ("COMPLETED", 9, 0)
+    assert OperationCode.BULK_PUT in asked and OperationCode.TASK not in asked
 
 
 @in_a_pool

@@ -1,25 +1,32 @@
 """A bulk put's objects, shares and outputs, also after a crash."""
 
 import asyncio
+from functools import partial
 
 import pytest
 
 from stator_core.features.access.authorization.requester import with_requester
+from stator_core.model.formats.transaction_format import MEMO, bounds
 from stator_node.engine.object_store.bucket import AccessRefused, Tagged
-from stator_node.features.backups.jobs import bulk_run, import_run
-from support import memory_store
+from stator_node.engine.transactions import memo_sweep
+from stator_node.features.backups.jobs import bulk_run, import_run, service
+from stator_node.features.backups.jobs.item_sinks import LocalSink
+from support import memory_store, virtual_hosts
 from support.access_policies import allow, deny, user
 from support.bulk_putting import (
     IS_NEW,
     SLOW,
+    BulkPutting,
     boats,
     counts,
     fail_at,
     lines,
+    memos_in,
     request,
     with_boats,
 )
-from support.one_node import ACCOUNT
+from support.one_node import ACCOUNT, Node
+from support.scripted_links import LoopClock
 
 
 @pytest.mark.parametrize(
@@ -158,3 +165,105 @@ def test_after_a_crash_each_record_counts_once_and_none_fails_on_its_own_item(mo
         assert indexes(bulk.rows()) == [0, 802]
         assert indexes(bulk.rows("condition-check-failures")) == [801]
         assert len(await bulk.streamed()) == 800
+
+
+class JumpingClock(LoopClock):
+    """Time passes at once when `ahead` is raised, as for a process that was down."""
+
+    ahead = 0
+
+    def now(self):
+        return super().now() + self.ahead
+
+
+async def sweep(bulk):
+    commit = bulk.process.commit
+    await memo_sweep.sweep(commit, partial(bounds, MEMO), bulk.process.clock, commit.stamps)
+
+
+async def interrupted(records):
+    """A bulk put in the middle of its second step, and what a client has left of its items."""
+    node = Node(clock=JumpingClock(), object_store=memory_store.MemoryStore("files"))
+    bulk = await BulkPutting(node).create()
+    bulk.bucket.objects["in/a"] = records
+    await bulk.start(**SLOW)
+    await bulk.begun()
+    await asyncio.sleep(0.2)
+    node.backups.jobs.stop()
+    assert len(await bulk.items()) > (await bulk.shown())["ProcessedItemCount"]
+    return bulk, await bulk.overrule()
+
+
+@pytest.mark.parametrize("beside, hours", [({}, 0), ({}, 5 * 24), (IS_NEW, 1)])
+def test_a_repeat_after_a_restart_leaves_a_clients_later_writes(beside, hours):
+    async def main():
+        bulk, left = await interrupted(boats(range(800), **beside))
+        bulk.process.clock.ahead = hours * 3600
+        await sweep(bulk)
+        await bulk.restart()
+        done = await bulk.ended()
+
+        await bulk.check_left(left, 800)
+        assert counts(done) == ("COMPLETED", 800, 0)
+        assert done["BulkOperationUsage"][0]["BulkPutBytes"] == 1600 * 1024
+
+    virtual_hosts.run(main())
+
+
+def test_it_fails_rather_than_repeat_records_whose_memos_may_be_gone():
+    async def main():
+        bulk, left = await interrupted(boats(range(800)))
+        bulk.process.clock.ahead = 8 * 86_400
+        await sweep(bulk)
+        assert not memos_in(bulk.process.commit.store)
+        await bulk.restart()
+        done = await bulk.ended()
+
+        assert (done["BulkOperationStatus"], done["FailureCode"]) == ("FAILED", "TimedOut")
+        await bulk.check_left(left, len(left))
+
+    virtual_hosts.run(main())
+
+
+def test_memos_go_ten_minutes_after_their_step_was_saved_and_all_after_the_end():
+    async def main():
+        bulk, left = await interrupted(boats(range(800)))
+        clock, saved = bulk.process.clock, (await bulk.shown())["ProcessedItemCount"]
+        kept = lambda: len(memos_in(bulk.process.commit.store)) - 1  # One is the share's mark.
+        await sweep(bulk)
+        assert kept() == len(left)
+        clock.ahead += 601
+        await sweep(bulk)
+        assert kept() == len(left) - saved
+
+        await bulk.restart()
+        await bulk.ended()
+        await asyncio.sleep(service.ROUND_SECONDS + 1)
+        clock.ahead += 601
+        await sweep(bulk)
+        assert kept() == 1  # the mark for supervisors that name no shares
+        clock.ahead += 7 * 86_400
+        await sweep(bulk)
+        assert not memos_in(bulk.process.commit.store)
+
+    virtual_hosts.run(main())
+
+
+def test_a_worker_that_has_lost_its_task_writes_nothing_after_the_memos_are_gone(monkeypatch):
+    sent, put = [], LocalSink.put
+    monkeypatch.setattr(LocalSink, "put", lambda *words: (sent.append(words), put(*words))[1])
+
+    async def main():
+        node = Node(clock=JumpingClock(), object_store=memory_store.MemoryStore("files"))
+        bulk = await BulkPutting(node).create()
+        await bulk.put(boats(range(4)))
+        left = await bulk.overrule()
+        await asyncio.sleep(service.ROUND_SECONDS + 1)
+        node.clock.ahead = 601
+        await sweep(bulk)
+        assert len(memos_in(node.commit.store)) == 2  # marks alone
+
+        assert len(await put(*sent[0])) == 4
+        await bulk.check_left(left, 4)
+
+    virtual_hosts.run(main())
