@@ -2,6 +2,9 @@
 
 A round asks each shard at most once. With over a second between rounds that is less than what
 counts as one of a shard's two readers (`stream_readers.py`), so no consumer is throttled for it.
+
+So a shard can be written faster than the page reads it. A page that was opened to watch the present
+then skips to the present, and says so. One that began at the oldest record never skips.
 """
 
 from __future__ import annotations
@@ -16,18 +19,25 @@ from stator_node.features.console.client.api import Api, Problem, Refused
 from stator_node.features.console.client.protocols import Json
 
 SHARDS_A_ROUND: Final = 16
-RECORDS_A_SHARD: Final = 100
+RECORDS_A_SHARD: Final = 1000  # the most that GetRecords gives
+FULL_PAGE_BYTES: Final = 200_000  # The next record, of up to 800 KB, may not have fitted into 1 MB.
+FULL_PAGES_MAX: Final = 5  # of one shard in a row, before the page skips
+BEHIND_SECONDS: Final = 5.0
 LATEST: Final = "LATEST"
 OLDEST: Final = "TRIM_HORIZON"
 
 
 @dataclass(slots=True)
 class Reading:
-    """Of one shard. `after`: its last record that was shown."""
+    """Of one shard. `after`: its last record that was shown.
+
+    `full_pages` counts the answers in a row that have left the page behind.
+    """
 
     start: str
     iterator: str = ""
     after: str = ""
+    full_pages: int = 0
 
 
 @dataclass(slots=True)
@@ -35,7 +45,8 @@ class Round:
     records: list[Json] = field(default_factory=list)
     is_crowded: bool = False
     has_gap: bool = False
-    is_behind: bool = False
+    has_skipped: bool = False
+    seconds_behind: float = 0
 
 
 @dataclass(slots=True)
@@ -45,13 +56,22 @@ class Place:
     arn: str
     open: dict[str, Reading] = field(default_factory=dict)
     finished: list[str] = field(default_factory=list)
+    may_skip: bool = False
+
+    @property
+    def is_behind(self) -> bool:
+        return any(each.full_pages for each in self.open.values())
 
     @classmethod
     def of_text(cls, text: str) -> Place:
         try:
             told = orjson.loads(text)
             shards = {name: Reading(**each) for name, each in told["open"].items()}
-            return cls(told["arn"], shards, [*map(str, told["finished"])])
+            if not all(type(each.full_pages) is int for each in shards.values()):
+                raise TypeError
+            return cls(
+                told["arn"], shards, [*map(str, told["finished"])], bool(told.get("may_skip"))
+            )
         except (ValueError, TypeError, KeyError, AttributeError):
             raise Problem("The place in the stream cannot be read. Load the page again.") from None
 
@@ -60,7 +80,7 @@ class Place:
 
 
 async def begin(api: Api, arn: str, start: str) -> Place:
-    place, shards = Place(arn), await _shards(api, arn)
+    place, shards = Place(arn, may_skip=start == LATEST), await _shards(api, arn)
     if start == LATEST:
         for name, shard in shards.items():
             if "EndingSequenceNumber" in shard["SequenceNumberRange"]:
@@ -73,10 +93,10 @@ async def begin(api: Api, arn: str, start: str) -> Place:
     return place
 
 
-async def advance(api: Api, place: Place) -> Round:
-    """Moves `place`. Records come oldest first."""
+async def advance(api: Api, place: Place, now: float) -> Round:
+    """Moves `place`. Records come oldest first. `now` is in seconds since the epoch."""
     found, turn = Round(), list(place.open)[:SHARDS_A_ROUND]
-    pages = await asyncio.gather(*(_read(api, place, each, found) for each in turn))
+    pages = await asyncio.gather(*(_read(api, place, each, found, now) for each in turn))
     for name, page in zip(turn, pages, strict=True):
         reading = place.open.pop(name)
         if page is not None and not page.get("NextShardIterator"):
@@ -89,7 +109,7 @@ async def advance(api: Api, place: Place) -> Round:
     return found
 
 
-async def _read(api: Api, place: Place, name: str, found: Round) -> Json | None:
+async def _read(api: Api, place: Place, name: str, found: Round, now: float) -> Json | None:
     """None: it is asked again in the next round."""
     reading = place.open[name]
     try:
@@ -118,8 +138,24 @@ async def _read(api: Api, place: Place, name: str, found: Round) -> Json | None:
     if records := page["Records"]:
         reading.after = records[-1]["dynamodb"]["SequenceNumber"]
         found.records += records
-        found.is_behind |= len(records) == RECORDS_A_SHARD
+    if not (seconds := _seconds_behind(records, now)) or not reading.iterator:
+        reading.full_pages = 0
+    elif place.may_skip and reading.full_pages + 1 >= FULL_PAGES_MAX:
+        place.open[name] = Reading(LATEST)
+        found.has_skipped = True
+    else:
+        reading.full_pages += 1
+        found.seconds_behind = max(found.seconds_behind, seconds)
     return page
+
+
+def _seconds_behind(records: list[Json], now: float) -> float:
+    """The age of a full page's last record. Age alone would mislead where clocks differ."""
+    size = sum(each["dynamodb"].get("SizeBytes", 0) for each in records)
+    if len(records) < RECORDS_A_SHARD and size < FULL_PAGE_BYTES:
+        return 0
+    age: float = now - records[-1]["dynamodb"]["ApproximateCreationDateTime"]
+    return age if age > BEHIND_SECONDS else 0
 
 
 async def _seek(api: Api, arn: str, name: str, reading: Reading) -> None:

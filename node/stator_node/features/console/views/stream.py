@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from typing import Final
 
 from aiohttp import web
@@ -47,9 +48,12 @@ async def records(visit: Visit) -> web.Response:
     else:
         start = following.OLDEST if visit.text("from") == "oldest" else following.LATEST
         place = await following.begin(visit.api, visit.required("arn", "The stream"), start)
-    found = await following.advance(visit.api, place)
+    found = await following.advance(visit.api, place, time.time())
     shown = [_shown(each) for each in reversed(found.records[-RECORDS_SHOWN_MAX:])]
-    return visit.page("stream/records.html", records=shown, round=found, place=place)
+    left_out = len(found.records) - len(shown)
+    return visit.page(
+        "stream/records.html", records=shown, left_out=left_out, round=found, place=place
+    )
 
 
 def _shown(record: Json) -> Json:

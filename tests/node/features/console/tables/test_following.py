@@ -14,6 +14,7 @@ class Stream:
 
     def __init__(self, **shards):
         self.shards, self.closed, self.refusals, self.asked = shards, set(), [], []
+        self.size = 1
 
     async def __call__(self, operation, **members):
         return getattr(self, operation.removeprefix("streams:"))(**members)
@@ -42,15 +43,17 @@ class Stream:
             raise Refused("GetRecords", self.refusals.pop(), "", {}, 400)
         numbers = self.shards[name][1]
         changes = [{"SequenceNumber": str(it), "ApproximateCreationDateTime": it} for it in numbers]
-        more = {} if name in self.closed else {"NextShardIterator": f"{name}:{len(numbers)}"}
-        return {"Records": [{"dynamodb": each} for each in changes[int(at) :]], **more}
+        end = min(len(numbers), int(at) + asked["Limit"])
+        more = {} if name in self.closed else {"NextShardIterator": f"{name}:{end}"}
+        page = [{"dynamodb": each | {"SizeBytes": self.size}} for each in changes[int(at) : end]]
+        return {"Records": page, **more}
 
     def begin(self, start):
         self.place = asyncio.run(following.begin(self, "arn", start))
 
-    def round(self):
+    def round(self, now=0):
         self.asked, self.place = [], Place.of_text(self.place.text())
-        self.found = asyncio.run(following.advance(self, self.place))
+        self.found = asyncio.run(following.advance(self, self.place, now))
         assert len(self.asked) == len(set(self.asked)) <= following.SHARDS_A_ROUND
         return [int(each["dynamodb"]["SequenceNumber"]) for each in self.found.records]
 
@@ -92,3 +95,34 @@ def test_a_gap_is_told():
     stream.refusals.append("ExpiredIteratorException")
 
     assert (stream.round(), stream.found.has_gap) == ([], True)
+
+
+def busy_rounds(start, count):
+    """Each round follows 1,500 writes. A record's number is its time."""
+    stream = Stream(a=(None, numbers := []))
+    stream.begin(start)
+    for _ in range(count):
+        numbers.extend(range(len(numbers), len(numbers) + 1500))
+        yield stream, stream.round(now=numbers[-1])
+
+
+def test_a_page_that_watches_the_present_warns_and_then_skips():
+    told = [(it.found.seconds_behind, it.found.has_skipped) for it, _ in busy_rounds(LATEST, 7)]
+
+    assert told[:4] == [(500, False), (1000, False), (1500, False), (2000, False)]
+    assert told[4:] == [(0, True), (0, False), (500, False)]
+
+
+def test_a_page_that_began_at_the_oldest_record_skips_none():
+    assert [each for _, read in busy_rounds(OLDEST, 7) for each in read] == [*range(7000)]
+
+
+@pytest.mark.parametrize(
+    "size, now, is_behind", [(1, 60, False), (10**6, 2, False), (10**6, 60, True)]
+)
+def test_only_a_full_page_of_old_records_is_behind(size, now, is_behind):
+    stream = Stream(a=(None, [1]))
+    stream.size = size
+    stream.begin(OLDEST)
+
+    assert (stream.round(now), stream.place.is_behind) == ([1], is_behind)

@@ -4,6 +4,7 @@ import html
 import re
 
 from support.blackbox import wait_until_active
+from support.console_items import named, put
 from support.console_tables import HOSTILE, described, page_of
 
 DIGITS = "1234567890" * 3 + "12345678"
@@ -33,6 +34,18 @@ def test_records_come_once_with_what_has_changed(visitor, client, create_table):
     assert "INSERT" in visitor.post(f"{here}/records", arn=arn, **{"from": "oldest"}).text
     assert visitor.post(f"{here}/off").status == 400
     assert visitor.post(f"{here}/off", confirm=name).location == here
+
+
+def test_records_that_the_page_has_no_room_for_are_counted(
+    visitor, client, create_table, connection
+):
+    name = create_table(StreamSpecification={"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"})
+    put(connection, name, *named(225))
+    asked = {"arn": described(client, name)["LatestStreamArn"], "from": "oldest"}
+
+    shown = visitor.post(f"/tables/{name}/stream/records", **asked)
+
+    assert "225 records came at once. The last 200 follow." in shown.text
 
 
 def test_a_place_that_is_none_is_refused(visitor):
