@@ -63,6 +63,12 @@ def fields_of(shown: Shown) -> dict[str, str]:
     return {name: html.unescape(value) for name, value in hidden + areas}
 
 
+def deleting_form_of(shown: Shown) -> dict[str, str]:
+    """The hidden fields of the form that deletes, in the grid or in the editor."""
+    form = shown.html.partition('id="selection"')[2]
+    return fields_of(Shown(shown.status, shown.headers, form))
+
+
 def button_of(shown: Shown, label: str) -> dict[str, str]:
     found = re.search(rf'<button name="(\w+)" value="([^"]*)"[^>]*>{label}<', shown.html)
     assert found, shown.text

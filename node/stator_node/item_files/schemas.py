@@ -71,11 +71,15 @@ class VectorIndex(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Schema:
-    """`sources` has the keys of each index that a Query takes, and under "" those of the table."""
+    """`sources` has the keys of each index that a Query takes, and under "" those of the table.
+
+    `projected` has the other attributes of each index that does not hold whole items.
+    """
 
     table: str
     sources: dict[str, tuple[Key, ...]]
     vectors: dict[str, VectorIndex] = field(default_factory=dict)
+    projected: dict[str, tuple[str, ...]] = field(default_factory=dict)
 
     @staticmethod
     def of(described: dict[str, Any]) -> Schema:
@@ -91,7 +95,13 @@ class Schema:
             for source in (described, *local, *others)
         }
         vectors = (VectorIndex.of(each, types) for each in described.get("VectorIndexes", ()))
-        return Schema(described["TableName"], sources, {each.name: each for each in vectors})
+        projected = {
+            index["IndexName"]: tuple(index["Projection"].get("NonKeyAttributes", ()))
+            for index in (*local, *others)
+            if index["Projection"].get("ProjectionType") != "ALL"
+        }
+        by_name = {each.name: each for each in vectors}
+        return Schema(described["TableName"], sources, by_name, projected)
 
     @property
     def keys(self) -> tuple[Key, ...]:

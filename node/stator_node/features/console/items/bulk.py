@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import asyncio
 import itertools
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator
-from dataclasses import dataclass
-from typing import Final, TypeVar
+from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Iterable, Iterator
+from dataclasses import dataclass, field
+from typing import Any, Final, TypeVar
 
 import orjson
 
@@ -15,8 +15,8 @@ from stator_core.limits import BATCH_WRITE_REQUESTS_MAX
 from stator_core.model.values.item import Item
 from stator_node.features.console.client.api import Api, Problem, Refused
 from stator_node.features.console.client.protocols import Json
+from stator_node.features.console.items import saving
 from stator_node.features.console.items.paging import units_of
-from stator_node.features.console.items.saving import put_if_new
 from stator_node.item_files.schemas import Schema
 
 REQUESTS_AT_ONCE: Final = 8
@@ -30,12 +30,18 @@ _Work = TypeVar("_Work")
 
 @dataclass(slots=True)
 class Bulk:
-    """One job on a table. It counts the items that are `done`, and those `skipped` as existing."""
+    """One job on a table. It counts the items that are `done`, and those `skipped` as existing.
+
+    A delete counts those that were `gone` already, and lists the labels of those that stay because
+    they have `changed`.
+    """
 
     api: Api
     schema: Schema
     done: int = 0
     skipped: int = 0
+    gone: int = 0
+    changed: list[str] = field(default_factory=list)
     read_units: float = 0
     write_units: float = 0
     is_throttled: bool = False
@@ -61,8 +67,32 @@ class Bulk:
         async for keys in self.pages("Scan", request):
             await _each(self._write, _batches({"DeleteRequest": {"Key": key}} for key in keys))
 
-    async def delete(self, keys: Iterable[Item]) -> None:
-        await _each(self._delete, keys)
+    async def delete(
+        self, keys: Iterable[Item], digests: Collection[str], names: Collection[str]
+    ) -> None:
+        """Deletes each item that is still as the page showed it.
+
+        `digests` are of the page's items. `names` are the attributes that the page could show, or
+        empty if it could show all.
+        """
+
+        async def delete_one(key: Item) -> None:
+            found, units = await saving.fetch(self._patiently, self.schema, key)
+            self.read_units += units
+            try:
+                if found is None or saving.digest_of(found, names) not in digests:
+                    raise saving.Conflict(found)
+                units = await saving.delete(self._patiently, self.schema, found)
+            except saving.Conflict as conflict:
+                if conflict.found is None:
+                    self.gone += 1
+                else:
+                    self.changed.append(self.schema.label_of(key))
+            else:
+                self.write_units += units
+                self.done += 1
+
+        await _each(delete_one, keys)
 
     async def put(self, items: Iterable[Item]) -> None:
         await _each(self._write, _batches({"PutRequest": {"Item": item}} for item in items))
@@ -70,12 +100,9 @@ class Bulk:
     async def put_new(self, items: Iterable[Item]) -> None:
         await _each(self._put_new, items)
 
-    async def _delete(self, key: Item) -> None:
-        self._count(await self._ask("DeleteItem", {"TableName": self.schema.table, "Key": key}), 1)
-
     async def _put_new(self, item: Item) -> None:
         try:
-            self._count(await self._ask("PutItem", put_if_new(self.schema, item)), 1)
+            self._count(await self._ask("PutItem", saving.put_if_new(self.schema, item)), 1)
         except Refused as refused:
             if refused.code != "ConditionalCheckFailedException":
                 raise
@@ -97,10 +124,13 @@ class Bulk:
         self.done += items
 
     async def _ask(self, operation: str, request: Json) -> Json:
+        return await self._patiently(operation, **request, ReturnConsumedCapacity="TOTAL")
+
+    async def _patiently(self, operation: str, /, **members: Any) -> Json:
         pauses = iter(PAUSES)
         while True:
             try:
-                return await self.api(operation, **request, ReturnConsumedCapacity="TOTAL")
+                return await self.api(operation, **members)
             except Refused as refused:
                 if refused.code not in _THROTTLED or (pause := next(pauses, None)) is None:
                     raise

@@ -8,6 +8,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
 from stator_core.model.values.item import AttributeValue, Item, type_of
+from stator_node.features.console.items.saving import digest_of
 from stator_node.features.console.web.visit import url
 from stator_node.item_files.json_text import written
 from stator_node.item_files.schemas import Schema, texts_of
@@ -45,6 +46,12 @@ def grid_of(items: Sequence[Item], schema: Schema | None, index: str = "") -> Gr
     names = keys + sorted(others[: COLUMNS_MAX - len(keys)], key=str.casefold)
     rows = [_row(item, names, schema) for item in items]
     return Grid([cut(name) for name in names], rows, len(counts) - len(names))
+
+
+def as_shown(items: Sequence[Item], names: Sequence[str] = ()) -> dict[str, str]:
+    """The fields with which a form that deletes tells how the page showed its items."""
+    digests = " ".join(digest_of(item, names) for item in items)
+    return {"shown": digests, "attributes": json.dumps(names) if names else ""}
 
 
 def editor_url(schema: Schema, item: Item) -> str:

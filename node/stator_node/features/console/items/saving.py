@@ -1,23 +1,33 @@
-"""Writes an edit without losing anyone else's.
+"""Saves, moves and deletes an item without losing what someone else has written since it was shown.
 
 A condition can say that attributes are as they were, but not that there are no others. So the item
-is read first, and then only the edited attributes are written, on the condition that all known ones
-are unchanged. One that is added between the two requests stays.
+is read first and compared whole, and the write then has the condition that all known attributes are
+unchanged. That leaves an attribute that is added between the two requests:
+
+- A save updates only the edited attributes, so the added one stays.
+- A delete asks for the item that it removed, and puts it back if it is not the one that was read.
+- A move is a put and such a delete. It cannot be a transaction, which returns no item.
 """
 
 from __future__ import annotations
 
-from typing import Final
+import asyncio
+import hashlib
+from collections.abc import Awaitable, Callable, Collection, Coroutine
+from typing import Any, Final
 
-from stator_core.limits import EXPRESSION_OPERATORS_MAX
+import orjson
+
 from stator_core.model.values.item import Item, validate_item
-from stator_node.features.console.client.api import Api, Problem, Refused
+from stator_node.features.console.client.api import Problem, Refused
 from stator_node.features.console.client.protocols import Json
 from stator_node.features.console.items.paging import units_of
+from stator_node.item_files.json_text import written
 from stator_node.item_files.schemas import Schema
 
+Ask = Callable[..., Awaitable[Json]]  # called as `Api` is
+
 _FAILED: Final = "ConditionalCheckFailed"
-_TESTS_MAX: Final = EXPRESSION_OPERATORS_MAX // 2  # each with its AND
 _WITH_UNITS: Final = {"ReturnConsumedCapacity": "TOTAL"}
 
 
@@ -28,7 +38,13 @@ class Conflict(Exception):
         self.found = found
 
 
-async def fetch(api: Api, schema: Schema, key: Item) -> tuple[Item | None, float]:
+def digest_of(item: Item, names: Collection[str] = ()) -> str:
+    """Stands for an item in a form. If `names` are given, only those attributes count."""
+    shown = {name: value for name, value in item.items() if not names or name in names}
+    return hashlib.sha256(orjson.dumps(shown, option=orjson.OPT_SORT_KEYS)).hexdigest()[:32]
+
+
+async def fetch(api: Ask, schema: Schema, key: Item) -> tuple[Item | None, float]:
     """The item, canonical, and the units."""
     request = {"TableName": schema.table, "Key": key, "ConsistentRead": True}
     answer = await api("GetItem", **request, **_WITH_UNITS)
@@ -46,8 +62,8 @@ def put_if_new(schema: Schema, item: Item) -> Json:
     }
 
 
-async def create(api: Api, schema: Schema, item: Item) -> float:
-    """Gives the units, as the next two do. Raises Conflict."""
+async def create(api: Ask, schema: Schema, item: Item) -> float:
+    """Gives the write units, as the next three do. Raises Conflict."""
     request = put_if_new(schema, item) | {"ReturnValuesOnConditionCheckFailure": "ALL_OLD"}
     try:
         return units_of(await api("PutItem", **request, **_WITH_UNITS))
@@ -57,52 +73,108 @@ async def create(api: Api, schema: Schema, item: Item) -> float:
         raise
 
 
-async def change(api: Api, schema: Schema, old: Item, new: Item) -> float:
+async def change(api: Ask, schema: Schema, old: Item, new: Item) -> float:
     """Both have one key. Raises Conflict."""
     await _check_unchanged(api, schema, old)
+    updates: Json = {name: {"Action": "DELETE"} for name in old if name not in new}
+    updates |= {name: {"Value": value} for name, value in new.items() if old.get(name) != value}
+    answer = await _write(api, schema, "UpdateItem", old, new, AttributeUpdates=updates or None)
+    return units_of(answer)
+
+
+async def delete(api: Ask, schema: Schema, old: Item) -> float:
+    """Deletes an item that the caller has just read. Raises Conflict."""
+    return await _to_its_end(_delete(api, schema, old))
+
+
+async def move(api: Ask, schema: Schema, old: Item, new: Item) -> float:
+    """Moves an item to another key. Raises Conflict about the old key."""
+    await _check_unchanged(api, schema, old)
+    await _check_may_delete(api, schema, old)
+    return await _to_its_end(_move(api, schema, old, new))
+
+
+async def _move(api: Ask, schema: Schema, old: Item, new: Item) -> float:
+    """The copy comes first, so that a failure halfway leaves two items rather than none."""
+    label = schema.label_of(new)
     try:
-        return units_of(await api("UpdateItem", **update_of(schema, old, new), **_WITH_UNITS))
+        units = await create(api, schema, new)
+    except Conflict:
+        raise Problem(f"Another item has the key {label}. Nothing was moved.") from None
+    try:
+        try:
+            return units + await _delete(api, schema, old)
+        except Conflict as conflict:
+            try:
+                await _delete(api, schema, new)
+            except Conflict:
+                raise Problem("Someone has changed both items meanwhile.") from None
+            raise conflict
+    except Problem as problem:
+        raise Problem(f"The move ended halfway, with a copy at {label}. {problem}") from None
+
+
+async def _delete(api: Ask, schema: Schema, old: Item) -> float:
+    answer = await _write(api, schema, "DeleteItem", old, ReturnValues="ALL_OLD")
+    validate_item(removed := answer["Attributes"])
+    if removed == old:
+        return units_of(answer)
+    try:
+        await create(api, schema, removed)
+    except (Conflict, Problem) as failure:
+        cause = "Its key has been written again." if isinstance(failure, Conflict) else failure
+        raise Problem(
+            f"{schema.label_of(old)} was changed just as it was deleted, and could not be put "
+            f"back. {cause} This was the item: {written(removed)}"
+        ) from None
+    raise Conflict(removed)
+
+
+async def _write(
+    api: Ask, schema: Schema, operation: str, old: Item, absent: Collection[str] = (), **more: Any
+) -> Json:
+    """Writes if the attributes of `old` are unchanged, and no other of `absent` exists.
+
+    The legacy parameter takes any number of attributes, where an expression takes 150.
+    """
+    expected: Json = {name: {"Exists": False} for name in absent}
+    expected |= {name: {"Value": value} for name, value in old.items()}
+    request = {"TableName": schema.table, "Key": schema.key_of(old), "Expected": expected}
+    try:
+        return await api(operation, **request, **more, **_WITH_UNITS)
     except Refused as refused:
         if refused.code.startswith(_FAILED):
             raise Conflict((await fetch(api, schema, schema.key_of(old)))[0]) from None
         raise
 
 
-def update_of(schema: Schema, old: Item, new: Item) -> Json:
-    """In the legacy parameters, which take any number of attributes. An expression takes 150."""
-    expected: Json = {name: {"Exists": False} for name in new}
-    expected |= {name: {"Value": value} for name, value in old.items()}
-    updates: Json = {name: {"Action": "DELETE"} for name in old if name not in new}
-    updates |= {name: {"Value": value} for name, value in new.items() if old.get(name) != value}
-    request = {"TableName": schema.table, "Key": schema.key_of(old), "Expected": expected}
-    return request | {"AttributeUpdates": updates or None}
-
-
-async def move(api: Api, schema: Schema, old: Item, new: Item) -> float:
-    """To another key, in one transaction. Raises Conflict about the old key."""
-    await _check_unchanged(api, schema, old)
-    tested = list((schema.key_of(old) | old).items())[:_TESTS_MAX]
-    delete = {
-        "TableName": schema.table,
-        "Key": schema.key_of(old),
-        "ConditionExpression": " AND ".join(f"#{at} = :{at}" for at in range(len(tested))),
-        "ExpressionAttributeNames": {f"#{at}": name for at, (name, _) in enumerate(tested)},
-        "ExpressionAttributeValues": {f":{at}": value for at, (_, value) in enumerate(tested)},
-    }
-    actions = [{"Put": put_if_new(schema, new)}, {"Delete": delete}]
-    try:
-        return units_of(await api("TransactWriteItems", TransactItems=actions, **_WITH_UNITS))
-    except Refused as refused:
-        codes = [each.get("Code") for each in refused.members.get("CancellationReasons", ())]
-        if codes[:1] == [_FAILED]:
-            taken = f"Another item has the key {schema.label_of(new)}. Nothing was moved."
-            raise Problem(taken) from None
-        if _FAILED in codes:
-            raise Conflict((await fetch(api, schema, schema.key_of(old)))[0]) from None
-        raise
-
-
-async def _check_unchanged(api: Api, schema: Schema, old: Item) -> None:
+async def _check_unchanged(api: Ask, schema: Schema, old: Item) -> None:
     found, _ = await fetch(api, schema, schema.key_of(old))
     if found != old:
         raise Conflict(found)
+
+
+async def _check_may_delete(api: Ask, schema: Schema, item: Item) -> None:
+    """Asks for a delete whose condition never holds, so a policy refuses before a copy is made."""
+    try:
+        await api(
+            "DeleteItem",
+            TableName=schema.table,
+            Key=schema.key_of(item),
+            ConditionExpression="attribute_exists(#key) AND attribute_not_exists(#key)",
+            ExpressionAttributeNames={"#key": schema.keys[0].name},
+            ReturnValues="ALL_OLD",
+        )
+    except Refused as refused:
+        if not refused.code.startswith(_FAILED):
+            raise
+
+
+async def _to_its_end(steps: Coroutine[Any, Any, float]) -> float:
+    """A page that is closed must not stop the steps between a delete and its undoing."""
+    task = asyncio.create_task(steps)
+    try:
+        return await asyncio.shield(task)
+    except asyncio.CancelledError:
+        await asyncio.gather(task, return_exceptions=True)
+        raise

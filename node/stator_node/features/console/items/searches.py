@@ -51,7 +51,7 @@ KEY_OPERATORS: Final = ("eq", "lt", "le", "gt", "ge", "between", "begins")
 
 _QUOTED: Final = r'"(?:[^"\\]|\\.)*"'
 _STEP: Final = re.compile(rf'({_QUOTED}|[^."\[\]]+)((?:\[[0-9]+\])*)(\.(?!\Z)|\Z)')
-_LISTED: Final = re.compile(rf'\s*({_QUOTED}|[^,"]+)\s*(?:,|\Z)')
+_LISTED: Final = re.compile(rf'(\s*+{_QUOTED}|[^,"]++)\s*+(?:,|\Z)')
 
 
 class Test(NamedTuple):
@@ -103,6 +103,14 @@ class Search:
     def operation(self) -> str:
         return "Query" if self.is_query else "Scan"
 
+    def shown_names(self, schema: Schema) -> list[str]:
+        """The attributes that this search returns, or none if it returns all. Raises BadInput."""
+        keys = [key.name for key in schema.keys_in(self.index)]
+        if self.columns:
+            with _blaming("Attributes to show", "columns"):
+                return list(dict.fromkeys(keys + listed(self.columns)))
+        return [*keys, *schema.projected[self.index]] if self.index in schema.projected else []
+
     def request(self, schema: Schema) -> Json:
         """Raises BadInput."""
         made = _Expressions()
@@ -113,9 +121,7 @@ class Search:
         joint = " OR " if self.is_any_enough else " AND "
         request["FilterExpression"] = joint.join(self._filter_tests(made))
         if self.columns:
-            with _blaming("Attributes to show", "columns"):
-                names = [key.name for key in schema.keys_in(self.index)] + listed(self.columns)
-            request["ProjectionExpression"] = ", ".join(map(made.name, dict.fromkeys(names)))
+            request["ProjectionExpression"] = ", ".join(map(made.name, self.shown_names(schema)))
         request["ExpressionAttributeNames"] = {short: name for name, short in made.names.items()}
         request["ExpressionAttributeValues"] = made.values
         request["ConsistentRead"] = self.is_consistent

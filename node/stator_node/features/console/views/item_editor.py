@@ -15,7 +15,7 @@ from aiohttp import web
 from stator_core.model.values.item import Item
 from stator_node.features.console.client.api import Problem
 from stator_node.features.console.items import item_texts, kept_types, saving
-from stator_node.features.console.items.grids import cell_of, editor_url, grid_url
+from stator_node.features.console.items.grids import as_shown, cell_of, editor_url, grid_url
 from stator_node.features.console.items.item_texts import Edit
 from stator_node.features.console.items.saving import Conflict
 from stator_node.features.console.tables.parts import schema_of
@@ -54,7 +54,7 @@ async def edit(visit: Visit) -> web.Response:
         raise NoItem(f"{schema.table} has no item {schema.label_of(key)}. It may be deleted.")
     key_text = json.dumps(texts_of(schema.keys, item))
     context = {"key": key_text, "label": schema.label_of(item), "similar": _similar(schema, item)}
-    return _editor(visit, schema, item, units=units, **context)
+    return _editor(visit, schema, item, units=units, as_shown=as_shown([item]), **context)
 
 
 def _similar(schema: Schema, item: Item) -> str:

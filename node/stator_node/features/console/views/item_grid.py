@@ -12,7 +12,7 @@ from stator_node.features.console.client.api import Problem
 from stator_node.features.console.items import downloads, paging, searches
 from stator_node.features.console.items.bulk import Bulk
 from stator_node.features.console.items.code import code_of
-from stator_node.features.console.items.grids import grid_of
+from stator_node.features.console.items.grids import as_shown, grid_of
 from stator_node.features.console.items.searches import Search
 from stator_node.features.console.tables.parts import schema_of
 from stator_node.features.console.web.visit import BadInput, Routes, Visit, url
@@ -78,6 +78,7 @@ async def _found(visit: Visit, schema: Schema, search: Search, size: int) -> dic
         "links": links,
         "files": {name: _link(visit, "download", format=name) for name in _FORMATS},
         "grid": grid_of(page.items, schema, search.index),
+        "as_shown": as_shown(page.items, search.shown_names(schema)),
         "code": code_of(search.operation, page.request, api.endpoint, api.region),
     }
 

@@ -14,6 +14,7 @@ from typing import Any, Final
 import orjson
 from aiohttp import web
 
+from stator_core.model.values.item import Item
 from stator_node.features.console.client.api import Problem
 from stator_node.features.console.items import searches, uploads
 from stator_node.features.console.items.bulk import Bulk
@@ -30,6 +31,7 @@ from stator_node.item_files.values import WrongValue
 routes = Routes()
 
 PROGRESS_SECONDS: Final = 0.5
+NAMED_MAX: Final = 10  # of the items that a delete leaves
 
 
 @routes.post("/tables/{table}/items/delete")
@@ -40,9 +42,27 @@ async def delete(visit: Visit) -> web.StreamResponse:
     job = Bulk(visit.api, await schema_of(visit.api, visit.table))
     try:
         keys = [key_from(job.schema.keys, json_text.read(each)) for each in selected]
+        names = json_text.read(visit.text("attributes") or "[]")
+        if not (digests := set(visit.text("shown").split())) or not isinstance(names, list):
+            raise WrongValue("The form does not say how the items were shown")
     except (WrongText, WrongValue):
         raise BadInput("The selection does not fit the table. Load the page again.") from None
-    return await _told(visit, job, job.delete(keys), "Deleted", len(keys))
+    return await _told(visit, job, _delete(job, keys, digests, names), "Deleted", len(keys))
+
+
+async def _delete(job: Bulk, keys: list[Item], digests: set[str], names: list[str]) -> None:
+    await job.delete(keys, digests, names)
+    if changed := sorted(job.changed):
+        more = f" and {len(changed) - NAMED_MAX} more" if len(changed) > NAMED_MAX else ""
+        what = (
+            "This item stays, because it has"
+            if len(changed) == 1
+            else ("These items stay, because they have")
+        )
+        raise Problem(
+            f"{what} changed since the page was loaded: {', '.join(changed[:NAMED_MAX])}{more}. "
+            "Load the page again to see the change."
+        )
 
 
 @routes.post("/tables/{table}/items/empty")
@@ -99,7 +119,7 @@ async def _told(
         with contextlib.suppress(ConnectionError):
             while not task.done():
                 slow = " The table's capacity slows this down." if job.is_throttled else ""
-                handled = job.done + job.skipped
+                handled = job.done + job.skipped + job.gone + len(job.changed)
                 told = {"progress": _so_far(job, did) + slow, "done": handled, "total": total}
                 await response.write(orjson.dumps(told) + b"\n")
                 await asyncio.wait([task], timeout=PROGRESS_SECONDS)
@@ -122,7 +142,8 @@ def _outcome(visit: Visit, job: Bulk, task: asyncio.Task[None], did: str) -> dic
 
 def _so_far(job: Bulk, did: str) -> str:
     skipped = f" Skipped {job.skipped:,} that the table has already." if job.skipped else ""
-    return f"{did} {job.done:,} item{'' if job.done == 1 else 's'}.{skipped}"
+    gone = f" Someone else had deleted {job.gone:,}." if job.gone else ""
+    return f"{did} {job.done:,} item{'' if job.done == 1 else 's'}.{skipped}{gone}"
 
 
 def _back(visit: Visit) -> str:
