@@ -1,4 +1,4 @@
-"""The cache among all features. The releases have none, so their upgrade does without it."""
+"""The cache among all features."""
 
 from __future__ import annotations
 

@@ -395,7 +395,7 @@ class Jobs(Subject):
 
 
 class JobsAndBulkPut(Jobs):
-    """The releases have no bulk put. This one writes the items that its table has."""
+    """The first two releases have no bulk put. This one writes the items that its table has."""
 
     def change(self, name):
         super().change(name)

@@ -1,6 +1,7 @@
 """Subjects of `test_all_features.py` that call out: mappings, Kinesis and alarms' actions.
 
-No release has their flags yet, so they are not among `subjects.SUBJECTS`. All targets speak HTTPS.
+The first two releases lack their flags, so they are not among `subjects.SUBJECTS`. All targets
+speak HTTPS.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""A vector index among all features. The releases have none, so their upgrade does without it."""
+"""A vector index among all features."""
 
 from __future__ import annotations
 

@@ -45,7 +45,7 @@ class Site:
         self._subjects = [each(self) for each in subjects]
 
     def switch_everything_on(self):
-        """But the pool key, which the releases lack."""
+        """But the pool key, which the first two releases lack."""
         pool, folder = self.pool, self.pool.folder
         pool.give("node supervisor gateway", "--enforce-capacity", f"--own-region={REGION}")
         self.encryption_key = key_file(folder / "encryption-key")

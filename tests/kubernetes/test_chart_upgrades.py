@@ -11,13 +11,14 @@ import json
 import pytest
 import yaml
 
-from released.releases import source
+from released.releases import FIRST, LATEST, source
 from resource_changes import table
 from sample_pool import a_pool
 from stator_operator import naming
 from stator_operator.kubernetes.api import FIELD_MANAGER
 from stator_operator.objects.stateful_set import volume_claim
 from support.blackbox import wait_for
+from support.variants import thorough_but
 from testbed.chart import CHART, RELEASE, ZONES, Helm, HelmFailed, the_one
 from testbed.control_plane import ControlPlane
 from testbed.kubectl import NUMBERS, KubectlFailed
@@ -33,10 +34,15 @@ def kubectl(api_server, tmp_path_factory):
     own.end()
 
 
-@pytest.fixture
-def older():
-    """The chart of the first release."""
-    return source("e30f333") / "charts/stator"
+@pytest.fixture(params=thorough_but(LATEST, [FIRST, LATEST]))
+def older(request):
+    """The chart of a release."""
+    return source(request.param) / "charts/stator"
+
+
+def enforcement_of(chart):
+    """What a release's chart sets for a new pool. The first release has no such member."""
+    return None if FIRST in str(chart) else True
 
 
 class Release:
@@ -103,7 +109,7 @@ def test_a_pool_that_kubectl_has_changed_stops_no_upgrade(release, older):
 
     assert release.spec() == changed
     release.run("upgrade", CHART, "1Gi", "--reuse-values")
-    assert "enforceCapacity" not in release.spec()
+    assert release.spec().get("enforceCapacity") is enforcement_of(older)
     release.run("upgrade", CHART, "1Gi", f"--set={ENFORCE}=true")
     forced = ()
     if release.helm("version", "--short").startswith("v4"):
@@ -160,7 +166,7 @@ def test_a_pool_that_an_older_release_left_is_taken_over(release, older):
     release.put("install", CHART, "1Gi", "--skip-crds")  # As the install page says.
 
     assert release.spec()["volume"]["size"] == "2Gi"
-    assert "enforceCapacity" not in release.spec()
+    assert release.spec().get("enforceCapacity") is enforcement_of(older)
 
 
 @pytest.mark.parametrize("release", ["Helm 3"], indirect=True)

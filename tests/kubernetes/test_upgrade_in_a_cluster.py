@@ -33,8 +33,9 @@ POOL = {
     "resources": SMALL,
     "gateway": {"replicas": 1, "resources": SMALL},
 }
-RELEASED_ROLES = sorted(["operator", "supervisor", "gateway", *["storage"] * len(ZONES)])
-ROLES = sorted([*RELEASED_ROLES, "operator", "supervisor"])
+# A release without a system partition has one operator, and one supervisor with a claim.
+OLD_ROLES = sorted(["operator", "supervisor", "gateway", *["storage"] * len(ZONES)])
+ROLES = sorted([*OLD_ROLES, "operator", "supervisor"])
 OLD_CLAIM = "data-default-supervisor-0"
 ROLLED_SECONDS = 400
 
@@ -44,6 +45,7 @@ class Installation:
 
     def __init__(self, cluster, helm, namespace, release):
         self.release = release
+        self.has_old_record = release in releases.WITHOUT_SYSTEM_PARTITION
         self.cluster, self.kubectl, self.helm = cluster, cluster.kubectl, helm
         self.namespace, self.own = namespace, f"--namespace={namespace}"
 
@@ -72,7 +74,7 @@ class Installation:
         def look():
             pods = self.pods()
             assert sum(ready for role, _, ready in pods if role == "storage") >= serving_min, pods
-            has_moved = roles == RELEASED_ROLES or OLD_CLAIM not in self.volumes()
+            has_moved = roles == OLD_ROLES or OLD_CLAIM not in self.volumes()
             return (has_moved and pods == [(role, image, True) for role in roles]) or None
 
         wait_for(look, f"every pod runs {image}", ROLLED_SECONDS)
@@ -94,7 +96,7 @@ def installed(request, running_cluster, stator_image, helm3, tmp_path):
         helm = Helm(helm3, tmp_path, running_cluster.kubeconfig)
         made = Installation(running_cluster, helm, namespace, request.param)
         made.apply("install", tree / "charts" / "stator", image)
-        made.wait_until_all_run(image, RELEASED_ROLES, serving_min=0)
+        made.wait_until_all_run(image, OLD_ROLES if made.has_old_record else ROLES, serving_min=0)
         yield made
         # Without the operator these would hold up their namespace.
         kubectl("delete", "tables", "--all", made.own)
@@ -105,7 +107,8 @@ def installed(request, running_cluster, stator_image, helm3, tmp_path):
 @pytest.mark.timeout(2 * ROLLED_SECONDS, func_only=True)
 def test_a_pool_of_a_release_is_upgraded_while_it_serves(installed, stator_image, tmp_path):
     volumes = installed.volumes()
-    del volumes[OLD_CLAIM]
+    if installed.has_old_record:
+        del volumes[OLD_CLAIM]
     (pool,) = installed.kubectl.items("storagepools", installed.own)
     is_enforcing = pool["spec"].get("enforceCapacity", False)
     with gateway_of(installed.cluster, "default", installed.namespace) as gateway:
@@ -113,7 +116,7 @@ def test_a_pool_of_a_release_is_upgraded_while_it_serves(installed, stator_image
             wait_for_supervisor(client)
             create_table(client)
             surely(client.put_item, TableName=TABLE, Item={"pk": {"S": "before"}})
-        users = [] if installed.release == "e30f333" else ["before"]  # The first has no IAM.
+        users = [] if installed.release == releases.FIRST else ["before"]  # It has no IAM.
         with gateway.iam() as iam:
             for user in users:
                 iam.create_user(UserName=user)

@@ -232,7 +232,7 @@ class Pool(Replicated):
             self.pods.start_node(zone, *keys, awaited="/started")
         self.steering.log = self.pods.start_supervisor("--tables-by-operator", *options).log
         self.server = self.pods.start_gateway()
-        if release is None:
+        if release not in releases.WITHOUT_SYSTEM_PARTITION:
             self.wait_for_the_move()
 
     def wait_for_the_move(self):

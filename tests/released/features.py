@@ -20,6 +20,7 @@ from concurrent.futures import ThreadPoolExecutor
 from botocore.auth import SIGV4_TIMESTAMP, SigV4Auth
 from botocore.credentials import Credentials
 
+from cluster.zoned_pool import PROTOCOLS
 from released import answers, story, surface
 from released.answers import call
 from released.deployments import OneProcess, ThreeZones
@@ -94,9 +95,8 @@ def ask(deployment, service, operation, **request):
     """The answer of DynamoDB or of another service, as JSON, without what changes by itself."""
     if service == "dynamodb":
         return lasting(answers.read(deployment.server, operation, **request))
-    protocol = "query" if service in ("iam", "sts") else "json"
     with _CLIENTS:
-        client = client_of(service, deployment.server.url, protocol)
+        client = client_of(service, deployment.server.url, PROTOCOLS.get(service, "json"))
     with contextlib.closing(client):
         answer = client._make_api_call(operation, request)
     return lasting(json.loads(json.dumps(answer, default=datetime.datetime.timestamp)))

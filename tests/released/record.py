@@ -4,7 +4,8 @@
 
 Each deployment hears the story twice. It is stopped after the first time, which leaves table files,
 and killed after the second, which leaves a write-ahead log, work on tables that is half done, and a
-replica that is behind. Three Regions with every feature on follow (`features.py`).
+replica that is behind. Three Regions with every feature on follow (`features.py`), then servers
+with work under way (`workloads.py`), and two migrations (`migrations.py`).
 It runs in namespaces of its own (Linux: `unshare`, `ip`), because stores
 keep the host's name and their peers' ports. What is on record already is never written again.
 """
@@ -23,8 +24,8 @@ from pathlib import Path
 
 from cluster.frames import FramePeer, OperationCode, Status
 from cluster.zones import ZONES
-from released import answers, features, releases, stores, story, surface
-from released.deployments import DEPLOYMENTS, Pool, Replicated
+from released import answers, features, migrations, releases, stores, story, surface, workloads
+from released.deployments import DEPLOYMENTS, OneProcess, Pool, Replicated
 from stator_node.processes import cluster_file
 
 # Its ports lie below those that tests and kernels give out.
@@ -143,6 +144,8 @@ def record_folders(release, name, target):
         found = write_folders(made, release)
         found["kinds"] = {place: sorted(it) for place, it in stores.kinds(made.data).items()}
         for place, more in (("table files", []), ("write-ahead log", HALF_DONE)):
+            if name != "one-process" and release in releases.WITH_SYSTEM_PARTITION:
+                more = [*more, "record of the system partition"]
             missing = {*KINDS[name], *more} - set(found["kinds"][place])
             assert not missing, f"{name}, {place}: missing: {missing}"
         _pack(Path(scratch), found, stores.under(made.data), target)
@@ -159,6 +162,25 @@ def record_features(release, target):
             assert not missing, f"{name}: missing: {missing}; there are {kinds}"
             paths += [each.data, *each.folder.glob("key*")]
         _pack(Path(scratch), found, paths, target)
+
+
+def record_workloads(release, name, target):
+    then = time.time() - story.YEAR / 12
+    with (
+        tempfile.TemporaryDirectory() as folder,
+        workloads.Targets() as targets,
+        workloads.DEPLOYMENTS[name](scratch := Path(folder), then) as made,
+    ):
+        found = workloads.write_folders(made, release, targets)
+        assert list(scratch.glob("archive/bundles/*/*")), "the archive has no bundle"
+        paths = made.data, scratch / "archive", scratch / "buckets", *scratch.glob("key-*")
+        _pack(scratch, found, paths, target)
+
+
+def record_migrations(release, target):
+    then = time.time() - story.YEAR / 12
+    with tempfile.TemporaryDirectory() as scratch, OneProcess(Path(scratch), then) as made:
+        _pack(Path(scratch), migrations.write_folders(made, release), [made.data], target)
 
 
 def _pack(scratch, found, paths, target):
@@ -179,6 +201,12 @@ def main(release):
             record_folders(release, name, target)
     if release != releases.FIRST and not (target := folder / "features.tar.gz").exists():
         record_features(release, target)
+    if release in releases.WITH_SYSTEM_PARTITION:
+        for name in workloads.DEPLOYMENTS:
+            if not (target := folder / f"workloads-{name}.tar.gz").exists():
+                record_workloads(release, name, target)
+        if not (target := folder / "migrations.tar.gz").exists():
+            record_migrations(release, target)
     if not (target := folder / "surface.json").exists():
         lines = (f"{json.dumps(k)}: {json.dumps(v)}" for k, v in surface.of(release).items())
         target.write_text("{\n" + ",\n".join(lines) + "\n}\n")

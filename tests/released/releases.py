@@ -6,6 +6,7 @@ that is started with `environment(release)` is that release, on today's Python a
 
 from __future__ import annotations
 
+import functools
 import json
 import os
 import subprocess
@@ -14,13 +15,30 @@ import tarfile
 import tempfile
 from pathlib import Path
 
+import pytest
+
 from support.blackbox import CACHE, ROOT
 
 HERE = Path(__file__).resolve().parent
-RELEASES = sorted(path.parent.name for path in HERE.glob("*/surface.json"))
 FIRST = "e30f333"  # It has items, indexes, streams and time to live, and no other feature.
-LATEST = "5cc1aab"
+SECOND = "5cc1aab"
+RELEASES = [FIRST, SECOND, "a8fa3c1b"]  # The oldest comes first.
+LATEST = RELEASES[-1]
+# These keep the control store in the supervisor's folder. They also lack bundles, triggers, the
+# cache, bulk puts, vectors and `stator migrate`.
+WITHOUT_SYSTEM_PARTITION = [FIRST, SECOND]
+WITH_SYSTEM_PARTITION = [each for each in RELEASES if each not in WITHOUT_SYSTEM_PARTITION]
 PACKAGES = ("core", "node", "operator")
+
+
+def marks_of(release):
+    """Every run opens what the latest release left. Only a thorough one opens the older ones'."""
+    return [] if release == LATEST else [pytest.mark.long, pytest.mark.thorough]
+
+
+def latest_in_ci(releases):
+    """The releases as parameters of a test, each with its marks."""
+    return [pytest.param(each, marks=marks_of(each)) for each in releases]
 
 
 def source(release: str) -> Path:
@@ -51,10 +69,21 @@ def environment(release: str | None, *more: Path) -> dict[str, str]:
     folders = [source(release) / each for each in PACKAGES] if release else []
     variables = {"PYTHONPATH": os.pathsep.join(map(str, [*folders, *more]))}
     if release:
-        asked = [sys.executable, "-c", "import stator_node; print(stator_node.__file__)"]
-        found = subprocess.check_output(asked, env=os.environ | variables, text=True)
+        found = _imported_from(variables["PYTHONPATH"])
         assert found.startswith(str(source(release))), f"{found} is not of {release}"
     return variables
+
+
+@functools.cache
+def _imported_from(path: str) -> str:
+    asked = [sys.executable, "-c", "import stator_node; print(stator_node.__file__)"]
+    return subprocess.check_output(asked, env=os.environ | {"PYTHONPATH": path}, text=True)
+
+
+def start_as(release, pod):
+    """Start a process of `cluster/zoned_pool.py` as one of a release (None: today's)."""
+    pod.environment = {**pod.environment, **environment(release)}
+    pod.start()
 
 
 def unpack(release, name, folder):

@@ -18,6 +18,7 @@ ENTRIES = (
 )
 CHANGES = {2: "insert", 3: "modify", 1: "remove", 5: "expiry"}
 SEAL_BYTES = 9
+SYSTEM_TABLE = 0
 TOMBSTONE_BYTES = 25
 ENCRYPTED = b"\xff" * 8  # before each key of an encrypted store
 
@@ -83,6 +84,8 @@ def _descriptor(value):
 
 def _kind(family, key, value, tables):
     match family:
+        case "items" if int.from_bytes(key[:4]) == SYSTEM_TABLE:
+            return "record of the system partition"
         case "items":
             return "item" if int.from_bytes(key[:4]) in tables else "global index entry"
         case "indexes":

@@ -45,13 +45,19 @@ FAILING = (
     "stator drain --health-port {deaf}",
     "kubectl-stator status",
 )
-SERVICES = ("dynamodb", "dynamodbstreams", "cloudwatch", "application-autoscaling", "iam", "sts")
+SERVICES = (
+    *("dynamodb", "dynamodbstreams", "cloudwatch", "application-autoscaling", "iam", "sts"),
+    *("dax", "lambda"),
+)
 OWN_OPERATIONS = (
     *("StatorDescribeArchive", "StatorListArchive", "StatorCreateBackup", "StatorRestore"),
     *("StatorCancelRestore", "StatorRehearse", "StatorListHotKeys", "StatorEstimateCost"),
     *("StatorDescribeReplication", "StatorUpdateReplication", "StatorListConflicts"),
-    "StatorExplainAccess",
+    *("StatorExplainAccess", "StatorRestoreAll", "StatorDescribeOwners", "StatorDescribePool"),
+    *("StatorCancelExport", "StatorCancelImport", "StatorCancelRehearsal", "StatorListTriggers"),
+    *("StatorListDeadLetters", "StatorRedriveDeadLetters", "StatorDeleteDeadLetters"),
 )
+UNKNOWN_ROUTE = {"method": "POST", "requestUri": "/2015-03-31/nothing"}
 PLAIN = (str, int, float, bool, type(None))
 
 
@@ -228,6 +234,9 @@ def _modules():
             # Of what a module imports, only errors that callers find in no public module.
             if not name.startswith("_") and (is_own or (is_error and home not in PUBLIC_MODULES)):
                 yield from of_python(f"python {module.__name__}.{name}", thing)
+    with contextlib.suppress(ModuleNotFoundError):  # The first releases have no fixture.
+        fixture = pkgutil.resolve_name("stator_node.testing.servers:Stator")
+        yield from of_python("python stator_node.testing.servers.Stator", fixture)
 
 
 def of_metrics(page):
@@ -273,15 +282,21 @@ def _documented_metrics(tree):
 def _is_served(connection, model, name):
     signed = AUTHORIZATION.replace("/dynamodb/", f"/{model.signing_name}/")
     headers = standard_headers(name) | {"Authorization": signed}
-    if prefix := model.metadata.get("targetPrefix"):
+    method, path = "POST", "/"
+    if model.protocol == "rest-json":
+        del headers["X-Amz-Target"]
+        is_known = name in model.operation_names
+        http = model.operation_model(name).http if is_known else UNKNOWN_ROUTE
+        method, path, body = http["method"], re.sub(r"{.*?}", "x", http["requestUri"]), "{}"
+    elif prefix := model.metadata.get("targetPrefix"):
         kind = f"application/x-amz-json-{model.metadata['jsonVersion']}"
         body, headers = "{}", headers | {"X-Amz-Target": f"{prefix}.{name}", "Content-Type": kind}
     else:
         del headers["X-Amz-Target"]
         headers["Content-Type"] = "application/x-www-form-urlencoded"
         body = f"Action={name}&Version={model.api_version}"
-    answer = connection.send("POST", "/", body.encode(), headers)
-    return not re.search(rb"UnknownOperation|InvalidAction", answer.text)
+    answer = connection.send(method, path, body.encode(), headers)
+    return not re.search("UnknownOperation|InvalidAction", f"{answer.headers} {answer.text}")
 
 
 def _operations(scratch):

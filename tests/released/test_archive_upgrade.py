@@ -8,10 +8,9 @@ import pytest
 from cluster.archived import Archived
 from cluster.zones import TABLE, ZONES
 from released.deployments import Pool
+from released.releases import SECOND
 from released.test_side_by_side import upgrade
 from support.blackbox import Stator
-
-RELEASE = "5cc1aab"
 
 
 @pytest.mark.thorough
@@ -22,7 +21,7 @@ def test_every_moment_of_the_upgrade_is_restored_from_the_store_alone(tmp_path):
     store = f"--archive={(tmp_path / 'archive').as_uri()}", f"--archive-keys={tmp_path}/keys"
     moments = []
     with Pool(tmp_path, time.time()) as pool:
-        pool.pods.environment = pool.environment(RELEASE)
+        pool.pods.environment = pool.environment(SECOND)
         nodes = [pool.pods.start_node(zone, *store, awaited="/started") for zone in ZONES]
         supervisor = pool.pods.start_supervisor(*store)
         pool.steering.log, pool.server = supervisor.log, pool.pods.start_gateway()

@@ -8,9 +8,9 @@ from released import answers, features, stores, story
 from released.deployments import nobody_at
 from released.features import CLUSTER, ENCRYPTED, Regions
 from released.narrowings import narrowings
-from released.releases import FIRST, RELEASES, unpack
+from released.releases import RELEASES, latest_in_ci, unpack
 
-pytestmark = pytest.mark.parametrize("release", [each for each in RELEASES if each != FIRST])
+pytestmark = pytest.mark.parametrize("release", latest_in_ci(RELEASES[1:]))  # The first has none.
 
 
 def test_the_folders_hold_the_records_of_every_feature(release, tmp_path):

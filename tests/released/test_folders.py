@@ -11,12 +11,12 @@ import pytest
 
 from released import answers, stores, story
 from released.deployments import DEPLOYMENTS, Pool, nobody_at
-from released.releases import FIRST, RELEASES, unpack
+from released.releases import FIRST, RELEASES, latest_in_ci, unpack
 from stator_node.engine.object_store.keyring import make_keys
 from support.blackbox import ServerFailed
 from support.encrypted_stores import files_showing, wait_until_encrypted
 
-pytestmark = pytest.mark.parametrize("release", RELEASES)
+pytestmark = pytest.mark.parametrize("release", latest_in_ci(RELEASES))
 MARKS = {"pool": [pytest.mark.long], "three-zones": [pytest.mark.long, pytest.mark.thorough]}
 NAMES = [pytest.param(name, marks=MARKS.get(name, [])) for name in DEPLOYMENTS]
 

@@ -1,4 +1,4 @@
-"""A release's pool is upgraded one process at a time, under load, with a kill during the move.
+"""A pool without a system partition is upgraded under load, with a kill while its record moves.
 
 Afterwards the system partition has all that the supervisor's folder had, and the release is shut
 out. STATOR_UPGRADE_SEEDS=N runs every order with a kill at each step, and at N random moments.
@@ -25,12 +25,11 @@ from cluster.whole_pool import Site, history_load, new_tables, new_users
 from cluster.zoned_pool import ADMINISTRATOR, ZonedPool, key_file, until
 from cluster.zones import TABLE
 from released import releases
-from released.releases import FIRST, RELEASES
+from released.releases import FIRST, SECOND, WITHOUT_SYSTEM_PARTITION, start_as
 from stator_node.cli.cluster import NotDone
 from support.blackbox import ServerFailed
-from support.variants import thorough_but
 
-pytestmark = [pytest.mark.long, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.long, pytest.mark.thorough, pytest.mark.timeout(900)]
 
 STEPS = {
     "moving": "is moved into the system partition",
@@ -56,19 +55,19 @@ class Upgrade(NamedTuple):
 
 
 def upgrades():
-    yield Upgrade("5cc1aab", "nodes", "supervisor", "moving", has_everything=True)
+    yield Upgrade(SECOND, "nodes", "supervisor", "moving", has_everything=True)
     yield Upgrade(FIRST, "supervisor", "node", "moving")
     if seeds := os.environ.get("STATOR_UPGRADE_SEEDS"):
         moments = (*STEPS, *range(int(seeds)))
         every = itertools.product(
-            RELEASES, ("nodes", "supervisor"), ("supervisor", "node"), moments
+            WITHOUT_SYSTEM_PARTITION, ("nodes", "supervisor"), ("supervisor", "node"), moments
         )
         yield from itertools.starmap(Upgrade, every)
 
 
 @pytest.mark.parametrize(
     "case",
-    thorough_but(next(upgrades()), dict.fromkeys(upgrades())),
+    list(dict.fromkeys(upgrades())),
     ids=lambda it: "-".join(map(str, it)),
 )
 def test_the_record_moves_whole_and_the_release_is_shut_out(case, tmp_path):
@@ -128,11 +127,6 @@ def released_site(case, folder, stack):
     pool.wait_until_whole()
     site.prepare()
     return site
-
-
-def start_as(release, pod):
-    pod.environment = {**pod.environment, **releases.environment(release)}
-    pod.start()
 
 
 def stop(pool, pod):

@@ -1,4 +1,4 @@
-"""A release's archive has no control records: `restore --all` brings back what it does have."""
+"""The second release archived no control records: `restore --all` brings back the tables."""
 
 import json
 
@@ -7,14 +7,14 @@ import pytest
 from cluster.archived import Archived
 from released import story
 from released.features import CLUSTER
-from released.releases import FIRST, RELEASES, unpack
+from released.releases import SECOND, unpack
 from support.blackbox import Stator
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("release", [each for each in RELEASES if each != FIRST])
-def test_its_table_with_recovery_comes_back_with_its_settings(release, tmp_path):
-    _, source, items = unpack(release, "features", tmp_path)["regions"][CLUSTER]["restores"][1]
+@pytest.mark.thorough
+def test_its_table_with_recovery_comes_back_with_its_settings(tmp_path):
+    _, source, items = unpack(SECOND, "features", tmp_path)["regions"][CLUSTER]["restores"][1]
     lost = tmp_path / CLUSTER
     archive = f"--archive={(lost / 'data/archive').as_uri()}", f"--archive-keys={lost}/key-archive"
     server = Stator(tmp_path, *archive, f"--encryption-key={lost}/key")

@@ -16,12 +16,11 @@ import pytest
 from cluster.zones import TABLE, ZONES
 from released import answers, stores, story
 from released.deployments import Pool
-from released.releases import FIRST, RELEASES
+from released.releases import FIRST, RELEASES, latest_in_ci
 from support.blackbox import Connection
 from support.history_clients import HttpApiClient
 from support.history_load import judged_load
 from support.traces import SpanCollector
-from support.variants import thorough_but
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(900)]
 
@@ -32,7 +31,7 @@ WRITES = {"TransactItems": [{"Update": each | ADD} for each in PLACES], "ClientR
 READS = {"TransactItems": [{"Get": each} for each in PLACES]}
 
 
-@pytest.mark.parametrize("release", thorough_but(FIRST, RELEASES))
+@pytest.mark.parametrize("release", latest_in_ci(RELEASES))
 def test_two_versions_share_logs_snapshots_and_requests(release, tmp_path):
     first, second, third = ZONES
     with SpanCollector() as collector, Pool(tmp_path, time.time()) as pool:

@@ -16,6 +16,7 @@ from typing import Any, Final
 # By command: the flags that each release has added to it, the oldest first.
 RELEASED: Final[dict[str, tuple[str, ...]]] = {
     "kubectl stator backups": ("context kubeconfig namespace output pool",),
+    "kubectl stator console": ("context kubeconfig namespace no-browser pool port",),
     "kubectl stator drain": ("cancel context kubeconfig namespace pool",),
     "kubectl stator hot": ("context kubeconfig minutes namespace output pool top",),
     "kubectl stator partitions": ("context kubeconfig namespace output pool",),
@@ -26,7 +27,10 @@ RELEASED: Final[dict[str, tuple[str, ...]]] = {
     "stator access explain": ("context endpoint-url output request resource role user",),
     "stator archive cancel": ("endpoint-url output",),
     "stator archive list": ("endpoint-url output table",),
-    "stator archive restore": ("backup dry-run endpoint-url output table table-id time",),
+    "stator archive restore": (
+        "backup dry-run endpoint-url output table table-id time",
+        "all full-speed owner",
+    ),
     "stator archive status": ("endpoint-url output",),
     "stator cluster backups": ("folder output",),
     "stator cluster drain": ("cancel folder output",),
@@ -36,6 +40,9 @@ RELEASED: Final[dict[str, tuple[str, ...]]] = {
     "stator cluster split": ("at folder output",),
     "stator cluster status": ("folder output",),
     "stator cluster transfer": ("folder output",),
+    "stator console": (
+        "allowed-host endpoint endpoint-certificate endpoint-url host port region with-parent",
+    ),
     "stator cost": ("endpoint-url output prices print-prices window",),
     "stator drain": ("health-port",),
     "stator gateway": (
@@ -45,6 +52,8 @@ RELEASED: Final[dict[str, tuple[str, ...]]] = {
         """account-patience-seconds audit audit-data audit-tables audit-values
         deduplicate-retries enforce-capacity otlp-endpoint own-region region-port region-tls
         regions trace-sample-ratio""",
+        """cache-item-ttl-seconds cache-memory cache-name cache-port cache-query-ttl-seconds
+        cache-staleness dax-address dax-port pool-key""",
     ),
     "stator hot": ("endpoint-url minutes output top",),
     "stator local": (
@@ -55,13 +64,31 @@ RELEASED: Final[dict[str, tuple[str, ...]]] = {
         deduplicate-retries encryption-key enforce-capacity kms-socket memory metrics-port
         otlp-endpoint prices region-tls regions store-credentials store-endpoint
         store-region strict trace-sample-ratio""",
+        """cache-item-ttl-seconds cache-memory cache-name cache-port cache-query-ttl-seconds
+        cache-staleness console-port dax-address dax-port function function-concurrency
+        function-timeout kinesis-credentials kinesis-endpoint old-kms-socket pool-key
+        split-operations store-buckets""",
     ),
+    "stator migrate compare": (
+        """quiet-seconds read-units report-seconds share source-endpoint-url source-profile
+        source-region target-endpoint-url target-profile target-region workers""",
+    ),
+    "stator migrate finish": ("target-endpoint-url target-profile target-region wait-seconds",),
+    "stator migrate forget": ("target-endpoint-url target-profile target-region",),
+    "stator migrate run": (
+        """back enable-stream export export-endpoint-url finish lease-seconds overwrite
+        quiet-seconds read-units report-seconds share source-endpoint-url source-profile
+        source-region source-streams-endpoint-url target-endpoint-url target-profile
+        target-region workers""",
+    ),
+    "stator migrate status": ("output target-endpoint-url target-profile target-region",),
     "stator node": (
         """cluster-id fence-file folder health-port host port seeds test-clock tls-authority
         tls-certificate tls-key tls-peer-name ttl-round-seconds with-parent zone""",
         """archive archive-keys encryption-key enforce-capacity kms-socket memory otlp-endpoint
         own-region region-tls store-credentials store-endpoint store-region
         trace-sample-ratio""",
+        "old-kms-socket store-buckets",
     ),
     "stator regions compare": ("endpoint-url output table",),
     "stator regions conflicts": ("endpoint-url output",),
@@ -77,8 +104,18 @@ RELEASED: Final[dict[str, tuple[str, ...]]] = {
         """archive archive-keys encryption-key enforce-capacity kms-socket otlp-endpoint
         own-region prices region-tls regions store-credentials store-endpoint store-region
         trace-sample-ratio""",
+        """function function-concurrency function-timeout kinesis-credentials kinesis-endpoint
+        old-kms-socket pool-key store-buckets""",
     ),
-    "stator verify": ("encryption-key kms-socket",),
+    "stator triggers": ("endpoint-url output",),
+    "stator triggers dead-letters": ("endpoint-url output",),
+    "stator triggers list": ("endpoint-url output table",),
+    "stator triggers purge": ("endpoint-url output",),
+    "stator triggers redrive": ("endpoint-url output",),
+    "stator verify": (
+        "encryption-key kms-socket",
+        "old-kms-socket",
+    ),
 }
 
 
