@@ -24,6 +24,7 @@ from stator_operator import naming
 from stator_operator.access import status
 from stator_operator.access.key_secrets import KeySecrets
 from stator_operator.backups.outcome import Blocked, Outcome, status_of
+from stator_operator.kubernetes.conditions import with_cause
 from stator_operator.kubernetes.errors import NotFound, RoleLacksRule
 from stator_operator.kubernetes.kinds import Object
 from stator_operator.kubernetes.status_writing import StatusWriter
@@ -161,15 +162,14 @@ class AccountSync:
     async def _hand_in(self, namespace: str, pool: str, declared: Declared) -> list[Members]:
         """The supervisor's problems with it. Raises Held."""
         text = f"it does not hold yet: the supervisor of StoragePool {pool}"
-        away = Blocked("SupervisorAway", f"{text} does not answer", passes=True)
         address = await self._observer.supervisor(namespace, pool)
         if address is None:
-            raise away
+            raise await self._away(namespace, pool, text)
         try:
             members = {"declared": declared.members}
             answer = await self._observer.supervisors.ask(address, "PUT", "/v1/access", members)
         except SupervisorAway:
-            raise away from None
+            raise await self._away(namespace, pool, text) from None
         except SupervisorRefused as refused:
             if refused.status == HTTPStatus.NOT_FOUND:
                 raise Blocked(
@@ -177,6 +177,10 @@ class AccountSync:
                 ) from None
             raise Blocked("SupervisorRefuses", f"{text} says: {refused.message}") from None
         return list(answer["problems"])
+
+    async def _away(self, namespace: str, pool: str, text: str) -> Blocked:
+        body = await self._api.get("StoragePool", namespace, pool)
+        return Blocked("SupervisorAway", with_cause(f"{text} does not answer", body), passes=True)
 
     async def _administrators(
         self, namespace: str, pool: str, manifests: Iterable[Manifest]

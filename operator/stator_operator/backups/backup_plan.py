@@ -64,8 +64,9 @@ def blocked(body: Object, held: Blocked) -> Outcome:
     return Outcome((held.condition("Accepted"),), again=HELD_SECONDS)
 
 
-def outcome(pool: str, details: Object) -> Outcome:
-    """`details`: DynamoDB's BackupDetails."""
+def outcome(pool: str, answer: Object) -> Outcome:
+    """`answer` has DynamoDB's BackupDetails, and says what an unfinished backup waits for."""
+    details = answer["BackupDetails"]
     fields = {
         "pool": pool,
         "backupArn": details["BackupArn"],
@@ -74,5 +75,7 @@ def outcome(pool: str, details: Object) -> Outcome:
     }
     if details["BackupStatus"] == "AVAILABLE":
         return Outcome((Condition("Succeeded", True, "Completed"),), fields)
-    text = f"if this lasts, see the condition Archiving of pool {pool}"
-    return Outcome((Condition("Succeeded", None, "Copying", text),), fields, UNDER_WAY_SECONDS)
+    # The supervisor of an earlier release gives no cause.
+    text = answer.get("Message", f"if this lasts, see the condition Archiving of pool {pool}")
+    reason = answer["Trouble"]["Reason"] if "Trouble" in answer else "Copying"
+    return Outcome((Condition("Succeeded", None, reason, text),), fields, UNDER_WAY_SECONDS)

@@ -11,6 +11,7 @@ from http import HTTPStatus
 
 from stator_operator.backups.outcome import Blocked
 from stator_operator.kubernetes.api import KubernetesApi
+from stator_operator.kubernetes.conditions import with_cause
 from stator_operator.kubernetes.errors import Conflict
 from stator_operator.kubernetes.kinds import Object
 from stator_operator.metrics import Metrics
@@ -62,14 +63,15 @@ class ReconcileContext:
 
     async def pool_of(self, table_name: str) -> str:
         """The name of the pool that a table lies in."""
-        found = [table_object(each) for each in await self.tables(table_name)]
+        found = await self.tables(table_name)
         if not found:
             text = f"no Table has the tableName {table_name}: see `kubectl get tables`"
             raise Blocked("TableUnknown", text)
-        for table in found:
+        for table in map(table_object, found):
             if table.table_id is not None:
                 return table.pool
-        raise Blocked("Postponed", f"table {table_name} is not made yet", passes=True)
+        text = with_cause(f"table {table_name} is not made yet", found[0])
+        raise Blocked("Postponed", text, passes=True)
 
     async def any_pool(self, name: str) -> Object:
         body = await self.get("StoragePool", name)
@@ -98,15 +100,14 @@ class ReconcileContext:
 
     async def ask(self, pool: str, method: str, path: str, body: Object | None) -> Object:
         address = await self.observer.observer.supervisor(self.namespace, pool)
-        away = Blocked("SupervisorAway", supervisor_away(pool).message, passes=True)
         if address is None:
-            raise away
+            raise await self._supervisor_away(pool)
         try:
             return await self.observer.supervisors.ask(
                 address, method, path, body, seconds=ANSWER_SECONDS_MAX
             )
         except SupervisorAway:
-            raise away from None
+            raise await self._supervisor_away(pool) from None
         except SupervisorRefused as refused:
             error = refused.reason
             passes = refused.status >= HTTPStatus.INTERNAL_SERVER_ERROR or error in PASSING_ERRORS
@@ -114,6 +115,10 @@ class ReconcileContext:
             raise Blocked(
                 reason, f"{error}: {refused.message}", passes=passes, error=error
             ) from None
+
+    async def _supervisor_away(self, pool: str) -> Blocked:
+        text = with_cause(supervisor_away(pool).message, await self.get("StoragePool", pool))
+        return Blocked("SupervisorAway", text, passes=True)
 
     async def make(self, body: Object) -> None:
         """It may be there already."""

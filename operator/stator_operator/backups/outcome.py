@@ -40,12 +40,24 @@ def status_of(body: Object, outcome: Outcome, now: datetime, *, ends: bool = Tru
     before, generation = body.get("status", {}), body["metadata"]["generation"]
     old = before.get("conditions", [])
     defaults = [Condition("Accepted", True, "Accepted")]
-    if ends and not old:
-        defaults.append(Condition("Succeeded", None, "Waiting"))
+    if ends:
+        defaults += _while_waiting(body, {each.type: each for each in outcome.conditions})
     new = merged((*defaults, *outcome.conditions), old, generation, time_text(now))
     conditions = {each["type"]: each | {"observedGeneration": generation} for each in (*old, *new)}
     fields = {name: each for name, each in (before | outcome.fields).items() if each is not None}
     return fields | {"observedGeneration": generation, "conditions": list(conditions.values())}
+
+
+def _while_waiting(body: Object, said: dict[str, Condition]) -> list[Condition]:
+    """People wait for Succeeded, so it repeats the cause that another condition gives."""
+    blocking = [said[each] for each in ("Accepted", "Feasible") if each in said]
+    obstacle = next((each for each in blocking if not each.is_so), None)
+    cause, made = obstacle or said.get("Progressing"), []
+    if succeeded(body) is None:
+        made.append(Condition("Succeeded", None, "Waiting", cause.message if cause else ""))
+    if obstacle is not None and condition_of(body, "Progressing"):
+        made.append(Condition("Progressing", None, "NotSeen", obstacle.message))
+    return made
 
 
 def condition_of(body: Object, type_: str) -> Object:

@@ -55,14 +55,13 @@ async def _backup(context: ReconcileContext, body: Object, _: datetime) -> Outco
     try:
         if arn is not None:
             found = await context.run(pool, "DescribeBackup", {"BackupArn": arn})
-            details = found["BackupDescription"]["BackupDetails"]
-            if details["BackupStatus"] == "AVAILABLE":
-                return backup_plan.outcome(pool, details)
+            if found["BackupDescription"]["BackupDetails"]["BackupStatus"] == "AVAILABLE":
+                return backup_plan.outcome(pool, found["BackupDescription"])
         # Asked again, this also tells of a backup that will never end.
         made = await context.run(pool, "StatorCreateBackup", backup_plan.request(body))
     except Blocked as held:
         return backup_plan.blocked(body, held)
-    return backup_plan.outcome(pool, made["BackupDetails"])
+    return backup_plan.outcome(pool, made)
 
 
 async def _let_go(context: ReconcileContext, body: Object) -> None:

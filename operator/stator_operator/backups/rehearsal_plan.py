@@ -10,7 +10,7 @@ import uuid
 from datetime import datetime
 
 from stator_operator.backups.outcome import UNDER_WAY_SECONDS, Outcome
-from stator_operator.backups.schedule import OVERDUE, runs
+from stator_operator.backups.schedule import not_running, overdue, running, runs
 from stator_operator.kubernetes.conditions import Condition, time_text
 from stator_operator.kubernetes.kinds import Object
 
@@ -30,11 +30,13 @@ def outcome(body: Object, answer: Object | None, now: datetime) -> Outcome:
     fields: Object = {"nextScheduleTime": times.following}
     if answer is None:
         if times.due is None:
-            return Outcome((), fields, times.seconds)
+            return Outcome((not_running(times),), fields, times.seconds)
         fields |= {"running": True, "lastScheduleTime": times.due}
-        return Outcome((), fields, UNDER_WAY_SECONDS)
+        return Outcome((running("it begins"),), fields, UNDER_WAY_SECONDS)
     if answer["Status"] == "IN_PROGRESS":
-        return Outcome(() if times.due is None else (OVERDUE,), fields, UNDER_WAY_SECONDS)
+        cause = answer.get("Message") or "it is under way"
+        late = () if times.due is None else (overdue(cause),)
+        return Outcome((running(cause), *late), fields, UNDER_WAY_SECONDS)
     passed = answer["Status"] == "PASSED"
     fields |= {
         "running": False,
@@ -47,4 +49,4 @@ def outcome(body: Object, answer: Object | None, now: datetime) -> Outcome:
         fields["lastSuccessfulTime"] = time_text(now)
     reason = "Passed" if passed else "Failed"
     ended = Condition("Succeeded", passed, reason, answer.get("Message") or "")
-    return Outcome((ended,), fields, times.seconds)
+    return Outcome((ended, not_running(times)), fields, times.seconds)

@@ -19,7 +19,7 @@ from stator_operator.backups.outcome import (
     condition_of,
     succeeded,
 )
-from stator_operator.kubernetes.conditions import Condition, time_text
+from stator_operator.kubernetes.conditions import Condition, time_text, with_cause
 from stator_operator.kubernetes.kinds import Object
 from stator_operator.tables.object import owning_table
 from stator_operator.tables.request import desired_body
@@ -46,7 +46,8 @@ def dry_run(body: Object, pool: Object, tables: list[Object], backup: Object | N
             text = f"there is no Backup {name}: take a backupArn from `kubectl stator backups`"
             raise Blocked("BackupUnknown", text)
         if succeeded(backup) is None:
-            raise Blocked("Postponed", f"Backup {name} has not ended yet", passes=True)
+            text = with_cause(f"Backup {name} has not ended yet", backup)
+            raise Blocked("Postponed", text, passes=True)
         arn = arn_of(backup)
     return _request(spec, arn, spec["source"].get("tableId")) | {"DryRun": True}
 

@@ -16,7 +16,6 @@ from stator_operator.kubernetes.conditions import Condition, time_text
 from stator_operator.kubernetes.kinds import Object
 
 CRON_FIELDS = 5
-OVERDUE = Condition("Succeeded", False, "Overdue", "a run is due, and the last has not ended")
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,6 +41,21 @@ def runs(body: Object, now: datetime) -> Runs:
     elif spec["immediate"] and last is None:
         due = created
     return Runs(due, time_text(following), following.timestamp() - now.timestamp())
+
+
+def running(cause: str) -> Condition:
+    """`cause`: what the run does or waits for. Succeeded still speaks of the run before it."""
+    return Condition("Progressing", True, "Running", cause)
+
+
+def not_running(times: Runs) -> Condition:
+    text = f"the next run is at {times.following}" if times.following else "spec.suspend is true"
+    return Condition("Progressing", False, "NotDue", text)
+
+
+def overdue(cause: str) -> Condition:
+    text = f"a run is due, and the last has not ended: {cause}"
+    return Condition("Succeeded", False, "Overdue", text)
 
 
 def _zone(name: str) -> ZoneInfo:

@@ -14,7 +14,7 @@ from typing import Final
 
 from stator_operator.backups.backup_plan import is_gone
 from stator_operator.backups.outcome import Outcome, condition_of, succeeded
-from stator_operator.backups.schedule import OVERDUE, runs
+from stator_operator.backups.schedule import not_running, overdue, running, runs
 from stator_operator.kubernetes.conditions import Condition
 from stator_operator.kubernetes.kinds import Object
 from stator_operator.resources.custom_resource import API_VERSION, GROUP
@@ -47,11 +47,14 @@ def plan(body: Object, labelled: list[Object], now: datetime) -> ScheduledPlan:
         fields |= {"lastBackup": _name(good[-1]), "lastSuccessfulTime": _time(good[-1])}
     conditions = tuple(_as_it_ended(each) for each in ended[-1:])
     make = None if times.due is None else _backup(body, times.due)
+    unfinished = [each for each in own if succeeded(each) is None]
     if make is not None:
-        if any(succeeded(each) is None and _name(each) != _name(make) for each in own):
-            make, conditions = None, (OVERDUE,)
+        if earlier := [each for each in unfinished if _name(each) != _name(make)]:
+            make, conditions = None, (overdue(_said_by(earlier[0])),)
         else:
             fields["lastScheduleTime"] = times.due
+    under_way = next(iter(unfinished), make)
+    conditions += (not_running(times) if under_way is None else running(_said_by(under_way)),)
     delete = [*good[: -spec["history"]], *failed[:-FAILURES_KEPT]]
     if len(good) >= spec["history"]:
         oldest_kept = _time(good[-spec["history"]])
@@ -60,9 +63,13 @@ def plan(body: Object, labelled: list[Object], now: datetime) -> ScheduledPlan:
 
 
 def _as_it_ended(backup: Object) -> Condition:
-    end = condition_of(backup, "Succeeded")
-    text = f"Backup {_name(backup)}: {end['message']}".removesuffix(": ")
-    return Condition("Succeeded", succeeded(backup), end["reason"], text)
+    reason = condition_of(backup, "Succeeded")["reason"]
+    return Condition("Succeeded", succeeded(backup), reason, _said_by(backup))
+
+
+def _said_by(backup: Object) -> str:
+    message = condition_of(backup, "Succeeded").get("message", "")
+    return f"Backup {_name(backup)}: {message}".removesuffix(": ")
 
 
 def _backup(body: Object, due: str) -> Object:

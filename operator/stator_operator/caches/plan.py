@@ -12,11 +12,11 @@ from stator_core.features.cache.rules import HTTP_PORT
 from stator_operator import naming
 from stator_operator.backups.outcome import HELD_SECONDS, Blocked, Outcome, condition_of
 from stator_operator.certificates.x509 import Unreadable, names_of
-from stator_operator.kubernetes.conditions import Condition
+from stator_operator.kubernetes.conditions import Condition, with_cause
 from stator_operator.kubernetes.kinds import Object
 from stator_operator.pools.observe import Children
 from stator_operator.pools.ownership import is_foreign
-from stator_operator.pools.pod_reading import refusal_of
+from stator_operator.pools.pod_reading import obstacle_of, refusal_of
 from stator_operator.pools.reading import is_current
 from stator_operator.resources.cache import Cache
 from stator_operator.resources.cache_resource import PODS_SHOWN_MAX
@@ -35,7 +35,8 @@ def usable_pool(cache: Cache, body: Object | None, settings: PodSettings) -> Poo
             " Cache anew with another spec.pool",
         )
     if "zones" not in body["spec"] or "clusterId" not in body.get("status", {}):
-        raise Blocked("PoolStarts", f"StoragePool {cache.pool} has no pods yet", passes=True)
+        text = with_cause(f"StoragePool {cache.pool} has no pods yet", body)
+        raise Blocked("PoolStarts", text, passes=True)
     pool = pool_of(body, settings, None)
     if pool.is_in_maintenance:
         text = f"nothing is changed while its pool has {naming.MAINTENANCE_ANNOTATION}"
@@ -103,14 +104,18 @@ def outcome(
     elif pool is not None and pool["spec"]["suspend"]:
         ready = Condition("Ready", False, "Suspended", f"StoragePool {cache.pool} is suspended")
     else:
-        ready = _ready(cache, deployment, pods, condition_of(body, "Ready").get("reason"))
+        ready = _ready(cache, pool, deployment, pods, condition_of(body, "Ready").get("reason"))
     if held is None:
         return Outcome((ready,), fields)
     return Outcome((held.condition("Accepted"), ready), fields, HELD_SECONDS)
 
 
 def _ready(
-    cache: Cache, deployment: Object | None, pods: list[Object], reason_before: str | None
+    cache: Cache,
+    pool: Object | None,
+    deployment: Object | None,
+    pods: list[Object],
+    reason_before: str | None,
 ) -> Condition:
     wanted, serving = cache.spec.nodes, sum(map(_serves, pods))
     said = (deployment or {}).get("status", {})
@@ -131,7 +136,12 @@ def _ready(
         return Condition("Ready", False, "ObjectRefused", text)
     is_loss = is_updated and reason_before in (SERVES, "PodsNotReady") and len(pods) <= wanted
     reason = "PodsNotReady" if is_loss else "PodsStart"
-    return Condition("Ready", False, reason, f"{serving} of {wanted} nodes serve")
+    text = f"{serving} of {wanted} nodes serve"
+    for pod in pods:
+        if obstacle := obstacle_of(pod):
+            text += f"; pod {pod['metadata']['name']} does not start: {obstacle}"
+            return Condition("Ready", False, reason, text)
+    return Condition("Ready", False, reason, with_cause(text, pool))
 
 
 def _shown(pod: Object, zone_key: str) -> Object:

@@ -118,11 +118,13 @@ def outcome(body: Object, pool: str, own: str, table: Object) -> Outcome:
         + (f" {each['lagSeconds']}s" if "lagSeconds" in each else "")
         for each in regions
     )
-    is_ready = table["State"] == "ACTIVE"
-    ready = Condition("Ready", is_ready, "Member" if is_ready else "NoFullMember")
+    replicating = _steadied(_worst(found), body)
     if found[0].reason in _NOT_SERVING:
         ready = Condition("Ready", False, "NotServing", found[0].message)
-    replicating = _steadied(_worst(found), body)
+    elif table["State"] == "ACTIVE":
+        ready = Condition("Ready", True, "Member")
+    else:
+        ready = Condition("Ready", False, "NoFullMember", replicating.message)
     fields = {"pool": pool, "region": own, "regions": regions or None, "summary": summary or None}
     again = AT_REST_SECONDS if replicating.is_so else HELD_SECONDS
     return Outcome((ready, replicating), fields, again)

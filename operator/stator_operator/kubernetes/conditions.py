@@ -48,6 +48,21 @@ def merged(
     return result
 
 
+def with_cause(message: str, awaited: dict[str, Any] | None) -> str:
+    """The message of an object that waits for another, with what keeps that one from being ready.
+
+    `awaited` is the other object, such as a Table's pool.
+    """
+    if awaited is None:
+        return message
+    conditions = {each["type"]: each for each in awaited.get("status", {}).get("conditions", ())}
+    for type_ in ("Accepted", "Ready", "StandbyReady", "Succeeded"):
+        said = conditions.get(type_)
+        if said is not None and said["status"] != "True" and said["message"]:
+            return f"{message} ({awaited['kind']} {awaited['metadata']['name']}: {said['message']})"
+    return message
+
+
 def lag_step(seconds: float) -> int:
     """A lag as a status has it: rounded down, so that one that only wavers causes no write."""
     return max((step for step in LAG_STEPS if step <= seconds), default=0)

@@ -106,6 +106,7 @@ EVENTS: Final[dict[str, EventType]] = {
     "Refused": "Warning",
     "Overdue": "Warning",
     "Failed": "Warning",
+    "ArchiveAwaited": "Normal",
     "StoreAnswers": "Normal",
     "Postponed": "Normal",
     "Feasible": "Normal",

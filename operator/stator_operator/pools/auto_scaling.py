@@ -234,6 +234,10 @@ class _Rules:
         if (old := without_cores(self.observed)) is not None:
             text = f"pod {old} does not report its processor time: none leaves until it is upgraded"
             return Condition(CONDITION, None, "LoadUnknown", text)
+        heard = {each.zone for each in self.observed.nodes if each.is_heard}
+        if silent := [zone for zone in self.pods if zone not in heard]:
+            text = f"no pod of zone {silent[0]} reports its load"
+            return Condition(CONDITION, None, "LoadUnknown", text)
         text = f"a pod leaves when it has not been needed for {self.scaling.scale_in_seconds} s"
         return Condition(CONDITION, True, "WithinTargets", text)
 

@@ -9,6 +9,8 @@ from stator_operator.resources.storage_pool import Pool
 # What a process says at its end where it lacks the default key.
 LOCKED = "cannot be opened with this key"
 NOT_ASKED = "no supervisor with a key answers"
+# What the supervisor says of a pod that has not been restarted with the keys yet.
+WITHOUT_KEY = "runs without a key"
 
 
 def encryption_conditions(pool: Pool, observed: ObservedPool) -> tuple[Condition, ...]:
@@ -36,4 +38,8 @@ def _available(observed: ObservedPool, keys: ObservedKeys | None) -> Condition:
         return Condition("KeysAvailable", False, "KeyAway", "; ".join(away))
     if keys is None:
         return Condition("KeysAvailable", None, "NotAsked", NOT_ASKED)
+    if not observed.hears_any_node:
+        return Condition("KeysAvailable", None, "NotAsked", "no storage pod has answered yet")
+    if untried := [each for each in keys.left if each.endswith(WITHOUT_KEY)]:
+        return Condition("KeysAvailable", None, "NotAsked", "; ".join(untried))
     return Condition("KeysAvailable", True, "KeysAnswer")

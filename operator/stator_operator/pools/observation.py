@@ -31,7 +31,8 @@ class ObservedPod:
     `is_started`: its process has begun to serve, though it may not be ready: it may catch up.
     `lost_seconds`: how long its machine or its volume has been out of reach; None: it is not. The
     last three are what people ask for by annotations. `refusal`: what its process said when it
-    ended with an error, if that is why it does not serve.
+    ended with an error, if that is why it does not serve. `obstacle`: why Kubernetes does not
+    start it.
     """
 
     name: str
@@ -46,6 +47,7 @@ class ObservedPod:
     is_in_maintenance: bool = False  # stator.dev/maintenance
     is_fenced: bool = False  # stator.dev/fenced
     is_started: bool = False
+    obstacle: str = ""
 
     @property
     def serves(self) -> bool:
@@ -126,10 +128,14 @@ class ObservedAutoscaler:
 
 @dataclass(frozen=True, slots=True)
 class ObservedArchive:
-    """The supervisor's report on the store. `trouble`: reason and message. `lags`: by table."""
+    """The supervisor's report on the store. `trouble`: reason and message. `lags`: by table.
+
+    `awaited`: what has not answered yet. The supervisor of an earlier release does not say.
+    """
 
     trouble: tuple[str, str] | None
     lags: dict[str, float]
+    awaited: str | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -180,12 +186,17 @@ class ObservedPool:
     nodes: tuple[ObservedNode, ...] | None = None
     supervisors: ObservedSupervisors = ObservedSupervisors()
     gateways: int = 0
+    gateway_obstacle: str = ""  # why one of them does not start
     linked_gateways: int | None = None
     archive: ObservedArchive | None = None
     keys: ObservedKeys | None = None
     gateway_replicas: int = 0
     autoscaler: ObservedAutoscaler | None = None
     moving: int = 0
+
+    @property
+    def hears_any_node(self) -> bool:
+        return any(each.is_heard for each in self.nodes or ())
 
     def set_of(self, zone: str) -> ObservedSet | None:
         return next((each for each in self.sets if each.zone == zone), None)

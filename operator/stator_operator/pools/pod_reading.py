@@ -16,6 +16,8 @@ Object = dict[str, Any]
 
 MESSAGE_PREFIX = "stator: "  # what the commands begin their reasons with
 MESSAGE_CHARACTERS_MAX = 500
+# A container waits for these reasons in every ordinary start, and after an end that it explains.
+ORDINARY_WAITS = frozenset({"", "ContainerCreating", "PodInitializing", "CrashLoopBackOff"})
 
 
 def lost_seconds(pod: Object, now: datetime) -> float | None:
@@ -56,6 +58,22 @@ def refusal_of(pod: Object) -> str:
             ]
             if lines and terminated.get("exitCode"):
                 return str(lines[-1])[:MESSAGE_CHARACTERS_MAX]
+    return ""
+
+
+def obstacle_of(pod: Object) -> str:
+    """Why Kubernetes does not start the pod, such as a lack of room or an image that is missing."""
+    status = pod.get("status", {})
+    unplaced = [
+        each
+        for each in status.get("conditions", ())
+        if (each["type"], each["status"]) == ("PodScheduled", "False")
+    ]
+    containers = status.get("containerStatuses", ())
+    for said in (*unplaced, *(each.get("state", {}).get("waiting", {}) for each in containers)):
+        if said.get("reason", "") not in ORDINARY_WAITS:
+            text = f"{said['reason']}: {said.get('message', '')}".removesuffix(": ")
+            return text[:MESSAGE_CHARACTERS_MAX]
     return ""
 
 

@@ -29,7 +29,7 @@ from stator_operator.pools.observation import (
     ObservedSet,
     ObservedSupervisors,
 )
-from stator_operator.pools.pod_reading import is_started, lost_seconds, refusal_of
+from stator_operator.pools.pod_reading import is_started, lost_seconds, obstacle_of, refusal_of
 from stator_operator.resources.storage_pool import Pool
 
 # States of `placement_types.NodeState` in which a node answers.
@@ -84,6 +84,10 @@ def observed_pool(
         gateways=sum(
             _observed_pod(each, None, now).serves for each in pods if _is_gateway(pool, each)
         ),
+        gateway_obstacle=min(
+            filter(None, (_gateway_obstacle(each) for each in pods if _is_gateway(pool, each))),
+            default="",
+        ),
         linked_gateways=None if facts is None else facts.get("gateways"),
         archive=_archive(facts["archive"]) if facts and "archive" in facts else None,
         keys=_keys(facts["encryption"]) if facts and "encryption" in facts else None,
@@ -91,6 +95,11 @@ def observed_pool(
         autoscaler=_autoscaler(pool, of_gateways.get(AUTOSCALER)),
         moving=0 if own_facts is None else own_facts.get("moving", 0),
     )
+
+
+def _gateway_obstacle(pod: Object) -> str:
+    why = refusal_of(pod) or obstacle_of(pod)
+    return why and f"pod {pod['metadata']['name']} does not start: {why}"
 
 
 def _autoscaler(pool: Pool, found: Object | None) -> ObservedAutoscaler | None:
@@ -108,6 +117,7 @@ def _archive(said: dict[str, Any]) -> ObservedArchive:
     return ObservedArchive(
         None if trouble is None else (trouble["reason"], trouble["message"]),
         {name: each["lag_seconds"] or 0.0 for name, each in said["tables"].items()},
+        said.get("awaited"),
     )
 
 
@@ -263,6 +273,7 @@ def _observed_pod(pod: Object, found: Object | None, now: datetime) -> ObservedP
         is_in_maintenance=naming.is_asked(annotations, naming.MAINTENANCE_ANNOTATION),
         is_fenced=naming.is_asked(annotations, naming.FENCED_ANNOTATION),
         is_started=is_started(pod),
+        obstacle=obstacle_of(pod),
     )
 
 

@@ -6,6 +6,7 @@ gives the same status, so that nothing is written while nothing changes.
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Any
 
 from stator_operator import naming
@@ -29,6 +30,7 @@ from stator_operator.pools.gateways import gateway_conditions
 from stator_operator.pools.observation import (
     Departure,
     ObservedArchive,
+    ObservedPod,
     ObservedPool,
     ObservedSupervisors,
 )
@@ -97,12 +99,13 @@ def _standby(pool: Pool, found: ObservedSupervisors) -> tuple[Condition, ...]:
     """Whether a supervisor is ready to take over. It is not said of a pool that is to have none."""
     if pool.is_suspended or not found.has_deployment:
         return ()
+    cause = _why_not_started(found.pods)
     if found.leader is None:
         text = "no supervisor leads: they need the storage pods of two zones, and the pool key"
-        return (Condition("StandbyReady", False, "NoLeader", text),)
+        return (Condition("StandbyReady", False, "NoLeader", text + cause),)
     if not any(each.serves and each.name != found.leader for each in found.pods):
         text = f"pod {found.leader} leads, and no other supervisor is ready"
-        return (Condition("StandbyReady", False, "NoStandby", text),)
+        return (Condition("StandbyReady", False, "NoStandby", text + cause),)
     return (Condition("StandbyReady", True, "SupervisorStandsBy", f"pod {found.leader} leads"),)
 
 
@@ -158,7 +161,7 @@ def _doing(
 
 
 def _replicated(observed: ObservedPool) -> Condition:
-    if observed.lacking is None:
+    if observed.lacking is None or not (observed.lacking or observed.hears_any_node):
         return Condition("FullyReplicated", None, "NotAsked", "no storage pod has answered yet")
     if observed.lacking:
         text = f"{observed.lacking} partitions lack a replica"
@@ -184,6 +187,8 @@ def _archiving(archive: Archive, observed: ObservedArchive | None) -> Condition:
             " behind: see the logs of the storage pods"
         )
         return Condition("Archiving", False, "ArchiveLags", text)
+    if observed.awaited is not None:
+        return Condition("Archiving", None, "ArchiveAwaited", observed.awaited)
     return Condition("Archiving", True, "StoreAnswers")
 
 
@@ -208,16 +213,26 @@ def _ready(pool: Pool, observed: ObservedPool, before: Object) -> Condition:
         serving = _zone(pool, observed, zone)["readyPods"]
         if serving < (needed := _pods_needed(pool, observed, zone)):
             text = f"zone {zone}: {serving} of {needed} pods serve"
-            return Condition("Ready", False, "PodsNotReady", text)
+            pods = [each for each in observed.pods if each.zone == zone]
+            return Condition("Ready", False, "PodsNotReady", text + _why_not_started(pods))
     was_ready = any(
         (each["type"], each["status"]) == ("Ready", "True") for each in before.get("conditions", ())
     )
     if observed.gateways < (1 if was_ready else pool.gateways):
         text = f"{observed.gateways} of {pool.gateways} gateways serve"
-        return Condition("Ready", False, "PodsNotReady", text)
+        cause = observed.gateway_obstacle and f"; {observed.gateway_obstacle}"
+        return Condition("Ready", False, "PodsNotReady", text + cause)
     if not was_ready and (unmet := _unmet(pool, observed)) is not None:
         return Condition("Ready", False, "SupervisorAwaited", unmet)
     return Condition("Ready", True, "AllPodsServe")
+
+
+def _why_not_started(pods: Iterable[ObservedPod]) -> str:
+    """A clause to append to a message, about the first pod whose obstacle is known."""
+    for pod in pods:
+        if why := pod.refusal or pod.obstacle:
+            return f"; pod {pod.name} does not start: {why}"
+    return ""
 
 
 def _pods_needed(pool: Pool, observed: ObservedPool, zone: str) -> int:
@@ -231,7 +246,7 @@ def _pods_needed(pool: Pool, observed: ObservedPool, zone: str) -> int:
 def _unmet(pool: Pool, observed: ObservedPool) -> str | None:
     """Why no table can be made though pods serve. They meet by names, which DNS may tell late."""
     if observed.nodes is None:
-        return "no supervisor answers"
+        return "no supervisor answers" + _why_not_started(observed.supervisors.all_pods)
     for zone in pool.zones:
         if not any(each.is_heard and each.zone == zone for each in observed.nodes):
             return f"the supervisor has heard no storage pod of zone {zone}"

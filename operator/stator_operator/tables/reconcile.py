@@ -11,6 +11,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from datetime import datetime
 
+from stator_operator.kubernetes.conditions import with_cause
 from stator_operator.kubernetes.status_writing import StatusWriter
 from stator_operator.kubernetes.work_queue import Key
 from stator_operator.tables.observing import TableObserver
@@ -43,7 +44,10 @@ class TableReconcile:
         observed = replace(found.observed, entry=outcome.entry)
         before = found.body.get("status", {})
         now = self.wall().strftime("%Y-%m-%dT%H:%M:%SZ")
-        status = table_status(observed, outcome.waiting, before, now)
+        waiting = outcome.waiting
+        if waiting is not None and waiting.reason in ("PoolStarts", "SupervisorAway"):
+            waiting = replace(waiting, message=with_cause(waiting.message, found.pool))
+        status = table_status(observed, waiting, before, now)
         await self.status_writer.write(found.body, status)
         return _again(outcome, status)
 

@@ -20,6 +20,7 @@ Object = dict[str, Any]
 
 # What ends by itself; what else is waited for, a person must change.
 PASSING = frozenset({"SupervisorAway", "PoolStarts", "ItemsGo", "Deleting"})
+NOT_REPORTED = "no storage pod has reported a partition of it to the supervisor yet"
 _INDEXES = {"globalSecondaryIndexes": "GlobalSecondaryIndexes", "vectorIndexes": "VectorIndexes"}
 
 
@@ -124,6 +125,8 @@ def _replicated(own: SupervisorEntry | None, waiting: Waiting | None) -> Conditi
     if lacking:
         text = f"{lacking} of {own.partitions['total']} partitions lack a replica"
         return Condition("FullyReplicated", False, "ReplicasLacking", text)
+    if not own.partitions["total"]:
+        return Condition("FullyReplicated", None, "NotSeen", NOT_REPORTED)
     return Condition("FullyReplicated", True, "AllReplicas")
 
 
@@ -139,6 +142,8 @@ def _ready(own: SupervisorEntry | None, waiting: Waiting | None) -> Condition:
     if leaderless:
         text = f"{leaderless} of {own.partitions['total']} partitions have no leader"
         return Condition("Ready", False, "LeadersLacking", text)
+    if not own.partitions["total"]:
+        return Condition("Ready", None, "NotSeen", NOT_REPORTED)
     return Condition("Ready", True, "Active")
 
 

@@ -262,6 +262,51 @@ def test_a_schedule_keeps_its_history_and_is_overdue_while_the_store_is_away():
     play(scene, archive=True)
 
 
+def test_every_object_that_waits_for_the_store_gives_the_cause_itself():
+    async def scene(kept):
+        await music(kept, pointInTimeRecovery=WEEK)
+        await asyncio.sleep(3)
+        break_store(kept, StoreFailed("packets are dropped"))
+        await kept.cluster.execute("PutItem", TableName="Music", Item=ITEM)
+        kinds = "Backup", "Restore", "ScheduledBackup", "Rehearsal"
+        for kind in kinds:
+            put(kept, kind)
+        for _ in range(4):
+            for each in kept.server.of("Backup"):
+                await kept.look("Backup", each["metadata"]["name"])
+            said = {kind: condition_of(await kept.look(kind), "Succeeded") for kind in kinds}
+            await asyncio.sleep(2)
+        for kind, condition in said.items():
+            assert condition["status"] == "Unknown", kind
+            assert "packets are dropped" in condition["message"], kind
+        assert said["Backup"]["reason"] == "StoreAway"
+
+        kept.now += timedelta(days=8)
+        for kind in ("ScheduledBackup", "Rehearsal"):
+            overdue = condition_of(await kept.look(kind), "Succeeded")
+            assert overdue["reason"] == "Overdue"
+            assert "packets are dropped" in overdue["message"]
+
+    play(scene, archive=True)
+
+
+def test_objects_that_wait_for_their_pool_repeat_what_it_says():
+    async def scene(kept):
+        await music(kept)
+        put(kept, "Backup")
+        ready = {"type": "Ready", "status": "False", "message": "its image is missing"}
+        kept.server.objects["storagepools", NAMESPACE, "default"]["status"] = {
+            "conditions": [ready]
+        }
+        kept.supervisor.is_away = True
+        await kept.until(lambda: True)
+        backup = condition_of(await kept.look("Backup"), "Succeeded")
+        for message in (kept.condition("Ready")[2], backup["message"]):
+            assert message.endswith("(StoragePool default: its image is missing)")
+
+    play(scene, archive=True)
+
+
 def test_a_table_takes_its_own_backups_along_where_it_says_so():
     async def scene(kept):
         for name, spec in {"first": {}, "second": {"backupsDeletionPolicy": "Delete"}}.items():

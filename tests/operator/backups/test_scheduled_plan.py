@@ -23,7 +23,9 @@ def test_failures_push_no_good_backup_out_nor_do_those_of_another_table():
 
     assert planned.delete == [good[0], failed[0]]
     assert planned.outcome.fields["lastSuccessfulTime"] == "day 3"
-    assert [each.is_so for each in planned.outcome.conditions] == [False]
+    assert [each.is_so for each in planned.outcome.conditions if each.type == "Succeeded"] == [
+        False
+    ]
     assert planned.make["metadata"]["name"] == "one-20260109030000"
 
 
@@ -46,10 +48,11 @@ def test_a_run_waits_for_the_one_before_and_says_so():
 
     assert planned.make is None
     assert "lastScheduleTime" not in planned.outcome.fields
-    assert [each.reason for each in planned.outcome.conditions] == ["Overdue"]
+    assert [each.reason for each in planned.outcome.conditions] == ["Overdue", "Running"]
 
 
 def test_a_run_that_a_killed_operator_has_made_counts():
     outcome = plan(SCHEDULE, [backup(9, "Unknown")], NOW).outcome
 
-    assert (outcome.conditions, outcome.fields["lastScheduleTime"]) == ((), "2026-01-09T03:00:00Z")
+    assert [each.reason for each in outcome.conditions] == ["Running"]
+    assert outcome.fields["lastScheduleTime"] == "2026-01-09T03:00:00Z"

@@ -7,6 +7,7 @@ from dataclasses import replace
 import pytest
 
 from sample_pool import a_pool, observed, with_node, with_pod
+from stator_node.features.encryption.status import facts
 from stator_operator.kubernetes.event_reasons import EVENTS
 from stator_operator.pools.encryption import LOCKED, encryption_conditions
 from stator_operator.pools.observation import ObservedKeys
@@ -14,6 +15,7 @@ from stator_operator.pools.observation import ObservedKeys
 POOL = a_pool(encryption={"keysSecretName": "keys"})
 WELL = replace(observed(POOL), keys=ObservedKeys((), (), ("the default key: a",)))
 POD = WELL.pods[0].name
+PLAIN_POD = tuple(facts({POD: None})["left"])
 
 
 @pytest.mark.parametrize(
@@ -24,6 +26,8 @@ POD = WELL.pods[0].name
         (replace(WELL, keys=ObservedKeys((), ("p is plain",), ())), "Encrypting", "KeysAnswer"),
         (replace(WELL, keys=ObservedKeys(("no file",), (), ())), "AllEncrypted", "KeyAway"),
         (with_node(WELL, POD, is_heard=False), "NotAsked", "KeysAnswer"),
+        (replace(WELL, nodes=()), "NotAsked", "NotAsked"),
+        (replace(WELL, keys=ObservedKeys((), PLAIN_POD, ())), "Encrypting", "NotAsked"),
         (with_pod(replace(WELL, keys=None), 0, refusal=f"/ {LOCKED}: x"), "NotAsked", "KeyAway"),
     ],
 )

@@ -11,6 +11,7 @@ from sample_backups import ARCHIVE
 from sample_pool import a_pool, observed, outdated, with_claim, with_node, with_pod
 from stator_operator.pools.observation import Departure, ObservedArchive, ObservedPool
 from stator_operator.pools.plan import plan
+from stator_operator.pools.pod_reading import obstacle_of
 from stator_operator.pools.status import pool_status
 from stator_operator.resources.storage_pool import Pool
 
@@ -41,6 +42,8 @@ def test_a_pool_that_is_well_is_ready() -> None:
     [
         (None, ("Unknown", "NotAsked")),
         (ObservedArchive(None, {"Music": 3}), ("True", "StoreAnswers")),
+        (ObservedArchive(None, {}, "no answer yet"), ("Unknown", "ArchiveAwaited")),
+        (ObservedArchive(("StoreAway", "away"), {}, "no answer yet"), ("False", "StoreAway")),
         (ObservedArchive(None, {"Music": 301}), ("False", "ArchiveLags")),
         (ObservedArchive(("KeyMissing", "no file"), {"Music": 301}), ("False", "KeyMissing")),
     ],
@@ -51,6 +54,23 @@ def test_the_archive_has_a_condition_of_its_own(archive, expected) -> None:
 
     assert conditions.pop("Archiving") == expected
     assert conditions == said(a_pool(), observed(a_pool()))
+
+
+def test_nothing_is_fully_replicated_before_a_storage_pod_is_heard() -> None:
+    pool = a_pool()
+
+    assert said(pool, replace(observed(pool), nodes=()))["FullyReplicated"][0] == "Unknown"
+
+
+def test_a_pool_that_is_not_ready_says_why_its_pod_does_not_start() -> None:
+    pool = a_pool()
+    waiting = {"reason": "ImagePullBackOff", "message": "no such image"}
+    pod = {"status": {"containerStatuses": [{"state": {"waiting": waiting}}]}}
+    world = with_pod(observed(pool), 1, is_ready=False, obstacle=obstacle_of(pod))
+
+    (ready,) = [each for each in status(pool, world)["conditions"] if each["type"] == "Ready"]
+
+    assert ready["message"].endswith("does not start: ImagePullBackOff: no such image")
 
 
 def test_a_new_pool_progresses() -> None:

@@ -12,6 +12,7 @@ from fake_api import Asked, refusal
 from fake_cluster import pool_body
 from real_supervisor import NAMESPACE, Kept, play
 from stator_core.features.operator_api.specs.desired_table import body_of
+from stator_node.features.operator_api.tables import OperatorTables
 from stator_operator import naming
 from stator_operator.kubernetes.errors import ApiError
 from stator_operator.tables.object import FINALIZER
@@ -333,5 +334,17 @@ def test_an_index_goes_though_its_attribute_stays_defined() -> None:
         table = (await kept.client("DescribeTable", TableName="Music"))["Table"]
         assert "GlobalSecondaryIndexes" not in table
         assert [each["AttributeName"] for each in table["AttributeDefinitions"]] == ["Artist"]
+
+    play(scene)
+
+
+def test_a_table_is_not_ready_while_the_supervisor_has_heard_of_none_of_its_partitions(monkeypatch):
+    async def scene(kept):
+        kept.put_table()
+        await kept.until_rest()
+        monkeypatch.setattr(OperatorTables, "_partitions", lambda *_: [])
+        await kept.until(lambda: True)
+        for type_ in ("Ready", "FullyReplicated"):
+            assert kept.condition(type_)[:2] == ("Unknown", "NotSeen")
 
     play(scene)

@@ -54,6 +54,8 @@ PROBES = "probes/"
 OVERWRITES = "the store ignores If-None-Match: use one that can create an object only if absent"
 NO_ANSWER = "Not all partitions of the table have answered: try again."
 BEING_FOUND = "The record of backups is being read from the archive: try again."
+NOT_PROBED = "the object store has not answered the supervisor yet"
+NOT_REPORTED = "the storage nodes have not reported on the archive yet"
 GIVEN_UP = "the table's changes could not be kept for the archive without a gap"
 
 
@@ -74,6 +76,8 @@ class ArchiveManager:
         self._held: list[str] = []  # timelines that a request is busy with
         self._passes_on = False  # an extra round tells partitions that a sibling has moved
         self._reported_problem: Problem | None = None
+        self._has_probed = False
+        self._has_reports = False  # Once, nodes have reported on every timeline that is fed.
 
     # `interface.ArchiveInterface`.
 
@@ -153,12 +157,27 @@ class ArchiveManager:
     def status(self) -> dict[str, Any]:
         return {
             "trouble": next(iter(self.shared.problems.present.values()), self._reported_problem),
+            "awaited": self._awaited_evidence(),
             "tables": {
                 table.name: {"lag_seconds": round(work.lag_seconds, 3)}
                 for table in self._catalog.tables.values()
                 if (work := self._works.get(table.archive_line or ""))
             },
         }
+
+    def _awaited_evidence(self) -> str | None:
+        """What must still be heard before the lack of a problem means that the archive works.
+
+        A store whose packets are dropped causes no problem until a request has timed out.
+        """
+        if self._probes and (not self._has_probed or self.shared.problems.outage.is_set()):
+            return NOT_PROBED
+        try:
+            self._partitions.check_able()
+        except ServiceUnavailable as unable:
+            return unable.message
+        is_fed = any(each.archive_line for each in self._catalog.tables.values())
+        return NOT_REPORTED if is_fed and not self._has_reports else None
 
     def families(self) -> Iterator[Family]:
         yield self.shared.problems.family()
@@ -317,7 +336,7 @@ class ArchiveManager:
                 await self._points.sweep(self.shared.now())
                 break
             await asyncio.sleep(RETRY_SECONDS)
-        self.shared.problems.present.pop("reading the pins", None)
+        self.shared.problems.forget("reading the pins")
         for timeline in self._record.lines:
             self._work(timeline)
 
@@ -336,6 +355,7 @@ class ArchiveManager:
         by_timeline = defaultdict(list)
         for each in reports:
             by_timeline[each.line].append(each)
+        self._has_reports |= all(by_timeline[work.name] for work in works)
         for work in works:
             self._look_after(work, by_timeline[work.name])
         self._passes_on = not self._passes_on and any(
@@ -376,14 +396,15 @@ class ArchiveManager:
             with self.shared.problems.noted(work):
                 await self._points.make_whole(point)
             await asyncio.sleep(RETRY_SECONDS)
-        self.shared.problems.present.pop(work, None)
+        self.shared.problems.forget(work)
 
     async def _claim(self) -> None:
         """The first claim is made by whoever first asks whether this archive manager is alone."""
         problems, work = self.shared.problems, "claiming the archive"
         while True:
             await asyncio.sleep(RETRY_SECONDS if work in problems.present else CLAIM_SECONDS)
-            with problems.noted(work):
+            with problems.noted(work) as attempt:
+                attempt.was_idle = not self._record.lines
                 await self.shared.claims.keep_up()
             with problems.noted("removing from the archive"):
                 self.shared.claims.check_unshared()
@@ -404,5 +425,10 @@ class ArchiveManager:
                 await archive.delete([name])
                 if overwrites:
                     raise StoreFailed(OVERWRITES)
+                self._has_probed = True
+                problems.outage.clear()
             seconds = PROBE_BESIDE_CLAIMS_SECONDS if self._record.lines else PROBE_SECONDS
-            await asyncio.sleep(RETRY_SECONDS if work in problems.present else seconds)
+            await asyncio.sleep(RETRY_SECONDS)
+            if work not in problems.present:
+                with suppress(TimeoutError):
+                    await asyncio.wait_for(problems.outage.wait(), seconds - RETRY_SECONDS)

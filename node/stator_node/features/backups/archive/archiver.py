@@ -119,10 +119,13 @@ class Archiver:
 
     async def take_turn(self, join: Join) -> None:
         """Store what there is now."""
-        with self._problems.noted(self.work):
+        with self._problems.noted(self.work) as attempt:
             try:
+                stored = self._stored()
                 await self._catch_up(join)
+                attempt.was_idle = self._stored() == stored
             except (ChangeDamaged, StorageDamaged) as error:
+                attempt.was_idle = True
                 logger.error("%s: %s", self.work, error)
                 self._is_lost = not self.feed.repair()
 

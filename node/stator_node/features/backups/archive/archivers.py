@@ -137,7 +137,7 @@ class Archivers:
 
     def _forget(self, partition_id: int) -> None:
         if (ended := self._running.pop(partition_id, None)) is not None:
-            self.problems.present.pop(ended.work, None)
+            self.problems.forget(ended.work)
 
     def _begin_within(self, seconds: float) -> None:
         now = self._clock.monotonic()
@@ -153,14 +153,15 @@ class Archivers:
         while True:
             due = loop.time() + BUNDLE_SECONDS
             self._hurry.clear()
-            with self.problems.noted(WORK):
-                await self._round()
+            with self.problems.noted(WORK) as attempt:
+                attempt.was_idle = not await self._round()
             if WORK in self.problems.present:
                 await asyncio.sleep(BUNDLE_SECONDS)
             is_needed = self._running or not self.is_original
             await rest(self._hurry, due - loop.time() if is_needed else ALONE_SECONDS)
 
-    async def _round(self) -> None:
+    async def _round(self) -> bool:
+        """Returns whether a bundle was written."""
         for partition_id, each in tuple(self._running.items()):
             if not (each.is_busy or each.feed.is_led()):
                 self._forget(partition_id)
@@ -174,7 +175,7 @@ class Archivers:
         ]
         if turns:
             await asyncio.wait(turns, timeout=CHECKPOINT_SECONDS)
-        await self._writer.flush(may_write=self._clock.monotonic() >= self._begins_at)
+        return await self._writer.flush(may_write=self._clock.monotonic() >= self._begins_at)
 
     def _start_turn(self, archiver: Archiver) -> asyncio.Future[None]:
         """Done when the bundle need not wait for it."""
@@ -190,7 +191,7 @@ class Archivers:
             if not ready.done():
                 ready.set_result(None)
             if not archiver.feed.is_led():
-                self.problems.present.pop(archiver.work, None)
+                self.problems.forget(archiver.work)
 
         archiver.is_busy = True
         self.tasks.start(archiver.take_turn(join)).listen(ended)

@@ -89,20 +89,22 @@ class BundleWriter:
         """They are tried until they are stored, or newer ones replace them."""
         self._covers.update(((each.line, each.cover.start), each) for each in parts)
 
-    async def flush(self, *, may_write: bool) -> None:
-        """Look for a copy's bundles once, and write what waits now."""
+    async def flush(self, *, may_write: bool) -> bool:
+        """Look for a copy's bundles once, and write what waits now. False: nothing was written."""
         try:
             await self._check()
             if self._covers:
                 known = set(self._timelines())
                 self._covers = {key: it for key, it in self._covers.items() if it.line in known}
             left = len(self._waiting)
-            if may_write and (left or self._covers):
-                while left := left - await self._write(self._waiting[:left]):
-                    pass
+            if not (may_write and (left or self._covers)):
+                return False
+            while left := left - await self._write(self._waiting[:left]):
+                pass
         except Exception as error:
             self._end(len(self._waiting), error)
             raise
+        return True
 
     async def _check(self) -> None:
         known = list(self._timelines())

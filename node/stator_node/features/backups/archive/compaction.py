@@ -60,9 +60,11 @@ class Compaction:
             soon, was_fed = COMPACTION_SECONDS if is_fed or was_fed else 0, is_fed
             is_due = now - done_at >= (soon if self.has_changes else TIDY_SECONDS)
             if (is_due or self._begun) and shared.record.owner and not shared.record.is_lost:
-                with shared.problems.noted(WORK):
+                with shared.problems.noted(WORK) as attempt:
                     if await self.compact():
                         done_at = now
+                    else:
+                        attempt.was_idle = True
             is_soon = WORK in shared.problems.present or (self.has_changes and not is_fed)
             pause = SOON_SECONDS if is_soon and shared.record.owner else LOOK_SECONDS
 

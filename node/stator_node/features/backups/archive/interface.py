@@ -60,4 +60,8 @@ class ArchiveInterface(Protocol):
         """Wait until no retained point needs the table's partitions, and end its timeline."""
 
     def status(self) -> dict[str, Any]:
-        """JSON: {"trouble": null or {"reason", "message"}, "tables": {NAME: {"lag_seconds"}}}."""
+        """JSON: {"trouble": null or {"reason", "message"}, "tables": {NAME: {"lag_seconds"}}}.
+
+        "awaited" says what has not answered yet. The archive is known to work only if both it and
+        "trouble" are null.
+        """

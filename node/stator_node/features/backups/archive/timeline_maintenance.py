@@ -284,7 +284,7 @@ class TimelineMaintenance:
                     shared.news.set()
                 await asyncio.sleep(RETRY_SECONDS)
         finally:
-            shared.problems.present.pop(work, None)
+            shared.problems.forget(work)
 
     async def _take_base(self, table: Table) -> None:
         """Goes on where the last try has failed."""

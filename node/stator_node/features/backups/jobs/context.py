@@ -43,8 +43,9 @@ class BackupContext:
 
     def archive_obstacle(self) -> str:
         """Why a retained point is not whole yet."""
-        problem = self.archive_manager.status()["trouble"]
-        return FOR_ARCHIVE if problem is None else f"{FOR_ARCHIVE}: {problem['message']}"
+        status = self.archive_manager.status()
+        cause = status["trouble"]["message"] if status["trouble"] else status["awaited"]
+        return f"{FOR_ARCHIVE}: {cause}" if cause else FOR_ARCHIVE
 
     async def until_whole(self, job: Job, point_name: str) -> RetainedPoint:
         """The job says meanwhile why it waits. Raises NotRestorable."""

@@ -73,8 +73,7 @@ class StatorOperations:
             for each in self._backups.all()
             if (why := archive_manager.failure_of(each.pin.name))
         ]
-        if problem := status["trouble"]:
-            answer["Trouble"] = {"Reason": problem["reason"], "Message": problem["message"]}
+        answer |= _trouble(status)
         answer["Jobs"] = [*map(_running, self._context.jobs.running())] + [
             {
                 "Kind": "backup",
@@ -127,7 +126,11 @@ class StatorOperations:
             raise IdempotentParameterMismatchException(OTHER_REQUEST)
         if why := self._context.archive_manager.failure_of(made.pin.name):
             raise ValidationException(f"The backup {made.arn} cannot be completed: {why}")
-        return {"BackupDetails": made.details()}
+        answer: Members = {"BackupDetails": made.details()}
+        if answer["BackupDetails"]["BackupStatus"] != "AVAILABLE":
+            answer["Message"] = self._context.archive_obstacle()
+            answer |= _trouble(self._context.archive_manager.status())
+        return answer
 
     async def _restore(self, body: Members, caller: Caller) -> Members:
         token, jobs = token_of(body), self._context.jobs
@@ -192,3 +195,9 @@ def _running(job: Job) -> Members:
 
 def _owner(timeline: str) -> Members:
     return {"Owner": timeline.partition("/")[0]}
+
+
+def _trouble(status: Members) -> Members:
+    if (problem := status["trouble"]) is None:
+        return {}
+    return {"Trouble": {"Reason": problem["reason"], "Message": problem["message"]}}

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import logging
 
 import pytest
 
@@ -14,10 +15,13 @@ from stator_core.model.formats.entry_format import EntryKind
 from stator_core.model.formats.transaction_format import Attempt, Effect, Lock, lock_write
 from stator_core.sdk_metrics import page
 from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.object_store.bucket import StoreFailed
 from stator_node.engine.transport.frame_format import Status
+from stator_node.features.backups.archive.archivers import Archivers
 from stator_node.features.backups.archive.hosted import HostedFeed
 from stator_node.features.backups.archive.remote import ARCHIVE
 from support.archived_table import ArchivedTable
+from support.memory_store import at_once
 from support.small_cluster import SmallCluster
 from support.virtual_hosts import run
 
@@ -170,6 +174,81 @@ async def test_a_store_that_refuses_shows_before_any_backup(cluster, it):
     it.store_is_away(False)
     await cluster.until(lambda: not it.archive_manager.status()["trouble"])
     assert it.archive.objects == {}
+
+
+async def drop_packets(*_):
+    """As a store behind a firewall does: a request fails only by its timeout."""
+    await asyncio.sleep(2)
+    raise StoreFailed("timed out")
+
+
+def is_said_to_work(cluster):
+    status = cluster.archive_manager.status()
+    return not (status["trouble"] or status["awaited"])
+
+
+@on_a_cluster
+async def test_no_supervisor_vouches_for_a_store_that_has_not_answered_it(cluster, it):
+    await cluster.until(lambda: is_said_to_work(cluster))
+    it.archive.before = drop_packets
+    for _ in range(2):
+        await cluster.begin_supervisor_anew()
+        assert "has not answered" in cluster.archive_manager.status()["awaited"]
+        for _ in range(6):
+            await asyncio.sleep(0.5)
+            assert not is_said_to_work(cluster)
+    it.archive.before = at_once
+    await asyncio.sleep(5)
+    assert is_said_to_work(cluster)
+
+
+@on_a_cluster
+async def test_a_failure_that_ends_without_an_answer_proves_nothing(cluster, it):
+    await cluster.until(lambda: is_said_to_work(cluster))
+    problems, it.archive.before = cluster.archive_manager.shared.problems, drop_packets
+    with problems.noted("some work"):
+        raise StoreFailed("timed out")
+    with problems.noted("some work"):
+        pass  # It has nothing left to do.
+    await asyncio.sleep(1)
+    assert not is_said_to_work(cluster)
+    it.archive.before = at_once
+    await asyncio.sleep(5)
+    assert is_said_to_work(cluster)
+
+
+@on_a_cluster
+async def test_the_archive_does_not_work_before_every_storage_node_has_it(cluster, it):
+    del cluster.pods[0].node.requests.reported[ARCHIVE]
+    await asyncio.sleep(0.5)
+    assert "no archive yet" in it.archive_manager.status()["awaited"]
+
+
+def test_nodes_log_that_writing_goes_on_only_once_it_has(caplog, monkeypatch):
+    async def story(cluster, it):
+        await it.archive_manager.set_recovery(it.table, 35)
+        await asyncio.sleep(3)
+        it.store_is_away()
+        await it.put("a", "second")
+        await cluster.until(lambda: "writing a bundle waits" in caplog.text)
+        await asyncio.sleep(3)
+        # With a slow checkpoint, the changes miss a round, which then has nothing to write.
+        monkeypatch.setattr(HostedFeed, "checkpoint", slowed(HostedFeed.checkpoint))
+        await asyncio.sleep(7)
+        assert "goes on" not in caplog.text
+        it.store_is_away(False)
+        await cluster.until(lambda: "writing a bundle goes on" in caplog.text)
+
+    def slowed(call):
+        async def slow(*arguments):
+            await asyncio.sleep(1)
+            return await call(*arguments)
+
+        return slow
+
+    monkeypatch.setattr(Archivers, "relay", lambda *_: None)  # Only changes need a bundle.
+    caplog.set_level(logging.INFO, "stator_node.features.backups.archive.problems")
+    on_a_cluster(story)()
 
 
 @on_a_cluster
