@@ -516,6 +516,9 @@ def test_vector_indexes_are_made_searched_and_deleted_alike(zoned):
     asked = search(1, 0, 0, index="far", ProjectionExpression="v")
     last = blackbox.wait_for(lambda: agree(asked), "both vectors, alike")["SearchResults"][-1]
     assert last == {"Item": {"v": vector(0.3, 2, 0)}, "Score": 0.30000001192092896}
+    wide = {"SearchConditionExpression": "pk <> :s AND attribute_exists(pk)"}
+    asked = search(1, 0, 0, index="far", ExpressionAttributeValues={":s": {"S": "south"}}, **wide)
+    assert keys_of(blackbox.wait_for(lambda: agree(asked), "both matches, alike")) == ["a", "b"]
     nowhere = search(1, 0, 0, where={"shop": {"S": "south"}})
     assert alike("search_vectors", **nowhere) == {"SearchResults": []}
     refused = [

@@ -134,6 +134,14 @@ def test_the_condition_is_applied_before_the_nearest_are_taken(tenants):
     assert keys_of(tenants.call("SearchVectors", **wanted)) == ["10"]
     wanted[CONDITION] = "(:year = #year) and #tenant = :tenant"
     assert keys_of(tenants.call("SearchVectors", **wanted)) == ["10"]
+    wanted["TopK"] = 2
+    for text, nearest in (
+        ("#year >= :year", ["10", "11"]),
+        ("#year <> :year", ["0", "yearless"]),
+        ("(#year IN (:year) OR NOT attribute_exists(#year))", ["10", "yearless"]),
+    ):
+        wanted[CONDITION] = f"#tenant = :tenant AND {text}"
+        assert sorted(keys_of(tenants.call("SearchVectors", **wanted))) == nearest
 
 
 def test_an_item_has_what_is_projected_and_its_vector_only_on_request(tenants):
@@ -241,11 +249,11 @@ ALONE = [
     (condition("tenant = "), invalid(f"Invalid {CONDITION}: Syntax error")),
     *(
         (condition(text, t=T), BAD_COMPARATOR)
-        for text in ("tenant > :t", "begins_with(tenant, :t)", "a = :t OR b = :t", "NOT a = :t")
-    ),
-    *(
-        (condition(text, t=T), invalid(f"Invalid {CONDITION}: "))
-        for text in ("tenant.a = :t", "size(tenant) = :t", "tenant = :t AND tenant = :t")
+        for text in (
+            *("tenant > :t", "begins_with(tenant, :t)", "tenant = :t OR tenant = :t"),
+            *("NOT tenant = :t", "tenant.a = :t", "size(tenant) = :t"),
+            "tenant = :t AND tenant = :t",
+        )
     ),
     ({"ProjectionExpression": "a, a"}, invalid("Invalid ProjectionExpression: Two document paths")),
     ({"IndexName": "cosine"}, invalid("The table does not have the specified index: cosine")),
@@ -261,8 +269,17 @@ ALONE = [
             "attribute: a"
         ),
     ),
-    (search(1, 2, 3, index="keys", where={"year": {"N": "1"}}), "ValidationException"),
-    (condition("tenant = :t", t={"N": "1"}), "ValidationException"),
+    (
+        search(1, 2, 3, index="keys", where={"year": {"N": "1"}}),
+        invalid(f"{CONDITION} must have all HASH attributes in configured SearchSchema"),
+    ),
+    (
+        condition("tenant = :t", t={"N": "1"}),
+        invalid(
+            f"Type of 'tenant' attribute in {CONDITION} (N) does not match type in search "
+            "schema (S)"
+        ),
+    ),
     (condition("tenant = :t", t={"S": ""}), "ValidationException"),
 ]
 

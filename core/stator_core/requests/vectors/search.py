@@ -19,6 +19,7 @@ from stator_core.model.expressions.substitutions import Substitutions
 from stator_core.model.tables.table import VectorDefinition
 from stator_core.model.values.item import Item, item_size
 from stator_core.model.values.vector import ELEMENT_BYTES, value_of
+from stator_core.requests.vectors.condition import Condition, from_json, to_json
 
 ANSWER_BYTES_MAX: Final = 16 * 1024 * 1024
 TOO_LARGE: Final = (
@@ -29,27 +30,26 @@ TOO_LARGE: Final = (
 
 @dataclass(frozen=True, slots=True)
 class Search:
-    """Of the entries with hashes in [start, end) that have the `equalities`."""
+    """Of the entries with hashes in [start, end) that meet the `condition`."""
 
     vector: bytes  # packed
     top_k: int
-    equalities: Item
+    condition: Condition
     projection: str | None  # checked, with these `names`
     names: dict[str, str]
     start: int
     end: int
 
     def encode(self) -> bytes:
-        asked = self.top_k, self.equalities, self.projection, self.names
+        asked = self.top_k, to_json(self.condition), self.projection, self.names
         return orjson.dumps((b64encode(self.vector).decode(), *asked, self.start, self.end - 1))
 
     @staticmethod
     def decode(data: bytes) -> Search:
-        vector, top_k, equalities, projection, names, start, last = orjson.loads(data)
-        return Search(b64decode(vector), top_k, equalities, projection, names, start, last + 1)
-
-    def matches(self, entry: Item) -> bool:
-        return all(entry.get(name) == value for name, value in self.equalities.items())
+        vector, top_k, wanted, projection, names, start, last = orjson.loads(data)
+        return Search(
+            b64decode(vector), top_k, from_json(wanted), projection, names, start, last + 1
+        )
 
     def found(
         self, vector: VectorDefinition, scored: list[tuple[float, Item]], examined: int

@@ -14,11 +14,11 @@ from stator_core.model.expressions.substitutions import NAMES, VALUES, Layer, Su
 from stator_core.model.keys import keys
 from stator_core.model.keys.key_format import HASH_SPACE, hash_of
 from stator_core.model.tables.table import Index, Table
-from stator_core.model.values.item import Item
 from stator_core.model.values.vector import ELEMENT_BYTES
 from stator_core.requests.members.constraints import table_name_of
 from stator_core.requests.members.return_values import NONE
-from stator_core.requests.vectors.condition import PARAMETER, equalities_of
+from stator_core.requests.vectors import condition
+from stator_core.requests.vectors.condition import ANY_ENTRY, PARAMETER, Condition
 from stator_core.requests.vectors.members import Body, checked
 from stator_core.requests.vectors.search import Search
 
@@ -31,7 +31,7 @@ class SearchVectors:
     index_name: str
     vector: bytes  # packed
     top_k: int
-    equalities: Item
+    condition: Condition
     projection: str | None
     names: dict[str, str]
     reports_capacity: bool
@@ -40,27 +40,18 @@ class SearchVectors:
         """Raises ValidationException."""
         index = self._index(table)
         assert index.vector is not None
-        dimensions, hash_name = len(self.vector) // ELEMENT_BYTES, index.vector.hash_name
+        dimensions = len(self.vector) // ELEMENT_BYTES
         if dimensions != index.vector.dimensions:
             raise ValidationException(
                 f"Input search vector dimension {dimensions} does not match vector index "
                 f"dimension {index.vector.dimensions}"
             )
-        lacks_hash = ValidationException(
-            f"{PARAMETER} must be provided when SearchSchema has a HASH key"
-        )
-        if hash_name is not None and not self.equalities:
-            raise lacks_hash
-        _check_equalities(index, self.equalities)
         start, end = 0, HASH_SPACE
-        if hash_name is not None:
-            if hash_name not in self.equalities:  # UNCONFIRMED
-                raise lacks_hash
-            value = self.equalities[hash_name]
+        if (value := condition.checked_hash_value(self.condition, index.vector)) is not None:
             keys.check_key_value(index.key_schema.hash[0], value, is_hash=True)
             start = hash_of(keys.layout(table, index).collection((value,)))
             end = start + 1
-        asked = self.vector, self.top_k, self.equalities, self.projection, self.names
+        asked = self.vector, self.top_k, self.condition, self.projection, self.names
         return index, Search(*asked, start, end)
 
     def _index(self, table: Table) -> Index:
@@ -82,7 +73,7 @@ def parse(sent: Body) -> SearchVectors:
                 f"{placeholders} can only be specified when using expressions"
             )
     substitutions = Substitutions.parse(body, Layer.NEW)
-    equalities = equalities_of(body[PARAMETER], substitutions) if PARAMETER in body else {}
+    wanted = condition.parse(body[PARAMETER], substitutions) if PARAMETER in body else ANY_ENTRY
     if PROJECTION in body:
         compile_projection(body[PROJECTION], substitutions)
     substitutions.check_all_used(Layer.NEW)
@@ -91,23 +82,8 @@ def parse(sent: Body) -> SearchVectors:
         body["IndexName"],
         vector,
         body["TopK"],
-        equalities,
+        wanted,
         body.get(PROJECTION),
         substitutions.names,
         body.get("ReturnConsumedCapacity", NONE) != NONE,
     )
-
-
-def _check_equalities(index: Index, equalities: Item) -> None:
-    types = {each.name: each.type for each in index.defined_attributes}
-    for name, value in equalities.items():
-        if name not in types:
-            raise ValidationException(
-                f"{PARAMETER} must not contain any attributes that is not in SearchSchema. "
-                f"Invalid attribute: {name}"
-            )
-        if types[name] not in value:  # UNCONFIRMED; the words are a Query's.
-            raise ValidationException(
-                "One or more parameter values were invalid: Condition parameter type does not "
-                "match schema type"
-            )

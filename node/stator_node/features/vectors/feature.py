@@ -54,6 +54,8 @@ class Vectors(Feature):
 
     def storage(self, role: StorageRole) -> None:
         from stator_node.features.vectors.hosted import HostedIndexes
+        from stator_node.features.vectors.searches import CONDITIONS
 
         role.node.requests.reported[VECTORS] = lambda: 1
+        role.node.requests.reported[CONDITIONS] = lambda: 1
         HostedIndexes(role, vector_allowance(self._memory))

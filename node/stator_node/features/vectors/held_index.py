@@ -17,6 +17,7 @@ from stator_core.errors import LimitExceededException, ServiceUnavailable
 from stator_core.model.keys.key_format import hash_of
 from stator_core.model.tables.table import Index
 from stator_core.model.values.item import Item
+from stator_core.requests.vectors.condition import matches
 from stator_core.requests.vectors.search import Search
 from stator_node.features.vectors import rows
 from stator_node.features.vectors.graph_files import Hashes
@@ -87,15 +88,11 @@ class HeldIndex:
 
         held = loaded.parts()
         self._check_open(loaded)
-        digests = [
-            (rows.SCHEMA + number, rows.digest(search.equalities[each.name]))
-            for number, each in enumerate(self._definition.schema)
-            if each.name in search.equalities and each.name != self._definition.hash_name
-        ]
         places = (
             None if (search.start, search.end) == loaded.hashes[1:] else (search.start, search.end)
         )
-        wanted = parts.Wanted(search.vector, search.top_k + SPARE_CANDIDATES, digests, places)
+        count = search.top_k + SPARE_CANDIDATES
+        wanted = parts.Wanted(search.vector, count, search.condition, places)
         work = partial(parts.search, self._definition, held, wanted)
         writes = loaded.writes
         candidates, examined = await self._memory.threads.search(work)
@@ -117,7 +114,7 @@ class HeldIndex:
         scored: list[tuple[float, Item]] = []
         for key, fingerprint, score in candidates:
             stored = self._store.get(key)
-            if stored is None or not search.matches(entry := rows.entry_of(key, stored)):
+            if stored is None or not matches(search.condition, entry := rows.entry_of(key, stored)):
                 continue
             if is_current or rows.fingerprint(definition, key, entry) == fingerprint:
                 unchanged += 1

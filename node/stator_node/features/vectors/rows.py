@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import struct
 from typing import Final, NamedTuple
 
 import orjson
@@ -13,9 +14,10 @@ from stator_core.model.tables.table import VectorDefinition
 from stator_core.model.values.item import AttributeValue, Item
 from stator_core.model.values.vector import packed
 
-# The columns of `Row.facts`. The digests of the SearchSchema's values follow, in its order.
+# The columns of `Row.facts`. The codes of the SearchSchema's values follow, in its order.
 KEY, FINGERPRINT, PLACE, VECTOR, SCHEMA = range(5)
-_ABSENT: Final = 0
+ABSENT, OF_OTHER_TYPE = range(2)  # codes, and less than that of any number
+_SIGN: Final = 1 << 63
 
 
 class Row(NamedTuple):
@@ -30,10 +32,10 @@ def entry_of(key: bytes, stored: bytes) -> Item:
 
 
 def row_of(definition: VectorDefinition, key: bytes, entry: Item) -> Row:
-    digests = [digest(entry.get(each.name)) for each in definition.schema]
+    codes = [code_of(entry.get(each.name), each.type) for each in definition.schema]
     vector = packed(entry[definition.attribute]["S"])
     facts = key_digest(key), fingerprint(definition, key, entry), hash_of(key)
-    return Row((*facts, xxh3_64_intdigest(vector), *digests), vector)
+    return Row((*facts, xxh3_64_intdigest(vector), *codes), vector)
 
 
 def fingerprint(definition: VectorDefinition, key: bytes, entry: Item) -> int:
@@ -46,5 +48,14 @@ def key_digest(key: bytes) -> int:
     return xxh3_64_intdigest(key)
 
 
-def digest(value: AttributeValue | None) -> int:
-    return _ABSENT if value is None else xxh3_64_intdigest(orjson.dumps(value))
+def code_of(value: AttributeValue | None, defined_type: str) -> int:
+    """64 bits that stand for a value. The codes of numbers are ordered as their floats are."""
+    if value is None:
+        return ABSENT
+    if defined_type not in value:
+        return OF_OTHER_TYPE
+    if defined_type != "N":
+        return xxh3_64_intdigest(orjson.dumps(value))
+    number = float(value["N"])
+    magnitude = int.from_bytes(struct.pack(">d", abs(number)), "big")
+    return _SIGN - magnitude if number < 0 else _SIGN + magnitude

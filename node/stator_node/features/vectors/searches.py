@@ -11,14 +11,19 @@ from collections.abc import Awaitable, Callable
 from dataclasses import replace
 from typing import Any
 
+from stator_core.errors import ServiceUnavailable
 from stator_core.model.tables.table import Index, Table
 from stator_core.requests.vectors import search_vectors
+from stator_core.requests.vectors.condition import equalities_of
 from stator_core.requests.vectors.search import Search
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.cluster.partition_call import PartitionCalls, Scattered
 from stator_node.engine.routing.router import partition_holding
 from stator_node.interfaces import Caller
 from stator_node.pending import Pending, Tasks, wait
+
+CONDITIONS = "vector_conditions"  # in the report of every node that takes more than equalities
+OLDER_NODES = "A search takes only = and AND until all storage nodes run this release."
 
 # What each partition has found. Raises DynamoDBError.
 Find = Callable[[Table, Index, Search], Awaitable[list[bytes]]]
@@ -47,6 +52,8 @@ class Searches:
 
 def in_partitions(calls: PartitionCalls) -> Find:
     async def find(table: Table, index: Index, search: Search) -> list[bytes]:
+        if equalities_of(search.condition) is None and not calls.view.all_know(CONDITIONS):
+            raise ServiceUnavailable(OLDER_NODES)
         shares, start = [], search.start
         while start < search.end:
             partition = await partition_holding(calls.view, index.identifier, start)

@@ -13,6 +13,7 @@ from hypothesis import strategies as st
 from stator_core.model.keys.key_format import HASH_SPACE, hash_of
 from stator_core.model.tables.table import KeyAttribute, VectorDefinition
 from stator_core.model.values.vector import packed
+from stator_core.requests.vectors.condition import from_json
 from stator_node.features.vectors import rows
 from stator_node.features.vectors.arrays import links, merging, parts
 from stator_node.features.vectors.arrays.graph import Graph
@@ -134,11 +135,11 @@ def test_a_graph_finds_the_nearest_of_all_of_a_colour_and_of_some_hashes(distanc
     assert merging.needs_graph(index.definition, index.parts, is_at_rest=False)
     index.build()
     colour, half = {"N": "1"}, HASH_SPACE // 2
-    digests = [(rows.SCHEMA, rows.digest(colour))]
+    of_colour = from_json({"c": colour})
 
     assert index.search([1] * 8)[1] == parts.SEARCH_BREADTH  # It did not look at all.
     assert index.recall() >= 0.96
-    assert index.recall(lambda name: colour_of(name) == colour, digests=digests) >= 0.96
+    assert index.recall(lambda name: colour_of(name) == colour, condition=of_colour) >= 0.96
     assert index.recall(lambda it: hash_of(key_of(it)) >= half, places=(half, HASH_SPACE)) >= 0.96
     assert not merging.needs_graph(index.definition, index.parts, is_at_rest=True)
 
@@ -227,12 +228,12 @@ def test_many_copies_of_a_vector_hide_no_other_and_are_all_found(distance):
     mixed = sorted((others | copies).items(), key=lambda each: key_of(each[0]))
     index, of_colour = (
         Index(distance, dict(mixed[:900]), 32),
-        [(rows.SCHEMA, rows.digest({"N": "1"}))],
+        from_json({"c": {"N": "1"}}),
     )
 
     def check():
         exact = Index(distance, index.vectors, 32)
-        for more in ({}, {"digests": of_colour}):
+        for more in ({}, {"condition": of_colour}):
             for query in [*list(others.values())[::15], copied[1], copied[2]]:
                 expected = pytest.approx(scores(exact, query, 3, **more), abs=1e-5)
                 assert scores(index, query, 3, **more) == expected

@@ -16,7 +16,7 @@ from stator_node.engine.feeds.index_feeder import Feed
 from stator_node.features.vectors import feature, loaded_range, threads
 from stator_node.features.vectors.arrays import parts
 from stator_node.features.vectors.graph_files import GraphFiles
-from stator_node.features.vectors.searches import Searches, in_partitions
+from stator_node.features.vectors.searches import CONDITIONS, Searches, in_partitions
 from stator_node.pending import wait
 from support import small_cluster, virtual_hosts
 from support.control_plane import attributes
@@ -27,7 +27,7 @@ QUERY = [1, 0, -1, 0.5]
 MERGING = {"merges": True, "split_rest_seconds": 5.0, "merge_rest_seconds": 5.0}
 TENANTS = "abcd"
 INDEXES = [
-    vector_index("all", 4, "EUCLIDEAN"),
+    vector_index("all", 4, "EUCLIDEAN", filters="tenant"),
     vector_index("by-tenant", 4, "EUCLIDEAN", hash_="tenant"),
 ]
 
@@ -308,5 +308,27 @@ def test_no_vector_index_is_made_while_a_node_would_not_know_it():
             cluster.pods[1].node.requests.reported[feature.VECTORS] = told
             await asyncio.sleep(1)
             await cluster.begin()
+
+    virtual_hosts.run(main())
+
+
+def test_a_wider_condition_is_sent_to_both_halves_once_all_nodes_know_it():
+    wide = {"SearchConditionExpression": "NOT tenant IN (:a, :b)"}
+    wide["ExpressionAttributeValues"] = {":a": {"S": "a"}, ":b": {"S": "b"}}
+
+    async def main():
+        async with Things() as cluster:
+            told = cluster.pods[1].node.requests.reported.pop(CONDITIONS)
+            await cluster.begin()
+            with pytest.raises(ServiceUnavailable, match="until all storage nodes run this"):
+                await cluster.search(index="all", **wide)
+            assert await cluster.search(index="all", where={"tenant": {"S": "a"}})
+
+            cluster.pods[1].node.requests.reported[CONDITIONS] = told
+            await cluster.split("all", 100)
+            await asyncio.sleep(1)
+            others = {name: it for name, it in cluster.vectors.items() if tenant_of(name) in "cd"}
+            found = await cluster.search(index="all", top_k=30, **wide)
+            assert found == nearest_by_hand("EUCLIDEAN", others, QUERY, 30)
 
     virtual_hosts.run(main())

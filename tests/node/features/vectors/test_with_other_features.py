@@ -22,7 +22,7 @@ OF_TENANT = {"tenant": {"S": TENANT}}
 ITEM = {"pk": {"S": "a"}, "v": vector(DIGITS, 1, 1), **OF_TENANT}
 DEFINED = {
     "AttributeDefinitions": attributes(pk="S", tenant="S"),
-    "VectorIndexes": [vector_index(hash_="tenant"), vector_index("all")],
+    "VectorIndexes": [vector_index(hash_="tenant"), vector_index("all", filters="tenant")],
 }
 ASKED = search(DIGITS, 1, 1, where=OF_TENANT, TableName="Things")
 
@@ -54,6 +54,18 @@ def test_a_search_needs_its_action_on_its_index(here):
     )
     here.grant(deny("dynamodb:SearchVectors", index))
     assert is_denied(ann("SearchVectors", **ASKED))
+
+
+def test_any_condition_needs_that_action_and_no_other(here):
+    ann, index = here.ann[HERE], arn_of(HERE, "Things/index/all")
+    wide = {"SearchConditionExpression": "tenant <> :t OR NOT attribute_exists(tenant)"}
+    wide["ExpressionAttributeValues"] = {":t": {"S": "other"}}
+    asked = search(1, 1, 1, index="all", TableName="Things", **wide)
+
+    here.grant_only(allow("dynamodb:SearchVectors", index))
+    assert keys_of(ann("SearchVectors", **asked)) == ["a"]
+    here.grant(deny("dynamodb:SearchVectors", index))
+    assert is_denied(ann("SearchVectors", **asked))
 
 
 def test_the_tables_policy_speaks_for_the_index(here):

@@ -14,6 +14,8 @@ from numpy.typing import NDArray
 
 from stator_core.model.tables.table import VectorDefinition
 from stator_core.model.values.vector import ELEMENT_BYTES
+from stator_core.requests.vectors.condition import ANY_ENTRY, Condition
+from stator_node.features.vectors.arrays.filters import meeting
 from stator_node.features.vectors.arrays.graph import Graph
 from stator_node.features.vectors.arrays.scores import (
     Numbers,
@@ -42,11 +44,11 @@ class Candidate(NamedTuple):
 
 
 class Wanted(NamedTuple):
-    """`digests`: what columns of the facts must be. `places`: [start, end), unless all will do."""
+    """`places`: [start, end), unless all will do."""
 
     vector: bytes
     top_k: int
-    digests: Sequence[tuple[int, int]] = ()
+    condition: Condition = ANY_ENTRY
     places: tuple[int, int] | None = None
 
 
@@ -158,8 +160,8 @@ def _rows_to_score(
     """The graph's candidates and its breadth; or all that are selected, where they are few."""
     if wanted.places is not None:
         part = part.within(*wanted.places)
-    for column, digest in wanted.digests:
-        part = part.having(part.alive & (part.facts[:, column] == digest))
+    if wanted.condition != ANY_ENTRY:
+        part = part.having(part.alive & meeting(wanted.condition, definition, part.facts))
     if part.graph is not None and part.alive_count > exact_rows(definition):
         breadth = max(SEARCH_BREADTH, 2 * wanted.top_k) * len(part) // part.alive_count
         if breadth * ROWS_PER_BREADTH < part.alive_count:
