@@ -179,7 +179,8 @@ class HealthServer:
             return self._health.answer(path)
         if (method, path) != ("POST", "/drain"):
             return 404, "not found"
-        if not _is_own(peer):
+        # A browser on this machine sends a POST for any web page, and then always names its origin.
+        if not _is_own(peer) or b"\r\norigin:" in head.lower():
             return 403, "a pod is drained from within"
         await self._health.drain()
         return 200, "drained"

@@ -56,6 +56,7 @@ def test_a_fenced_pod_has_started_and_serves_again_when_the_fence_is_down() -> N
         assert await get(port, *PATHS) == [200, 200, 503]
         assert await ask(port, "GET /ready HTTP/1.1") == (503, "fenced")
         assert await ask(port, "POST /drain HTTP/1.1") == (200, "drained")  # it leads nothing
+        assert (await ask(port, "POST /drain HTTP/1.1\r\nOrigin: http://a.test"))[0] == 403
         health.serves(nothing_to_hand_over)
         assert await get(port, *PATHS) == [200, 200, 200]
         await health.drain()

@@ -160,6 +160,7 @@ async def serving(
     *,
     access_keys: AccessKeys | None = None,
     limits: HttpLimits | None = None,
+    cors=None,
 ) -> AsyncIterator[Served]:
     clock = ManualClock()
     keys = access_keys or AccessKeys.any_key()
@@ -169,6 +170,7 @@ async def serving(
         clock,
         region=REGION,
         limits=limits or HttpLimits(sweep_seconds=NEVER),
+        cors=cors,
     )
     await endpoint.start("127.0.0.1", 0)
     served = Served(endpoint, clock)

@@ -13,6 +13,7 @@ from pathlib import Path
 
 from stator_core.features.capacity.strict.rules import EASY
 from stator_node.api.certificate_files import CertificateFiles
+from stator_node.api.http.cors import origins_of
 from stator_node.cli import topics
 from stator_node.cli.topics import group
 from stator_node.engine.object_store.settings import StoreSettings, beside, place_of
@@ -67,6 +68,20 @@ def add_client_servers(parser: argparse.ArgumentParser) -> None:
         action="store_true",
         help="do a write once however often an SDK retries it; makes every write slower",
     )
+    group(parser, topics.CLIENTS).add_argument(
+        "--cors-origins",
+        type=_origins,
+        metavar="LIST",
+        help="the web pages that may call: origins with commas between them, `localhost` for every "
+        "loopback origin, or `none` (any page may)",
+    )
+
+
+def _origins(text: str) -> tuple[str, ...]:
+    try:
+        return origins_of(text)
+    except ValueError as error:
+        raise argparse.ArgumentTypeError(str(error)) from None
 
 
 def https_of(

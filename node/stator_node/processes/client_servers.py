@@ -15,6 +15,7 @@ from typing import Protocol
 from stator_node.api.access_keys import AccessKeys
 from stator_node.api.certificate_files import CertificateFiles
 from stator_node.api.grpc.server import GrpcServer
+from stator_node.api.http.cors import Cors
 from stator_node.api.http.request import ExtraEndpoint
 from stator_node.api.http.server import HttpServer
 from stator_node.api.server_certificate import CertificateRefused, ServerCertificate
@@ -48,6 +49,8 @@ class ServerAddresses(Protocol):
     def https(self) -> CertificateFiles | None: ...
     @property
     def deduplicate_retries(self) -> bool: ...
+    @property
+    def cors_origins(self) -> tuple[str, ...] | None: ...
     @property
     def telemetry(self) -> TelemetrySettings: ...
 
@@ -91,6 +94,7 @@ class ClientServers:
             clock,
             region=region,
             extra_endpoints=extra_endpoints,
+            cors=Cors(settings.cors_origins),
             deduplicate_retries=settings.deduplicate_retries,
             sample=tracing.sample,
             turned_away=turned_away,

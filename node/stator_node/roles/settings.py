@@ -77,6 +77,7 @@ class LocalSettings:
     https: CertificateFiles | None = None
     memory: int | None = None  # bytes; None: by the container's limit
     deduplicate_retries: bool = False
+    cors_origins: tuple[str, ...] | None = None  # None: any, and the first foreign one is logged
     metrics_port: int | None = None  # None: nobody scrapes
     strict: bool = False
     store: StoreSettings | None = None
@@ -142,6 +143,7 @@ class GatewaySettings:
     tls: TlsFiles | None
     https: CertificateFiles | None
     deduplicate_retries: bool
+    cors_origins: tuple[str, ...] | None = None  # None: any, and the first foreign one is logged
     regions: RegionSettings | None = None
     enforce_capacity: bool = False
     telemetry: TelemetrySettings = field(default_factory=TelemetrySettings)

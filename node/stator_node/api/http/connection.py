@@ -24,6 +24,7 @@ from stator_core.errors import (
 )
 from stator_node.api.http.admission import Admission, UnderWay
 from stator_node.api.http.codings import accepted_coding, compress
+from stator_node.api.http.cors import REFUSED, Cors
 from stator_node.api.http.limits import (
     GZIP_ANSWER_BYTES_MIN,
     GZIP_IN_THREAD_BYTES,
@@ -42,7 +43,6 @@ from stator_node.api.http.request import (
 )
 from stator_node.api.http.response import (
     CONTINUE,
-    CORS_HEADERS,
     JSON_TYPE,
     Answer,
     Answers,
@@ -75,6 +75,7 @@ class ConnectionOwner(Protocol):
     reader: RequestReader
     batch: ReadBatch
     cache: CachePort
+    cors: Cors
     held_bytes: int  # of all connections; each adds its own
     tick: float  # the monotonic time of the last sweep
 
@@ -282,6 +283,9 @@ class HttpConnection(asyncio.Protocol):
     def _serve(self, method: bytes, url: bytes, headers: Headers, body: Body) -> None:
         server = self._server
         self._headers = headers
+        if b"origin" in headers and not server.cors.admits(headers[b"origin"]):
+            self._answer(replace(REFUSED, send_body=method != b"HEAD"))
+            return
         under_way = server.admission.room()
         if under_way is not None:
             self._begin(method, url, body, under_way)
@@ -392,8 +396,8 @@ class HttpConnection(asyncio.Protocol):
     def _as_asked(self, answer: Answer) -> Answer:
         """With the headers that follow from those of the request."""
         headers = self._headers
-        if b"origin" in headers:
-            answer = replace(answer, headers=answer.headers + CORS_HEADERS)
+        if (origin := headers.get(b"origin")) is not None:
+            answer = replace(answer, headers=answer.headers + self._server.cors.headers_for(origin))
         asked_in = headers.get(b"content-type")
         if answer.content_type == JSON_TYPE and asked_in != JSON_TYPE:
             answer = replace(answer, content_type=json_type(asked_in))

@@ -185,7 +185,7 @@ def _check_content_type(content_type: bytes) -> None:
 def preflight(headers: Headers) -> Answer:
     """The answer to a browser's question whether it may call: yes, with what it asked for.
 
-    The origin is allowed where it is for every answer: in `connection.py`.
+    `connection.py` has judged its origin, and names that in the answer, as for every request.
     """
     if b"origin" not in headers:
         return Answer(200, content_type=TEXT_TYPE)

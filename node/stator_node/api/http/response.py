@@ -22,11 +22,6 @@ PLAIN_JSON_TYPE = b"application/json"
 TEXT_TYPE = b"text/plain"
 PHRASES = {status.value: status.phrase.encode() for status in HTTPStatus}
 CONTINUE = b"HTTP/1.1 100 Continue\r\n\r\n"
-# Browsers hide all other headers of an answer from scripts.
-CORS_HEADERS = (
-    b"Access-Control-Allow-Origin: *\r\n"
-    b"Access-Control-Expose-Headers: x-amzn-RequestId,x-amz-crc32,Content-Length,Date\r\n"
-)
 
 
 @dataclass(frozen=True, slots=True)

@@ -16,6 +16,7 @@ from functools import partial
 from stator_node import open_files
 from stator_node.api.http.admission import Admission
 from stator_node.api.http.connection import HttpConnection
+from stator_node.api.http.cors import Cors
 from stator_node.api.http.limits import HttpLimits
 from stator_node.api.http.read_batch import ReadBatch
 from stator_node.api.http.request import ExtraEndpoint, RequestReader, noting_invocations
@@ -48,8 +49,10 @@ class HttpServer:
         sample: Sample | None = None,
         turned_away: RefusalCallback = ignore_refusal,
         cache: CachePort = "",
+        cors: Cors | None = None,
     ) -> None:
         self.cache = cache
+        self.cors = cors or Cors()
         self.limits = limits or HttpLimits()
         self.admission = Admission()
         self.executor = executor
