@@ -244,6 +244,10 @@ CASES: dict[str, tuple[dict[str, str], dict[str, str]]] = {
         alarm("orders"),
         alarm("orders", "OK") | alarm("TargetTracking-table/Music-AlarmLow-1"),
     ),
+    "StatorDaxListsNearlyFull": (
+        of_table("dax_attribute_lists_fullness", "0.85x60", limit="owner"),
+        of_table("dax_attribute_lists_fullness", "0.75x60", limit="owner"),
+    ),
     "StatorMetricsTruncated": (
         of_table("metrics_truncated", "1x60", family="stator_table_allowed_units"),
         of_table("metrics_truncated", "_x55 1x5", family="stator_table_allowed_units"),

@@ -396,6 +396,14 @@ groups:
         annotations:
           summary: CloudWatch alarm {{ $labels.alarm }} in namespace {{ $labels.namespace }} is in ALARM.
           description: Its reason and its description say more.
+      - alert: StatorDaxListsNearlyFull
+        expr: max by (namespace, stator_dev_pool, limit) (stator_dax_attribute_lists_fullness) >= 0.8
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: DAX's lists of attribute names take {{ $value | humanizePercentage }} of their {{ $labels.limit }}'s limit in namespace {{ $labels.namespace }}.
+          description: At the limit, writes with new attribute names are refused. The supervisor's log names the user or role.
       - alert: StatorMetricsTruncated
         expr: max by (namespace, stator_dev_pool, family) (stator_metrics_truncated) == 1
         for: 15m

@@ -1,7 +1,8 @@
-"""An id that a client was given means its names for good, and inventing names meets a limit."""
+"""An id that a client was given never means other names, and inventing names meets a limit."""
 
 from __future__ import annotations
 
+import asyncio
 import itertools
 from dataclasses import replace
 
@@ -9,7 +10,7 @@ import orjson
 import pytest
 
 from stator_core.errors import ServiceUnavailable, ValidationException
-from stator_core.features.cache.dax.attribute_lists import OWNER_MAX, Lookup, free_id
+from stator_core.features.cache.dax.attribute_lists import OWNER_MAX, free_id
 from stator_core.model.formats import item_format
 from stator_node.engine.storage.records import Records
 from stator_node.features.cache import attribute_lists
@@ -30,9 +31,10 @@ LARGE = [(f"{number}".ljust(OWNER_MAX.bytes // 3 - 100, "x"),) for number in ran
 class Pool:
     """A control role over this store, and one gateway."""
 
-    def __init__(self, store=None):
-        self.store, self.clock, self.asked = store or MemoryItemStore(), ManualClock(), 0
-        numbers = itertools.count(len(list(self.store.cursor("meta", b"", b"\xff"))))
+    def __init__(self, store=None, clock=None):
+        self.store, self.clock, self.asked = store or MemoryItemStore(), clock or ManualClock(), 0
+        kept = [int(key[-24:], 16) for key, _ in self.store.cursor("meta", b"", b"\xff")]
+        numbers = itertools.count(max(kept, default=-1) + 1)
         records = Records(self.store, KIND, lambda _: None)
         self.stored = StoredLists(records, self.clock, lambda size: next(numbers).to_bytes(size))
         self.define = self.stored.define
@@ -43,10 +45,14 @@ class Pool:
         return self.define(orjson.loads(orjson.dumps(body)), caller)
 
     def _looked_up(self, look, complete, caller):
-        look(lookup := Lookup(self.gateway.known))
-        if lookup.is_missing:
-            run(complete(lookup, caller))
-        return look(lookup)
+        async def request():
+            look(lookup := self.gateway.lookup(caller))
+            await asyncio.sleep(1)  # A report runs beside the request.
+            if lookup.is_missing:
+                await complete(lookup, caller)
+            return look(lookup)
+
+        return run(request())
 
     def ids(self, *lists, caller=ANN):
         return self._looked_up(lambda it: [*map(it.id_of, lists)], self.gateway.complete, caller)
@@ -66,7 +72,8 @@ def test_the_record_is_of_version_1_and_its_key_tells_nothing():
 
     assert key == b"attribute-list/" + b"0" * 24
     assert item_format.payload_of(key, stored) == (
-        b'{"version":1,"record":{"id":1582979377577579,"names":["a","b"],"owner":"administrators"}}'
+        b'{"version":1,"record":{"id":1582979377577579,"names":["a","b"],"owner":"administrators",'
+        b'"used_day":20833}}'
     )
 
 
@@ -156,3 +163,62 @@ def test_the_archive_is_offered_many_lists_less_often():
     assert len(pool.stored.archived()) == 1
     pool.clock.advance(OWNER_MAX.bytes / attribute_lists.ARCHIVED_BYTES_PER_SECOND)
     assert len(pool.stored.archived()) == 2
+
+
+DAY = attribute_lists.DAY_SECONDS
+
+
+def test_lists_unused_for_a_week_make_room_and_those_in_use_stay_also_after_a_restart():
+    pool = Pool()
+    busy, oldest = pool.ids(*LARGE[:2])
+    for day in range(9):
+        pool.clock.advance(DAY)
+        assert pool.names(busy) == LARGE[0]  # The gateway remembers it, and reports its use.
+        if day == 0:
+            [newer] = pool.ids(LARGE[2])
+        elif day == 6:
+            with pytest.raises(ValidationException, match="not been used for 7 days"):
+                pool.ids(LARGE[3])
+    assert list(pool.gateway.known.names) == [busy]
+    pool.clock.advance(DAY)
+    pool = Pool(pool.store, pool.clock)
+
+    [new] = pool.ids(LARGE[3])
+
+    with pytest.raises(ValidationException, match="make a new client"):
+        pool.names(oldest)
+    assert {each["id"] for each in pool.stored.archived().values()} == {busy, newer, new}
+    assert pool.ids(LARGE[1]) == [oldest]
+    assert Pool(pool.store).names(busy) == LARGE[0]
+
+
+def test_a_full_pool_takes_the_unused_lists_of_other_owners_also_those_of_a_release():
+    store = MemoryItemStore()
+    undated = {
+        f"{at:024x}": {"id": free_id(names, ()), "names": names, "owner": f"{at // 3}"}
+        for at, names in enumerate(LARGE[:12])
+    }
+    Records(store, KIND, lambda _: None).save(undated)
+    with pytest.raises(ValidationException, match="for all clients together"):
+        (pool := Pool(store)).ids(LARGE[12])
+    pool.clock.advance(8 * DAY)
+    pool = Pool(store, pool.clock)
+
+    assert pool.ids(LARGE[12]) and len(pool.stored.archived()) == 12
+
+
+def test_the_log_and_a_metric_tell_before_a_limit_is_met(caplog):
+    def fullness():
+        _, family = pool.stored.families()
+        return {labels["limit"]: round(share, 2) for labels, share in family.samples}
+
+    (pool := Pool()).ids(*((f"name-{number}",) for number in range(3999)))
+    assert not caplog.messages
+    for name in "ab":
+        pool.ids((name,))
+
+    [said] = caplog.messages
+    assert f"take 80% of the room for {ANN.principal.arn}" in said
+    assert fullness() == {"owner": 0.8, "pool": 0.08}
+    pool.clock.advance(8 * DAY)
+    assert fullness() == {"owner": 0, "pool": 0}

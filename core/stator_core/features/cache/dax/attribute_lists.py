@@ -1,8 +1,9 @@
 """Attribute lists: an item travels as the id of its top-level names, and its values in that order.
 
 Clients keep ids for as long as they run, and no error makes them ask again. So an id must never
-come to mean another list, and no list is ever given up. Ids follow from the names, which keeps them
-true in another pool too.
+come to mean another list. Ids follow from the names, which keeps them true in another pool too, and
+when a list is stored again. A client that writes with the id of a list that was given up gets an
+error, so a list is given up only to make room, and only if nobody has used it for a week.
 """
 
 from __future__ import annotations
@@ -31,6 +32,12 @@ class Amount(NamedTuple):
     def plus(self, more: Collection[Names]) -> Amount:
         return Amount(self.lists + len(more), self.bytes + sum(map(size_of, more)))
 
+    def minus(self, names: Names) -> Amount:
+        return Amount(self.lists - 1, self.bytes - size_of(names))
+
+    def share_of(self, limit: Amount) -> float:
+        return max(self.lists / limit.lists, self.bytes / limit.bytes)
+
     def exceeds(self, limit: Amount) -> bool:
         return self.lists > limit.lists or self.bytes > limit.bytes
 
@@ -38,6 +45,7 @@ class Amount(NamedTuple):
 # An owner is a user, a role, or the administrators together. Inventing names stops that one alone.
 OWNER_MAX: Final = Amount(5_000, 2 * 2**20)
 POOL_MAX: Final = Amount(50_000, 8 * 2**20)
+UNUSED_DAYS: Final = 7  # after which a list may make room for a new one
 
 
 def size_of(names: Names) -> int:
@@ -64,19 +72,24 @@ def check_room(of_owner: Amount, of_pool: Amount) -> None:
     ):
         if amount.exceeds(limit):
             raise ValidationException(
-                "DAX's protocol keeps every list of top-level attribute names for good: up to "
+                "DAX's protocol keeps every list of top-level attribute names: up to "
                 f"{limit.lists} lists and {limit.bytes >> 20} MB for {whose}. This request needs "
-                "more. Keep names that vary inside a map, or write these items by the HTTP API."
+                f"more, and a list makes room only when it has not been used for {UNUSED_DAYS} "
+                "days. Keep names that vary inside a map, or write these items by the HTTP API."
             )
 
 
 class Lists:
-    """Some lists, by id and by names. `names` is in the order of their last use."""
+    """Some lists, by id and by names. `names` is in the order of their last use.
+
+    `used` has the ids that a `Lookup` has met since its owner last emptied it.
+    """
 
     def __init__(self) -> None:
         self.names: OrderedDict[int, Names] = OrderedDict()
         self.ids: dict[Names, int] = {}
         self.bytes = 0
+        self.used: set[int] = set()
 
     def add(self, lists: Iterable[tuple[int, Names]]) -> None:
         for list_id, names in lists:
@@ -94,9 +107,14 @@ class Lists:
     def trim(self, limit: Amount) -> None:
         """Forget those unused longest."""
         while self.amount.exceeds(limit):
-            _, names = self.names.popitem(last=False)
-            self.ids.pop(names, None)
-            self.bytes -= size_of(names)
+            self.remove(next(iter(self.names)))
+
+    def remove(self, list_id: int) -> None:
+        names = self.names.pop(list_id)
+        if self.ids.get(names) == list_id:
+            del self.ids[names]
+        self.bytes -= size_of(names)
+        self.used.discard(list_id)
 
 
 class Lookup:
@@ -144,12 +162,13 @@ class Lookup:
             if list_id not in self.own:
                 raise ValidationException(
                     f"No list of attribute names has the id {list_id}. This client knows it from "
-                    "other data: make a new client."
+                    f"other data, or has not used it for {UNUSED_DAYS} days: make a new client."
                 )
         self.missing_ids, self.missing_names = {}, {}
 
     def _use(self, list_id: int, names: Names) -> None:
         self._known.names.move_to_end(list_id)
+        self._known.used.add(list_id)
         self.own[list_id] = self.own[names] = list_id, names
 
 

@@ -88,6 +88,7 @@ class Methods:
 
     def close(self) -> None:
         self._tasks.cancel()
+        self._lists.close()
         self._addresses.close()
 
     def usual(self, data: bytes, client: Client) -> Answer | None:
@@ -119,7 +120,7 @@ class Methods:
         if (own := _OWN.get(request.method)) is not None:
             self._context.admit(client.caller)
             return own(self, client, *request.arguments)
-        lookup = Lookup(self._lists.known)
+        lookup = self._lists.lookup(client.caller)
         call = self._translated(request, client, lookup)
         if lookup.is_missing:
             return self._tasks.start(self._after_lists(request, client, lookup))
@@ -187,7 +188,7 @@ class Methods:
         entry = answer if keeps and type(answer) is Entry else None
         if entry is not None and entry.encoded is not None:
             return entry.encoded
-        lookup = Lookup(self._lists.known)
+        lookup = self._lists.lookup(client.caller)
         try:
             members = orjson.loads(memoryview(answer))
             if not members.get("UnprocessedItems"):
@@ -236,7 +237,7 @@ class Methods:
             await complete(lookup, client.caller)
             return write(lookup)
 
-        written = write(lookup := Lookup(self._lists.known))
+        written = write(lookup := self._lists.lookup(client.caller))
         return self._tasks.start(later()) if lookup.is_missing else written
 
     # ------------------------------------------------------------------------ DAX's own methods
