@@ -1,51 +1,42 @@
-"""Definitions of other projects' resources, out of their own modules: what our objects must fit.
+"""Definitions of other projects' resources, which our objects must fit.
 
+controller-gen makes them from those projects' Go types, as the projects do themselves.
 Of the Prometheus operator nothing runs; cert-manager's controller does (`cert_manager.py`).
 """
 
 from __future__ import annotations
 
-import json
-import shutil
 from pathlib import Path
 from typing import Any
 
 import yaml
 
 from testbed.cache import kept
-from testbed.programs import GO, go
+from testbed.programs import GO_FLAGS, go
 
 Object = dict[str, Any]
 
-CERT_MANAGER = "github.com/cert-manager/cert-manager"  # of the version that is run
-PROMETHEUS_OPERATOR = "github.com/prometheus-operator/prometheus-operator@v0.79.2"
-CERTIFICATES = "deploy/crds/cert-manager.io_"
-MONITORING = "example/prometheus-operator-crd/monitoring.coreos.com_"
-# By kind: the module, and the file in it.
-FILES = {
-    "Certificate": (CERT_MANAGER, f"{CERTIFICATES}certificates.yaml"),
-    "CertificateRequest": (CERT_MANAGER, f"{CERTIFICATES}certificaterequests.yaml"),
-    "ClusterIssuer": (CERT_MANAGER, f"{CERTIFICATES}clusterissuers.yaml"),
-    "Issuer": (CERT_MANAGER, f"{CERTIFICATES}issuers.yaml"),
-    "PodMonitor": (PROMETHEUS_OPERATOR, f"{MONITORING}podmonitors.yaml"),
-    "PrometheusRule": (PROMETHEUS_OPERATOR, f"{MONITORING}prometheusrules.yaml"),
-}
+MODULE = Path(__file__).resolve().parent / "definitions"
+GENERATOR = "sigs.k8s.io/controller-tools/cmd/controller-gen"
+PACKAGES = (
+    "github.com/cert-manager/cert-manager/pkg/apis/certmanager/v1",
+    "github.com/prometheus-operator/prometheus-operator/pkg/apis/monitoring/v1",
+)
 
 
 def foreign_definition(kind: str) -> Object:
     """The CustomResourceDefinition of a kind. Raises Missing."""
-    definition: Object = yaml.safe_load((definitions_folder() / f"{kind}.yaml").read_text())
+    (file,) = definitions_folder().glob(f"*_{kind.lower()}s.yaml")
+    definition: Object = yaml.safe_load(file.read_text())
     return definition
 
 
 def definitions_folder() -> Path:
-    """A file for each kind, fetched if nobody has yet. Raises Missing."""
-    return kept("definitions", f"{FILES}{(GO['cert-manager'] / 'go.mod').read_text()}", _fetch)
+    """A file for each kind, generated if nobody has yet. Raises Missing."""
+    return kept("definitions", f"{PACKAGES}{(MODULE / 'go.mod').read_text()}", _generate)
 
 
-def _fetch(folder: Path) -> None:
-    for kind, (module, file) in FILES.items():
-        # Where what is asked for has no version, it is the one that the program here is built of.
-        place = folder if "@" in module else GO["cert-manager"]
-        source = json.loads(go(place, "mod", "download", "-json", module))["Dir"]
-        shutil.copyfile(Path(source, file), folder / f"{kind}.yaml")
+def _generate(folder: Path) -> None:
+    paths = [f"paths={package}" for package in PACKAGES]
+    # Without descriptions, a definition is small enough for `kubectl apply`.
+    go(MODULE, "run", *GO_FLAGS, GENERATOR, "crd:maxDescLen=0", *paths, f"output:dir={folder}")
