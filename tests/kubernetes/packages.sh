@@ -3,10 +3,12 @@
 # Elsewhere it says what is missing and ends well: the tests that need it are skipped.
 set -eu
 packages="containerd runc containernetworking-plugins iproute2 iptables nftables conntrack
-    busybox-static debootstrap buildah openssl util-linux"
+    busybox-static debootstrap debian-archive-keyring buildah openssl util-linux"
 
 missing=
 for package in $packages; do
+    # Docker's own package has these two, and apt would remove Docker to install them.
+    case $package in containerd | runc) ! command -v $package >/dev/null || continue ;; esac
     dpkg-query --show --showformat='${Status}' "$package" 2>/dev/null | grep -q 'ok installed' ||
         missing="$missing $package"
 done

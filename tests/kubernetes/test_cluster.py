@@ -17,6 +17,7 @@ from pods import ZONE, busybox, pod, pod_spec, service, stateful_set, volume_cla
 from testbed.cluster import PREFIX, Cluster, remove_what_was_left
 from testbed.given import GivenCluster
 from testbed.kubectl import Kubectl, KubectlFailed
+from testbed.nodes import cgroups_named
 
 pytestmark = pytest.mark.thorough  # Every test of a pool relies on the same.
 
@@ -239,7 +240,7 @@ def test_two_clusters_stand_side_by_side_and_leave_nothing(
 
 
 def cgroups_of(cluster: Cluster) -> list[Path]:
-    return list(Path("/sys/fs/cgroup").glob(f"*/{cluster.id}-*"))
+    return cgroups_named(f"{cluster.id}-*")
 
 
 KILLED_RUN = """
@@ -265,7 +266,7 @@ def test_a_killed_test_run_leaves_no_process_and_its_cgroups_go_with_the_next(
 
     wait_for(lambda: not any(map(is_alive, processes)), "end of every process", 10)
     left = f"{PREFIX}{started.pid}-*"
-    assert list(Path("/sys/fs/cgroup").glob(f"*/{left}"))
+    assert cgroups_named(left)
     wait_for(lambda: removed(left), "end of the cgroups")
 
     assert own_cluster.kubectl.items("nodes")
@@ -279,4 +280,4 @@ def is_alive(process: str) -> bool:
 def removed(pattern: str) -> bool:
     """Whether the cgroups are gone: those of killed processes are not empty at once."""
     remove_what_was_left()
-    return not list(Path("/sys/fs/cgroup").glob(f"*/{pattern}"))
+    return not cgroups_named(pattern)

@@ -39,6 +39,7 @@ from testbed.nodes import (
     NODES_MAX,
     Node,
     NodeName,
+    cgroups_named,
     proxy_configuration,
     remove_cgroups,
     run,
@@ -74,8 +75,8 @@ def require() -> None:
     """Raises Missing where this machine cannot run nodes."""
     if os.geteuid() != 0:
         raise Missing("nodes need root: namespaces, mounts and cgroups are made for them")
-    if not Path("/sys/fs/cgroup/memory").is_dir():
-        raise Missing("these nodes know cgroup v1 only; give a KUBECONFIG of another cluster")
+    if not os.access(CGROUPS, os.W_OK) and not os.access(CGROUPS / "memory", os.W_OK):
+        raise Missing(f"nodes make cgroups in {CGROUPS}; give a KUBECONFIG of another cluster")
     for name in NEEDED:
         found(name)
 
@@ -85,7 +86,7 @@ def remove_what_was_left() -> None:
 
     One that still ends keeps its own for now; whoever starts the next cluster comes by again.
     """
-    for folder in CGROUPS.glob(f"*/{PREFIX}*"):
+    for folder in cgroups_named(f"{PREFIX}*"):
         owner = folder.name.removeprefix(PREFIX).partition("-")[0]
         if owner.isdecimal() and not Path(f"/proc/{owner}").exists():
             with contextlib.suppress(OSError):

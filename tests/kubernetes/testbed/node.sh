@@ -40,17 +40,7 @@ ip route add default via "$GATEWAY"
 for route in $ROUTES; do ip route add "${route%=*}" via "${route#*=}"; done
 sysctl -qw net.ipv4.ip_forward=1
 
-for controller in memory cpu cpuacct cpuset pids devices freezer blkio systemd; do
-    [ ! -d "/sys/fs/cgroup/$controller" ] || mkdir -p "/sys/fs/cgroup/$controller/$CGROUP"
-done
-# All pods of a node would weigh as much as one of the dozens of programs around them, and a
-# replica that waits a second for a processor costs its leader the quorum.
-[ ! -d /sys/fs/cgroup/cpu ] || echo 4096 >"/sys/fs/cgroup/cpu/$CGROUP/cpu.shares"
-# A cpuset without processors and memory takes no process.
-for what in cpus mems; do
-    [ ! -d /sys/fs/cgroup/cpuset ] ||
-        cat "/sys/fs/cgroup/cpuset/cpuset.$what" >"/sys/fs/cgroup/cpuset/$CGROUP/cpuset.$what"
-done
+"$(dirname "$0")/cgroup.sh" "$CGROUP"
 
 containerd --config "$FOLDER/containerd.conf" >"$FOLDER/containerd.log" 2>&1 &
 while ! ctr version >/dev/null 2>&1; do sleep 0.05; done

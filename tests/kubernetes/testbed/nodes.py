@@ -312,10 +312,16 @@ def proxy_configuration(name: str, address: str, certificates: Certificates) -> 
     }
 
 
+def cgroups_named(pattern: str) -> list[Path]:
+    """The cgroups at the top of v2's one hierarchy, or of each hierarchy of v1."""
+    is_v2 = (CGROUPS / "cgroup.controllers").exists()
+    return list(CGROUPS.glob(pattern if is_v2 else f"*/{pattern}"))
+
+
 def remove_cgroups(name: str) -> None:
     """Remove the cgroups of that name from every hierarchy. Raises OSError (EBUSY) where one
     still holds a process."""
-    for top in CGROUPS.glob(f"*/{name}"):
+    for top in cgroups_named(name):
         for folder, _, _ in os.walk(top, topdown=False):
             os.rmdir(folder)
 
