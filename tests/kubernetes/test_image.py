@@ -19,7 +19,7 @@ from support.blackbox import boto3_client, wait_for, wait_until_active
 from support.migrating import Migrate, Side
 from testbed.cluster import Cluster
 from testbed.given import GivenCluster
-from testbed.images import ROOT
+from testbed.images import ROOT, python_version
 
 AnyCluster = Cluster | GivenCluster
 
@@ -139,6 +139,7 @@ def test_the_image_names_a_user_that_is_not_root_and_holds_nothing_that_builds(
         return subprocess.run(kubectl.command(*words), capture_output=True, text=True, check=False)
 
     assert inside("id", "-u").stdout == "65532\n"
+    assert inside("python3", "--version").stdout.startswith(f"Python {python_version()}.")
     assert inside("stat", "--format=%a", "/data").stdout == "1777\n", "for Docker's new volumes"
     asked = " ".join(NOT_IN_IT)
     found = inside("sh", "-c", f"for name in {asked}; do command -v $name; done; true")

@@ -2,7 +2,7 @@
 
 `basic_images` are what every node begins with: `pause`, which Kubernetes itself needs, and
 `busybox`, for pods that are there only to be there. `stator_archive` builds the project's
-Dockerfile on a base made from the machine's own distribution (debootstrap). Root only.
+Dockerfile on a base made by debootstrap, with the Python that the Dockerfile names. Root only.
 
 What is slow is kept in the cache folder: the base under the hash of how it is made, and the layers
 of the project's image, so that its packages are installed again only when they change. The last
@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import functools
 import json
+import re
 import shutil
 import subprocess
 import sys
@@ -33,6 +34,8 @@ STATOR = "localhost/stator:test"
 RELEASED = "localhost/stator:{}"
 COMMAND_SECONDS = 900.0
 ARCHIVES_KEPT = 4
+# By the version of Python: the Debian that has it.
+SUITES = {"3.13": "trixie"}
 # What the base has besides the smallest Debian, and what it can do without.
 BASE_PACKAGES = "python3,ca-certificates"
 NOT_NEEDED = (
@@ -43,6 +46,7 @@ NOT_NEEDED = (
     "var/cache",
     "var/lib/apt",
 )
+PIP = "pip==25.3"  # The machine's own may be too old for that Python.
 CERTIFICATES = Path("/etc/ssl/certs")
 # Settings of pip that mean a folder of this machine, which a build does not see.
 NOT_FOR_BUILDS = ("find-links", "cache-dir", "target", "prefix", "log")
@@ -146,15 +150,15 @@ def _lay_out_busybox(folder: Path) -> None:
 
 @functools.cache
 def _base() -> str:
-    """The smallest Debian with Python, of the machine's own version and mirror. Raises Missing."""
-    suite, mirror = _distribution()
+    """The smallest Debian with the Dockerfile's version of Python. Raises Missing."""
+    suite = SUITES[python_version()]
     made_how = f"{BASE_FILE}{suite}{BASE_PACKAGES}{NOT_NEEDED}"
     image = PYTHON.format(digest=digest(made_how))
     if _exists(image):
         return image
     with tempfile.TemporaryDirectory() as made:
         root = Path(made) / "root"
-        options = ["--variant=minbase", f"--include={BASE_PACKAGES}", suite, str(root), mirror]
+        options = ["--variant=minbase", f"--include={BASE_PACKAGES}", suite, str(root), *_mirror()]
         try:
             _run([str(found("debootstrap")), *options])
         except BuildFailed as failure:
@@ -170,12 +174,8 @@ def _base() -> str:
 
 @functools.cache
 def _builder(base: str) -> str:
-    """The base with pip, for the stage that installs: the pip that runs here. Raises Missing."""
-    try:
-        import pip
-    except ImportError as failure:
-        raise Missing("an image is built with pip, which this Python has not") from failure
-    image = BUILDER.format(digest=base.rpartition(":")[2])
+    """The base with pip, for the stage that installs."""
+    image = BUILDER.format(digest=digest(f"{base}{PIP}"))
     if _exists(image):
         return image
     text = f"""\
@@ -184,33 +184,24 @@ COPY pip /opt/pip/pip
 RUN ln -s /opt/pip/pip $(python3 -c 'import sysconfig; print(sysconfig.get_path("purelib"))')/pip
 """
     with tempfile.TemporaryDirectory() as made:
-        shutil.copytree(Path(pip.__file__).parent, Path(made) / "pip")
+        _run([sys.executable, "-m", "pip", "install", "--no-compile", f"--target={made}", PIP])
         _build_from(text, Path(made), image)
     return image
 
 
-def _distribution() -> tuple[str, str]:
-    """The name of the machine's Debian, and where its apt gets it from. Raises Missing."""
-    release = Path("/etc/os-release").read_text()
-    suite = next(
-        (line.split("=")[1] for line in release.splitlines() if "VERSION_CODENAME=" in line), ""
-    )
-    command = [
-        "apt-get",
-        "indextargets",
-        "--format",
-        "$(CODENAME) $(REPO_URI)",
-        "Created-By: Packages",
-    ]
+def python_version() -> str:
+    """The version of Python in the image that users build."""
+    return re.findall(r"ARG BASE=python:([\d.]+)", (ROOT / "Dockerfile").read_text())[0]
+
+
+def _mirror() -> list[str]:
+    """Where the machine's apt gets Debian from. On another distribution, debootstrap chooses."""
+    of_debian = "Created-By: Packages", "Label: Debian"
+    command = ["apt-get", "indextargets", "--format", "$(REPO_URI)", *of_debian]
     try:
-        listed = subprocess.run(command, capture_output=True, text=True, check=True).stdout
-    except (OSError, subprocess.CalledProcessError) as failure:
-        raise Missing(f"a base image is made on Debian only: {failure}") from failure
-    for line in listed.splitlines():
-        codename, _, mirror = line.partition(" ")
-        if codename == suite:
-            return suite, mirror
-    raise Missing(f"apt has no source for {suite}, which a base image would be made of")
+        return subprocess.check_output(command, text=True).split()[:1]
+    except (OSError, subprocess.CalledProcessError):
+        return []
 
 
 def _pip_settings() -> str:
