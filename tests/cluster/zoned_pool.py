@@ -19,10 +19,9 @@ from concurrent.futures import ThreadPoolExecutor
 from botocore.exceptions import ClientError
 
 from cluster.separate import CLUSTER_ID, ZONES, Process
-from cluster.zones import LAG_MAX
+from cluster.zones import LAG_MAX, cluster_settings
 from stator_core.engine.throttling.refusals import ON_DEMAND_INDEX
 from stator_node.cli import cluster as cluster_command
-from stator_node.cli import commands
 from support.blackbox import ACCESS_KEY, REGION, SECRET, free_port, wait_for
 from support.service_clients import client_of
 
@@ -255,7 +254,7 @@ class ZonedPool:
     def cluster(self, *words):
         """What `stator cluster` is told on the leader's folder. Raises NotDone."""
         folder = f"--folder={self.leader().data}"
-        return cluster_command.ask(commands.parse(["cluster", *words, folder]))
+        return cluster_command.ask(cluster_settings(*words, folder))
 
     def steer(self, *words):
         """A command that is safe to repeat, until it is done."""

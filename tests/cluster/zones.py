@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import contextlib
 import fcntl
+import functools
 import os
 import shutil
 import signal
@@ -33,6 +34,13 @@ LAG_MAX = 50  # entries; under load nobody has all of them
 Status = dict[str, Any]
 
 
+@functools.cache  # Parsing costs ten times as much as asking, and tests ask ten times a second.
+def cluster_settings(*words: str) -> ClusterSettings:
+    settings = commands.parse(["cluster", *words])
+    assert isinstance(settings, ClusterSettings)
+    return settings
+
+
 def _all_partitions(status: Status) -> list[Status]:
     """With the system partition, which a release lacks."""
     return [*status["partitions"], *filter(None, [status.get("system")])]
@@ -50,9 +58,7 @@ class Zones(Stator):
 
     def ask(self, *words: str) -> Any:
         """What `stator cluster …` is told. Raises cluster_command.NotDone, ClusterFileRefused."""
-        settings = commands.parse(["cluster", *words, "--folder", str(self.data)])
-        assert isinstance(settings, ClusterSettings)
-        return cluster_command.ask(settings)
+        return cluster_command.ask(cluster_settings(*words, f"--folder={self.data}"))
 
     def status(self) -> Status:
         status: Status = self.ask("status")

@@ -15,7 +15,6 @@ import re
 import signal
 import socket
 import subprocess
-import sys
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -30,8 +29,10 @@ from botocore.config import Config
 from botocore.credentials import Credentials
 from botocore.exceptions import ClientError
 
+from support import forked
+
 ROOT = Path(__file__).resolve().parents[2]
-STATOR = Path(sys.executable).parent / "stator"
+STATOR = forked.STATOR
 CACHE = Path(os.environ.get("STATOR_CACHE", str(Path.home() / ".cache" / "stator")))
 DYNOXIDE = Path(os.environ.get("DYNOXIDE", CACHE / "dynoxide-3.2.0-tests" / "bin" / "dynoxide"))
 
@@ -65,7 +66,7 @@ class Server:
         self.command = list(command)
         self.folder = folder
         self.port = port
-        self.process: subprocess.Popen[bytes] | None = None
+        self.process: subprocess.Popen[bytes] | forked.Forked | None = None
         self.log = folder / "log"
         self.environment: Mapping[str, str] = {}  # besides that of the test
 
@@ -81,15 +82,8 @@ class Server:
     def start(self) -> Server:
         """Start the process and wait until it is ready. Raises ServerFailed."""
         assert self.process is None
-        with self.log.open("wb") as log:
-            self.process = subprocess.Popen(
-                self.command,
-                stdin=subprocess.DEVNULL,
-                stdout=log,
-                stderr=log,
-                cwd=self.folder,
-                env={**os.environ, **self.environment},
-            )
+        environment = {**os.environ, **self.environment}
+        self.process = forked.start(self.command, self.folder, environment, self.log)
         deadline = time.monotonic() + self.ready_seconds
         while time.monotonic() < deadline:
             if self.process.poll() is not None:

@@ -1,0 +1,68 @@
+"""The parent of the `stator` processes that `forked.py` starts. It has imported what they need.
+
+It answers each numbered line of JSON with one: a process id for a command to start, and an exit
+code or null for a process id. It has one thread and never serves, so a child inherits nothing but
+imported modules. When its input ends, it kills the children that still run.
+"""
+
+import gc
+import importlib
+import json
+import os
+import pkgutil
+import signal
+import sys
+
+import stator_node
+from stator_node import __main__ as command
+
+# NumPy starts threads, which a fork loses. The rest is no part of a server, or of very few.
+NOT_IMPORTED = ("vectors", "testing", "kubectl", "console", "memory", "client")
+
+
+def import_below(package):
+    for module in pkgutil.iter_modules(package.__path__, f"{package.__name__}."):
+        if module.name.rpartition(".")[2] not in NOT_IMPORTED:
+            imported = importlib.import_module(module.name)
+            if module.ispkg:
+                import_below(imported)
+
+
+def fork_when_asked():
+    """Returns in each child, with the request that made it. The parent ends here."""
+    children = set()
+    for line in sys.stdin:
+        number, request = json.loads(line)
+        if isinstance(request, int):
+            ended, status = os.waitpid(request, os.WNOHANG)
+            children.discard(ended)
+            answer = os.waitstatus_to_exitcode(status) if ended else None
+        elif (answer := os.fork()) == 0:
+            return request
+        else:
+            children.add(answer)
+        print(json.dumps([number, answer]), flush=True)
+    for child in children:
+        os.kill(child, signal.SIGKILL)
+    os._exit(0)
+
+
+def become(words, folder, environment, log):
+    """Make this process what `subprocess.Popen` would have started."""
+    with open(os.devnull) as nothing, open(log, "ab") as output:
+        for file, number in ((nothing, 0), (output, 1), (output, 2)):
+            os.dup2(file.fileno(), number)
+    os.chdir(folder)
+    os.environ.clear()
+    os.environ.update(environment)
+    sys.argv = words
+
+
+if __name__ == "__main__":
+    gc.disable()
+    import_below(stator_node)
+    assert len(os.listdir("/proc/self/task")) == 1, "an import has started a thread"
+    gc.freeze()
+    gc.enable()
+    become(**fork_when_asked())
+    command.main()

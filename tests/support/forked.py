@@ -1,0 +1,101 @@
+"""Starts `stator` by a fork of `fork_server.py`, which saves a second of imports each time.
+
+The tests start about a thousand servers. What a fork cannot give is started the ordinary way:
+another program, another release, a preloaded library, or another network namespace.
+"""
+
+import atexit
+import functools
+import itertools
+import json
+import os
+import signal
+import subprocess
+import sys
+import threading
+import time
+from pathlib import Path
+
+STATOR = Path(sys.executable).parent / "stator"
+FORK_SERVER = Path(__file__).with_name("fork_server.py")
+# Variables that Python and the loader read only when a program starts.
+READ_AT_START = ("PYTHON", "LD_", "LANG", "LC_", "TZ")
+LOOK_SECONDS = 0.005
+
+_asking = threading.RLock()
+_numbers = itertools.count()
+
+
+def start(command, folder, environment, log):
+    """A `subprocess.Popen`, or what behaves like one. It has no input, and its output is `log`."""
+    words = [str(word) for word in command]
+    with log.open("wb") as output:
+        if words[0] == str(STATOR) and _FIXED is not None and _fixed(environment) == _FIXED:
+            return Forked(words, folder, environment, log)
+        streams = {"stdin": subprocess.DEVNULL, "stdout": output, "stderr": output}
+        return subprocess.Popen(words, cwd=folder, env=environment, **streams)
+
+
+class Forked:
+    """The part of `subprocess.Popen` that tests use."""
+
+    def __init__(self, words, folder, environment, log):
+        self.args, self.returncode = words, None
+        places = {"folder": os.path.abspath(folder), "log": os.path.abspath(log)}
+        self.pid = _ask({"words": words, "environment": dict(environment), **places})
+
+    def poll(self):
+        with _asking:
+            if self.returncode is None:
+                self.returncode = _ask(self.pid)
+            return self.returncode
+
+    def wait(self, timeout=None):
+        began = time.monotonic()
+        while self.poll() is None:
+            if timeout is not None and time.monotonic() - began > timeout:
+                raise subprocess.TimeoutExpired(self.args, timeout)
+            time.sleep(LOOK_SECONDS)
+        return self.returncode
+
+    def send_signal(self, number):
+        with _asking:  # Its id is not given to another process before `poll` has seen its end.
+            if self.returncode is None:
+                os.kill(self.pid, number)
+
+    def terminate(self):
+        self.send_signal(signal.SIGTERM)
+
+    def kill(self):
+        self.send_signal(signal.SIGKILL)
+
+
+def _fixed(environment):
+    """What a child of the fork server cannot change. None where there is no Linux."""
+    if sys.platform != "linux":
+        return None
+    variables = {name: text for name, text in environment.items() if name.startswith(READ_AT_START)}
+    return variables, os.readlink("/proc/thread-self/ns/net")
+
+
+_ENVIRONMENT = dict(os.environ)
+_FIXED = _fixed(_ENVIRONMENT)
+
+
+@functools.cache
+def _fork_server():
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
+    server = subprocess.Popen([sys.executable, "-P", FORK_SERVER], env=_ENVIRONMENT, **pipes)
+    atexit.register(server.__exit__, None, None, None)
+    return server
+
+
+def _ask(request):
+    with _asking:
+        server = _fork_server()
+        number = next(_numbers)
+        print(json.dumps([number, request]), file=server.stdin, flush=True)
+        while True:  # A test that has timed out may have left an answer unread.
+            answered, answer = json.loads(server.stdout.readline())
+            if answered == number:
+                return answer
