@@ -51,6 +51,8 @@ DEBIAN = {
     "prometheus": ("prometheus", "usr/bin/prometheus"),
     "catatonit": ("catatonit", "usr/bin/catatonit"),
 }
+# Ubuntu and later Debians have promtool in a package of its own.
+DOWNLOADED = {"prometheus": "^prom(etheus|tool)$"}
 GO = {name: Path(__file__).resolve().parent / name for name in ("cert-manager", "otelcol")}
 PROGRAMS = (*GO, *CONDA_FORGE, *DEBIAN)
 GO_ENVIRONMENT = ("CGO_ENABLED=0", "GOGC=400")
@@ -133,15 +135,15 @@ def _unpack_conda(package: str, folder: Path) -> None:
 
 def _unpack_debian(package: str, folder: Path) -> None:
     """Not installed: that needs root, and may bring a service along."""
-    place = folder.parent
+    place, package = folder.parent, DOWNLOADED.get(package, package)
     with locked("apt"):
         try:
             _run(place, "apt-get", "download", package)
         except Missing:  # A machine's lists of packages may be older than the packages.
             _run(place, "apt-get", "update", "-qq")
             _run(place, "apt-get", "download", package)
-    (archive,) = place.glob("*.deb")
-    _run(place, "dpkg-deb", "--extract", archive.name, str(folder))
+    for archive in place.glob("*.deb"):
+        _run(place, "dpkg-deb", "--extract", archive.name, str(folder))
 
 
 def _run(at: Path, *command: str) -> str:
