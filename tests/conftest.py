@@ -10,6 +10,7 @@ from __future__ import annotations
 import gc
 import itertools
 import os
+import random
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
@@ -43,6 +44,7 @@ for name in [name for name in os.environ if name.startswith("OTEL_")]:
     del os.environ[name]  # The tests' servers must not push to the machine's own collector.
 
 CreateTable = Callable[..., str]
+BEGUN_FIRST = ("cluster", "released")
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -51,9 +53,24 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--cached", action="store_true", help="ask it at its cache's HTTP port")
 
 
-def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """The longest single tests are those of releases. Begun last, they would run alone."""
-    items.sort(key=lambda item: item.path.parent.name != "released")
+@pytest.hookimpl(wrapper=True)
+def pytest_make_collect_report(collector: pytest.Collector):
+    """Each worker collects in an order of its own, and so finds most files compiled by another.
+
+    In one order, all workers of a new checkout would compile the same file at the same time.
+    """
+    report = yield
+    worker = getattr(collector.config, "workerinput", None)
+    if worker is not None and isinstance(collector, pytest.Dir):
+        random.Random(worker["workerid"]).shuffle(report.result)
+    return report
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_collection_modifyitems(items: list[pytest.Item]):
+    """Give all workers one order. It begins with the longest tests, which would end alone."""
+    items.sort(key=lambda item: (item.path.parent.name not in BEGUN_FIRST, item.path.parts))
+    return (yield)
 
 
 def pytest_collection_finish() -> None:
