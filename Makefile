@@ -32,12 +32,13 @@ PYTEST := $(BIN)/python -m pytest -q
 # A file stays with one worker, which has a server of its own.
 WORKERS ?= $(shell echo $$(($$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN) + 1)))
 PARALLEL = -n $(WORKERS) --dist loadfile
-# 0 leaves out the dearest variants and repetitions, as CI does: docs/reference/tests.md.
+# Of the tests marked `thorough`: 1 runs all, 0 none, and `turn` this commit's share, as CI does.
 THOROUGH ?= 1
-BRIEF := $(filter 0,$(THOROUGH))
+TURN ?= $(shell git rev-list --count HEAD)
+SHARE = $(if $(filter turn,$(THOROUGH)),--turn=$(TURN),$(if $(filter 0,$(THOROUGH)),--turn=none))
 # What `make test` leaves out, and the properties of which it tries few examples.
-LONG := -m "(long or hypothesis)$(if $(BRIEF), and not thorough)"
-LONG_PROCESSES := $(if $(BRIEF),-m "long and not thorough",$(LONG))
+LONG := -m "long or hypothesis"
+LONG_PROCESSES := $(if $(filter 1,$(THOROUGH)),$(LONG),-m long)
 # Folders whose long tests need the processor alone, and share no server.
 SEEDED := tests/simulation tests/core tests/fuzz
 # Tests start hundreds of processes; without bytecode each would compile the product again.
@@ -78,20 +79,21 @@ endif
 setup: .venv/installed-development ## install the product and everything its tests need into .venv
 
 test: setup ## the tests that take minutes and need Python alone
-	EXAMPLES=$(or $(EXAMPLES),20) $(PYTEST) $(PARALLEL) -m "not long" tests --ignore=tests/differential
+	EXAMPLES=$(or $(EXAMPLES),20) $(PYTEST) $(PARALLEL) -m "not long" tests \
+		--ignore=tests/differential --ignore=tests/test_tidy.py
 
-test-long: test-long-seeds test-long-processes ## what `test` leaves out: the next two (THOROUGH=0: what CI runs of them)
+test-long: test-long-seeds test-long-processes ## what `test` leaves out: the next two (THOROUGH=turn: what CI runs of them)
 
 test-long-seeds: setup ## the simulator (SEEDS=500), properties with all their examples
-	$(PYTEST) -n $(WORKERS) $(LONG) --timeout 900 $(SEEDED) $(if $(SEEDS),--seeds $(SEEDS))
+	$(PYTEST) -n $(WORKERS) $(LONG) $(SHARE) --timeout 900 $(SEEDED) $(if $(SEEDS),--seeds $(SEEDS))
 
 # These mostly wait, so they have more workers.
 test-long-processes: setup ## clusters of processes, kills by the dozen, Java clients, every page's commands
-	$(PYTEST) -n $$(($(WORKERS) + 1)) --dist loadfile --no-loadscope-reorder --timeout 400 $(LONG_PROCESSES) \
+	$(PYTEST) -n $$(($(WORKERS) + 1)) --dist loadfile --no-loadscope-reorder --timeout 400 $(LONG_PROCESSES) $(SHARE) \
 		tests $(addprefix --ignore=,tests/differential $(SEEDED))
 
-test-kubernetes: setup kubernetes-packages ## what needs Kubernetes: an API server, a cluster of three zones (THOROUGH=0)
-	$(PYTEST) -n auto --dist loadgroup $(if $(BRIEF),-m "not thorough") tests/kubernetes
+test-kubernetes: setup kubernetes-packages ## what needs Kubernetes: an API server, a cluster of three zones (THOROUGH=turn)
+	$(PYTEST) -n auto --dist loadgroup $(SHARE) tests/kubernetes
 
 test-regions: setup kubernetes-packages ## a global table in three real clusters, with a cut of a minute
 	STATOR_CLUSTERS=3 STATOR_CUT_SECONDS=60 $(PYTEST) -s tests/kubernetes/test_regions_in_clusters.py

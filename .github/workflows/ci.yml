@@ -4,6 +4,8 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "17 3 * * 1" # all thorough tests at once; a commit runs one share of them
 
 permissions:
   contents: read
@@ -15,9 +17,10 @@ concurrency:
 jobs:
   ci:
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: 150
     env:
       STATOR_CACHE: /var/tmp/stator
+      THOROUGH: ${{ github.event_name == 'schedule' && '1' || 'turn' }}
     steps:
       - uses: actions/checkout@v4
         with:
@@ -32,6 +35,8 @@ jobs:
           path: ${{ env.STATOR_CACHE }}
           key: programs-${{ github.sha }}
           restore-keys: programs-
+      # Clusters side by side need more watches of files than Linux's default.
+      - run: sudo sysctl fs.inotify.max_user_instances=1024
       # The tests of Kubernetes and of bad disks need root.
       - run: sudo --preserve-env env "PATH=$PATH" .ci/run
       - name: Let the cache read what root built

@@ -2,7 +2,7 @@
 
 A lane is a worker of pytest-xdist with a cluster of its own, and runs each file's tests in
 order. `--durations` shows which lane has room for a new file. A cluster takes processor time even
-at rest, so with THOROUGH=0 only `life` and `chart` have one: a new test of pods belongs in those.
+at rest, so only `life` and `chart` have one in every run: a new test of pods belongs in those.
 """
 
 from __future__ import annotations
@@ -15,8 +15,8 @@ LANES = {
     "life": (
         "test_failures_in_a_cluster.py",
         "test_pool_lifecycle_in_a_cluster.py",
+        "test_regions_in_clusters.py",
         "test_tables_in_a_cluster.py",
-        "test_upgrade_in_a_cluster.py",
     ),
     "chart": (
         "test_backups_in_a_cluster.py",
@@ -24,7 +24,7 @@ LANES = {
         "test_chart_in_a_cluster.py",
         "test_image.py",
         "test_install_page.py",
-        "test_a_machine_is_lost_for_good_and_its_pod_gets_a_volume_on_another",
+        "test_upgrade_in_a_cluster.py",
     ),
     "no-nodes": (
         "test_alerts.py",

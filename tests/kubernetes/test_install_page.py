@@ -45,7 +45,6 @@ def kubectl(
         made("delete", "namespace", NAMESPACE, "--ignore-not-found", "--wait=false")
 
 
-@pytest.mark.thorough
 @pytest.mark.timeout(900, func_only=True)
 def test_the_page_installs_a_pool_and_makes_a_table(
     kubectl: Kubectl, helm: Path, tmp_path: Path

@@ -7,7 +7,7 @@ import pickle
 import pytest
 
 SEEDS = 500
-QUICK_SEEDS = 6  # `make test` runs the first ones
+QUICK_SEEDS = 2  # `make test` runs the first ones
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:

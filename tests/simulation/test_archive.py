@@ -9,6 +9,7 @@ from simulation.world import SimulationFailed
 from stator_core.engine.partitions import archive_spans
 from stator_node.features.backups.archive import reader, walk
 from stator_node.features.backups.jobs import item_sinks
+from support.variants import thorough_but
 
 pytestmark = pytest.mark.long
 
@@ -35,7 +36,7 @@ def test_every_promise_holds_for_restores(archive_seed):
     archive_run.run(archive_seed)
 
 
-@pytest.mark.parametrize("name", MISTAKES)
+@pytest.mark.parametrize("name", thorough_but(next(iter(MISTAKES)), MISTAKES))
 def test_a_mistake_is_found_out(name, monkeypatch):
     *planted, harm = MISTAKES[name]
     monkeypatch.setattr(*planted)

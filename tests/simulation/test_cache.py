@@ -8,6 +8,7 @@ from stator_core.features.cache import leases
 from stator_core.features.cache.contents import Contents
 from stator_core.features.cache.entries import groups_of
 from stator_node.features.cache.subscription import Subscription
+from support.variants import thorough_but
 
 pytestmark = pytest.mark.long
 
@@ -46,7 +47,7 @@ def test_every_promise_holds_for_the_cache(cache_seed):
     assert counts["hits of items"] > counts["writes"] and counts["hits of queries"]
 
 
-@pytest.mark.parametrize("name", MISTAKES)
+@pytest.mark.parametrize("name", thorough_but(next(iter(MISTAKES)), MISTAKES))
 def test_a_mistake_is_found_out(name, monkeypatch):
     first, *replaced = MISTAKES[name]
     for each in replaced:

@@ -16,6 +16,7 @@ from stator_node.features.global_tables.membership.controller import Controller
 from stator_node.features.global_tables.replication import reading, sender
 from stator_node.features.global_tables.replication.reading import changes_after
 from stator_node.features.global_tables.replication.sender import Sender
+from support.variants import thorough_but
 
 
 def one_ahead(*asked):
@@ -75,7 +76,7 @@ def test_a_seed_repeats_exactly(clean_run):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("name", MISTAKES)
+@pytest.mark.parametrize("name", thorough_but(next(iter(MISTAKES)), MISTAKES))
 def test_a_mistake_is_found_out(name, monkeypatch):
     planted, (plot, shape, harm) = MISTAKES[name]
     monkeypatch.setattr(*planted)

@@ -14,6 +14,7 @@ from stator_core.features.global_tables.strong.ordering import Ordering
 from stator_node.engine.feeds.sources import HostedSource
 from stator_node.features.global_tables.strong.items import StrongItems
 from stator_node.pending import as_pending
+from support.variants import thorough_but
 
 pytestmark = pytest.mark.long
 SMALL = (1, 1, 1)
@@ -52,7 +53,7 @@ def test_a_seed_repeats_exactly():
     assert strong_run.run(0, shape=SMALL) == strong_run.run(0, shape=SMALL)
 
 
-@pytest.mark.parametrize("name", MISTAKES)
+@pytest.mark.parametrize("name", thorough_but(next(iter(MISTAKES)), MISTAKES))
 def test_a_mistake_is_found_out(name, monkeypatch):
     planted, (plot, shape) = MISTAKES[name]
     monkeypatch.setattr(*planted)

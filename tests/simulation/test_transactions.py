@@ -14,6 +14,7 @@ from simulation import transaction_run
 from simulation.left_out_rules import RULES
 from simulation.transaction_run import PLOTS, plot_of
 from simulation.world import SimulationFailed
+from support.variants import thorough_but
 
 SEEDS = range(50)
 
@@ -42,7 +43,7 @@ def test_runs_of_transactions_are_rich_enough_to_prove_something(clean_run) -> N
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("name", RULES)
+@pytest.mark.parametrize("name", thorough_but(next(iter(RULES)), RULES))
 def test_a_rule_that_is_left_out_is_found_out(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """By the harm that it does, not by any error. The seeds of its plot go first."""
     rule = RULES[name]

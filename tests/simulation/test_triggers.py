@@ -6,6 +6,7 @@ from simulation import trigger_run
 from simulation.world import SimulationFailed
 from stator_core.features.triggers.attempts import Attempts
 from stator_node.features.triggers.delivery.deliverer import Deliverer
+from support.variants import thorough_but
 
 pytestmark = pytest.mark.long
 
@@ -21,7 +22,7 @@ def test_every_promise_holds_for_triggers(trigger_seed):
     assert counts["all"] >= counts["changes"] > 10 and counts["items"]
 
 
-@pytest.mark.parametrize("name", MISTAKES)
+@pytest.mark.parametrize("name", thorough_but(next(iter(MISTAKES)), MISTAKES))
 def test_a_mistake_is_found_out(name, monkeypatch):
     monkeypatch.setattr(*MISTAKES[name])
 

@@ -1,4 +1,4 @@
-"""Parameters of which CI runs one; `docs/reference/tests.md` has the rules."""
+"""Parameters of which CI always runs one, and the others in turns; see `turns.py`."""
 
 from __future__ import annotations
 
