@@ -21,6 +21,8 @@ from stator_core.errors import (
     TransactionCanceledException,
     UnrecognizedClientException,
 )
+from stator_core.features.access.authorization.operations import READERS
+from stator_core.features.access.authorization.required import TableLookup
 from stator_core.services import ServiceError
 from support import blackbox, kinesis_destination, virtual_time, web_identity
 from support.access_policies import deny, document
@@ -302,6 +304,25 @@ def test_a_policy_whose_condition_cannot_hold_is_refused(client: Any, create_tab
 
     with pytest.raises(client.exceptions.ClientError, match="write ForAllValues:StringEquals"):
         create_table(ResourcePolicy=document(deny(Principal="*", Condition=never)))
+
+
+@pytest.mark.parametrize("is_strict", [False, True])
+def test_tags_of_a_new_target_need_no_allow(is_strict: bool) -> None:
+    lookup = TableLookup(
+        {}.get, list, "111122223333", "us-east-1", "us-east-1", is_strict=is_strict
+    )
+    target = {"ServiceNamespace": "dynamodb", "ResourceId": "table/Music", "Tags": {"a": "b"}}
+    target["ScalableDimension"] = "dynamodb:table:ReadCapacityUnits"
+    stream = f"{lookup.arn('Music')}/stream/2027-01-15T08:00:00.000"
+    mapping = {"FunctionName": "f", "EventSourceArn": stream, "Tags": {"a": "b"}}
+
+    for operation, body in {
+        "application-autoscaling:RegisterScalableTarget": target,
+        "monitoring:PutMetricAlarm": alarm("Drill", Tags=[{"Key": "a", "Value": "b"}]),
+        "lambda:CreateEventSourceMapping": mapping,
+    }.items():
+        [need] = [it for it in READERS[operation](body, lookup) if "TagResource" in it.action]
+        assert need.is_implied != is_strict
 
 
 def test_iam_has_no_instance_profiles(url: str) -> None:

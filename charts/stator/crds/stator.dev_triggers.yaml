@@ -201,6 +201,13 @@ spec:
                 minimum: 1
                 maximum: 10
                 default: 1
+              maximumConcurrency:
+                type: integer
+                format: int64
+                description: Calls at a time from the whole pool. Lambda's emulator needs 1. Without it,
+                  no limit.
+                minimum: 1
+                maximum: 1000
               maximumRetryAttempts:
                 type: integer
                 format: int64

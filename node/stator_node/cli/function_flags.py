@@ -8,14 +8,18 @@ import re
 from typing import Final
 from urllib.parse import urlsplit
 
-from stator_core.features.triggers.trigger import CONCURRENCY, TIMEOUT_SECONDS
+from stator_core.features.triggers.trigger import CONCURRENCY, CONCURRENCY_MAX, TIMEOUT_SECONDS
 from stator_node.cli import topics
 from stator_node.cli.topics import group
 from stator_node.roles.settings import FunctionSettings
 
-FLAGS: Final = ("function", "function_timeout", "function_concurrency")
+FLAGS: Final = (
+    "function",
+    "function_timeout",
+    "function_concurrency",
+    "function_maximum_concurrency",
+)
 TIMEOUT_SECONDS_MAX: Final = 900  # Lambda's
-CONCURRENCY_MAX: Final = 1000
 PROCESSES: Final = 4
 _URL: Final = "http[s]://HOST[:PORT][/PATH]"
 _HANDLER: Final = re.compile(r"(?:[\w-]+\.)+[^\W\d]\w*")
@@ -46,6 +50,12 @@ def add(parser: argparse.ArgumentParser, *, is_local: bool) -> None:
         metavar="COUNT",
         help=f"calls at once that a URL gets from each storage process ({CONCURRENCY}){processes}",
     )
+    flags.add_argument(
+        "--function-maximum-concurrency",
+        type=_concurrency,
+        metavar="COUNT",
+        help="calls at once that a function gets from all processes together (no limit)",
+    )
 
 
 def settings_of(
@@ -53,6 +63,8 @@ def settings_of(
 ) -> tuple[FunctionSettings, ...]:
     if not parsed.function and (parsed.function_timeout or parsed.function_concurrency):
         parser.error("--function-timeout and --function-concurrency need --function")
+    if not parsed.function and parsed.function_maximum_concurrency:
+        parser.error("--function-maximum-concurrency needs --function")
     found: dict[str, FunctionSettings] = {}
     for text in parsed.function or ():
         name, _, target = (each.strip() for each in text.partition("="))
@@ -72,8 +84,10 @@ def settings_of(
 def _function(name: str, target: str, parsed: argparse.Namespace) -> FunctionSettings:
     """Raises ValueError, whose text does not show the target: it may have a password."""
     timeout, concurrency = parsed.function_timeout or TIMEOUT_SECONDS, parsed.function_concurrency
+    if limit := parsed.function_maximum_concurrency:
+        concurrency = min(concurrency or limit, limit)
     if _is_url(target):
-        return FunctionSettings(name, timeout, concurrency or CONCURRENCY, url=target)
+        return FunctionSettings(name, timeout, concurrency or CONCURRENCY, url=target, limit=limit)
     if "://" in target:
         raise ValueError(f"a URL is {_URL}")
     if parsed.command != "local":
@@ -82,12 +96,15 @@ def _function(name: str, target: str, parsed: argparse.Namespace) -> FunctionSet
         if not 0 < int(found[1]) <= 65535:
             raise ValueError("a port is from 1 to 65535")
         port = int(found[1])
-        return FunctionSettings(name, timeout, concurrency or CONCURRENCY, runtime_port=port)
+        return FunctionSettings(
+            name, timeout, concurrency or CONCURRENCY, runtime_port=port, limit=limit
+        )
     handler = target.removeprefix("./").replace("/", ".")
     if not _HANDLER.fullmatch(handler):
         raise ValueError(f"give MODULE.HANDLER below the current folder, runtime:PORT or {_URL}")
     if re.search(r"\.py(?:\.\w+)?$", target):
         raise ValueError("give MODULE.HANDLER without .py, such as app.handler for app.py")
+    # All calls of a handler meet in one process, so its concurrency is that limit already.
     return FunctionSettings(name, timeout, concurrency or PROCESSES, handler=handler)
 
 

@@ -45,6 +45,7 @@ class FunctionSettings:
     url: str = field(default="", repr=False)
     handler: str = ""  # MODULE.FUNCTION
     runtime_port: int = 0
+    limit: int | None = None  # of calls at once from all processes together
 
 
 @dataclass(frozen=True, slots=True)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from stator_core.features.triggers.trigger import CONCURRENCY_MAX
 from stator_operator.naming import POOL_NAME_CHARACTERS_MAX
 from stator_operator.resources.backup_resources import TABLE_NAME
 from stator_operator.resources.custom_resource import Column, Resource, condition
@@ -81,6 +82,11 @@ _SPEC = Structure(
         "maximumBatchingWindowInSeconds": Integer("How long a batch waits to fill.", 0, 300, 0),
         "parallelizationFactor": Integer(
             "Calls at a time for each partition. An item's changes stay in order.", 1, 10, 1
+        ),
+        "maximumConcurrency": Integer(
+            "Calls at a time from the whole pool. Lambda's emulator needs 1. Without it, no limit.",
+            1,
+            CONCURRENCY_MAX,
         ),
         "maximumRetryAttempts": Integer(
             "After so many retries records become dead letters. -1: never.", -1, 10_000, -1

@@ -51,6 +51,8 @@ def request(body: Object, target: Object | None) -> Object:
         **_start(body),
     }
     asked = {"uid": body["metadata"]["uid"], "table": spec["tableName"], "mapping": mapping}
+    if "maximumConcurrency" in spec:  # An older supervisor refuses the member.
+        asked["limit"] = spec["maximumConcurrency"]
     return asked if target is None else asked | {"target": target}
 
 
@@ -70,6 +72,9 @@ def refusal(pool: str, held: Blocked) -> Blocked:
     """What it means that the supervisor has not taken the request."""
     if held.error == "NotFound":
         text = f"StoragePool {pool} runs a release without triggers: upgrade its image"
+        return Blocked("PoolTooOld", text)
+    if "limit is not known here" in held.message:
+        text = f"StoragePool {pool} runs a release without maximumConcurrency: upgrade its image"
         return Blocked("PoolTooOld", text)
     if held.error in _REASONS:
         return Blocked(held.error, held.message.removeprefix(f"{held.error}: "))
@@ -117,6 +122,8 @@ def _ready(spec: Object, said: Object) -> Condition:
         return Condition("Ready", False, "Stalled", said["problem"][:ERROR_CHARACTERS_MAX])
     if lag - spec["tumblingWindowInSeconds"] >= LAGGING_SECONDS and not said["sends_items"]:
         text = "it is over a minute behind: raise batchSize or parallelizationFactor"
+        if "maximumConcurrency" in spec:
+            text = "it is over a minute behind: raise batchSize or maximumConcurrency"
         return Condition("Ready", False, "Lagging", text)
     return Condition("Ready", True, "Active", "it sends the items" if said["sends_items"] else "")
 

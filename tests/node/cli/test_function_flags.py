@@ -78,3 +78,12 @@ def test_a_wrong_value_is_refused_without_showing_a_password(
     complaint = capsys.readouterr().err.splitlines()[-1]
     assert said in complaint
     assert "hush" not in complaint
+
+
+def test_a_limit_for_all_processes_bounds_the_concurrency_of_each() -> None:
+    flags = "--function=a=http://h:1", "--function=b=app.run", "--function-maximum-concurrency=2"
+
+    assert functions("local", *flags) == (
+        FunctionSettings("a", 30, 2, "http://h:1", limit=2),
+        FunctionSettings("b", 30, 2, handler="app.run"),
+    )

@@ -7,7 +7,7 @@ import pytest
 from real_supervisor import NOON
 from resource_changes import an_object
 from sample_trigger import trigger_spec
-from stator_operator.backups.outcome import status_of
+from stator_operator.backups.outcome import Blocked, status_of
 from stator_operator.triggers import plan
 
 WELL = {"uuid": "u", "counts": {}, "lag_seconds": 0.0, "sends_items": False}
@@ -62,3 +62,10 @@ def test_the_first_loss_shows_at_once_and_further_ones_in_time():
     assert first["status"]["missedRecords"] == 1
     assert after(first, 30, counts={"Missed": 2}) == first
     assert after(first, 31, counts={"Missed": 2})["status"]["missedRecords"] == 2
+
+
+def test_an_older_pool_is_asked_as_before_and_a_limit_says_that_it_is_too_old():
+    refused = Blocked("Refused", "Malformed: limit is not known here")
+
+    assert "limit" not in plan.request(a_trigger(), None)
+    assert plan.refusal("default", refused).reason == "PoolTooOld"

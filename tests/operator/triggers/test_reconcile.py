@@ -309,3 +309,19 @@ async def test_a_pool_of_an_earlier_release_is_told(shop):
     await shop.says("PoolTooOld")
     assert "upgrade its image" in shop.events()["PoolTooOld"]
     assert await shop.kept.triggers.remove_orphans(NAMESPACE, POOL)
+
+
+@in_a_shop
+async def test_a_limit_of_calls_reaches_the_target_and_goes_with_its_field(shop):
+    async def target_after(**spec):
+        shop.apply(**spec)
+        await shop.says("Active")
+        (trigger,) = shop.music.service.triggers.values()
+        target = shop.music.service.definition(trigger).target
+        (listed,) = (await shop.music.ask("StatorListTriggers"))["Triggers"]
+        return target.limit, target.concurrency, listed.get("MaximumConcurrency")
+
+    await shop.put_table()
+
+    assert await target_after(maximumConcurrency=1) == (1, 1, 1)
+    assert await target_after() == (None, 64, None)

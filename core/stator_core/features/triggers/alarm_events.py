@@ -14,6 +14,7 @@ from typing import Final
 import orjson
 from xxhash import xxh3_128_hexdigest
 
+from stator_core.features.triggers import members
 from stator_core.features.triggers.records import as_uuid
 from stator_core.features.triggers.trigger import Json
 
@@ -51,6 +52,13 @@ def actions_of(alarm: Json) -> dict[str, str]:
     """Those of the state that it has just entered: by ARN, the function that each names."""
     arns = alarm[_ACTIONS[alarm["StateValue"]]] if alarm["ActionsEnabled"] else ()
     return {arn: found[1] or found[2] for arn in arns if (found := _ACTION.fullmatch(arn))}
+
+
+def function_arn(action: str) -> str:
+    """The ARN by which one of `actions_of` calls its function. Empty: it is no valid one."""
+    _, _, service, _, _, name = action.split(":", 5)
+    arn = members.function_arn(action, name) if service == "sns" else action
+    return arn if members.RESOURCE.fullmatch(arn) else ""
 
 
 def event_of(action: str, before: Json, after: Json) -> Json:

@@ -1,7 +1,8 @@
 """Lambda's event source mappings: from the members of a request to a `Trigger`, and back.
 
 What refuses raises Lambda's error, as a DynamoDBError. `Trigger.shown` gets the members of
-`_SHOWN`, under Lambda's names, and the Qualifier of the function.
+`_SHOWN`, under Lambda's names, the Qualifier of the function, and the MaximumConcurrency of a
+`Trigger` object.
 """
 
 from __future__ import annotations
@@ -15,7 +16,7 @@ from stator_core.errors import ValidationException
 from stator_core.features.triggers import filters, members
 from stator_core.features.triggers.members import EXISTING_ITEMS, invalid
 from stator_core.features.triggers.progress import DELIVERED, Progress
-from stator_core.features.triggers.trigger import ENDLESS, Json, Settings, Trigger
+from stator_core.features.triggers.trigger import ENDLESS, Json, Settings, Target, Trigger
 from stator_core.model.feeds.stream import horizon_at
 from stator_core.model.tables.arn import ResourceArn, parse_resource_arn, stream_arn
 from stator_core.model.tables.table import Table, TableTrigger
@@ -108,15 +109,46 @@ def check_function(trigger: Trigger, functions: Container[str]) -> None:
 
 
 def check_unique(trigger: Trigger, others: Iterable[Trigger]) -> None:
-    own = trigger.table_id, trigger.feed.stream_label, trigger.function
+    own = trigger.table_id, trigger.feed.stream_label, version_called(trigger)
     for it in others:
-        if it.uuid != trigger.uuid and (it.table_id, it.feed.stream_label, it.function) == own:
+        its = it.table_id, it.feed.stream_label, version_called(it)
+        if it.uuid != trigger.uuid and its == own:
             said = (
                 f'The event source arn (" {source_arn(trigger)} ") and function '
-                f'(" {trigger.function} ") provided mapping already exists. Please update or '
-                f"delete the existing mapping with UUID {it.uuid}"
+                f'(" {qualified_name(trigger)} ") provided mapping already exists. Please update '
+                f"or delete the existing mapping with UUID {it.uuid}"
             )
             raise ServiceError("ResourceConflictException", said, status=409)
+
+
+def qualified_name(trigger: Trigger) -> str:
+    """Its function's name, with the version or alias if the mapping names one."""
+    return ":".join(filter(None, (trigger.function, trigger.shown.get("Qualifier"))))
+
+
+def version_called(trigger: Trigger) -> tuple[str, str]:
+    """Each version and each alias of a function has mappings of its own."""
+    return trigger.function, trigger.shown.get("Qualifier", members.LATEST)
+
+
+def function_arn(trigger: Trigger) -> str:
+    return members.function_arn(source_arn(trigger), qualified_name(trigger))
+
+
+def is_listed_for(trigger: Trigger, function_name: str) -> bool:
+    """A checked FunctionName without a version or alias finds the mappings of all."""
+    name, qualifier = members.function_of(function_name)
+    return version_called(trigger) == (name, qualifier) if qualifier else trigger.function == name
+
+
+def limited(trigger: Trigger, limit: int | None) -> Trigger:
+    return _showing(trigger, {"MaximumConcurrency": limit})
+
+
+def with_limit(trigger: Trigger, target: Target) -> Target:
+    """Its function's target. Nodes that know no limit for the pool keep it each by itself."""
+    limit = trigger.shown.get("MaximumConcurrency")
+    return target if limit is None else replace(target, concurrency=limit, limit=limit)
 
 
 def check_changeable(trigger: Trigger) -> None:
@@ -160,12 +192,11 @@ def last_result(progress: Progress, counts: Mapping[str, int]) -> str:
 def answer(trigger: Trigger, state: str, result: str) -> Json:
     """Lambda's EventSourceMappingConfiguration."""
     settings, shown = trigger.settings, trigger.shown
-    function = ":".join(filter(None, (trigger.function, shown.get("Qualifier"))))
     patterns = [{"Pattern": each} for each in settings.patterns]
     return {
         "UUID": trigger.uuid,
         "EventSourceMappingArn": arn_of(trigger),
-        "FunctionArn": members.function_arn(source_arn(trigger), function),
+        "FunctionArn": function_arn(trigger),
         "DestinationConfig": {"OnFailure": {}},
         **{name: shown[name] for name in _SHOWN if name in shown},
         **{name: getattr(settings, field) for name, field in _SETTINGS.items()},

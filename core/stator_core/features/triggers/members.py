@@ -29,8 +29,10 @@ UPDATE: Final = f"{LAMBDA}:UpdateEventSourceMapping"
 EXISTING_ITEMS: Final = "EXISTING_ITEMS"
 POSITIONS: Final = ("LATEST", "AT_TIMESTAMP", "TRIM_HORIZON")  # Lambda's
 REPORTS_FAILURES: Final = "ReportBatchItemFailures"
+LATEST: Final = "$LATEST"
 
-_NAME: Final = r"([a-zA-Z0-9_.-]{1,170})(?::(\$LATEST|[a-zA-Z0-9_-]{1,128}))?"
+_QUALIFIER: Final = r"\$LATEST|[a-zA-Z0-9_-]{1,128}"
+_NAME: Final = rf"([a-zA-Z0-9_.-]{{1,170}})(?::({_QUALIFIER}))?"
 FUNCTION: Final = re.compile(
     rf"(?:(?:arn:aws[a-z-]*:lambda:[\w.-]*:)?(?:\d{{12}}:)?function:)?{_NAME}", re.ASCII
 )
@@ -40,6 +42,7 @@ RESOURCE: Final = re.compile(
 _ARN_OR_NONE: Final = re.compile(r"(arn:aws[a-z-]*:[a-z0-9.-]+:.*)?")
 _PATTERNS: Final = {
     "FunctionName": FUNCTION,
+    "Qualifier": re.compile(_QUALIFIER),
     "Resource": RESOURCE,
     "KMSKeyArn": _ARN_OR_NONE,
     "Destination": _ARN_OR_NONE,
@@ -95,8 +98,8 @@ OPERATIONS: Final[dict[str, tuple[dict[str, Shape], str]]] = {
     f"{LAMBDA}:TagResource": ({"Resource": STRING, "Tags": STRING_MAP}, "Resource Tags"),
     f"{LAMBDA}:UntagResource": ({"Resource": STRING, "TagKeys": STRING_LIST}, "Resource TagKeys"),
     f"{LAMBDA}:ListFunctions": (_PAGE, ""),
-    f"{LAMBDA}:GetFunction": (_FUNCTION, "FunctionName"),
-    f"{LAMBDA}:GetFunctionConfiguration": (_FUNCTION, "FunctionName"),
+    f"{LAMBDA}:GetFunction": (_FUNCTION | {"Qualifier": STRING}, "FunctionName"),
+    f"{LAMBDA}:GetFunctionConfiguration": (_FUNCTION | {"Qualifier": STRING}, "FunctionName"),
     "StatorListTriggers": ({"TableName": STRING, **_PAGE}, ""),
     "StatorListDeadLetters": (_UUID | _PAGE, "UUID"),
     "StatorRedriveDeadLetters": ({**_UUID, "Marker": STRING, "Continue": BOOLEAN}, "UUID"),
@@ -121,6 +124,11 @@ def function_of(text: str) -> tuple[str, str]:
     match = FUNCTION.fullmatch(text)
     assert match is not None
     return match[1], match[2] or ""
+
+
+def version_of(qualifier: str) -> str:
+    """The version that runs. Stator keeps none, so every alias leads to the latest."""
+    return qualifier if qualifier.isdecimal() else LATEST
 
 
 def resource_of(arn: str) -> tuple[bool, str]:

@@ -1,12 +1,13 @@
 """A trigger as the control role keeps it, and its `Definition` as partitions' leaders get it.
 
 Their JSON is stored and on the wire, as version 1. Golden bytes in
-tests/core/features/triggers/test_trigger.py pin it: add only members that have a default.
+tests/core/features/triggers/test_trigger.py pin it. Release 0.2.0 refuses members that it does not
+know, so later ones are stored in `Trigger.shown`, and are on the wire as `additions_of` gives them.
 """
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field, replace
+from dataclasses import asdict, dataclass, field, replace
 from typing import Any, Final, Literal
 
 from stator_core.model.tables.table import TableTrigger
@@ -15,6 +16,7 @@ ENDLESS: Final = -1
 TRIGGERS_OF_A_TABLE_MAX: Final = 100
 TIMEOUT_SECONDS: Final = 30.0
 CONCURRENCY: Final = 64
+CONCURRENCY_MAX: Final = 1000
 
 Json = dict[str, Any]
 
@@ -62,7 +64,8 @@ class Trigger:
 class Target:
     """Where the requests for a function go. `headers` may be secret.
 
-    `concurrency`: so many requests at once go to the URL from each process.
+    `concurrency`: so many requests at once go to the URL from each process. `limit`: so many calls
+    at once go to it from all processes together.
     """
 
     url: str
@@ -70,11 +73,15 @@ class Target:
     timeout_seconds: float = TIMEOUT_SECONDS
     headers: dict[str, str] = field(default_factory=dict, repr=False)
     concurrency: int = CONCURRENCY
+    limit: int | None = None
 
 
 @dataclass(frozen=True, slots=True)
 class Definition:
-    """`target` None: nothing is bound to the function. `dead_letters`: how their table is."""
+    """`target` None: nothing is bound to the function. `dead_letters`: how their table is.
+
+    `function_arn` is the ARN by which the function is called, with its version or alias.
+    """
 
     uuid: str
     function: str
@@ -82,6 +89,7 @@ class Definition:
     target: Target | None
     is_enabled: bool = True
     dead_letters: Literal["absent", "ready", "full"] = "absent"
+    function_arn: str = ""
 
 
 def trigger_of(stored: Json) -> Trigger:
@@ -89,9 +97,31 @@ def trigger_of(stored: Json) -> Trigger:
     return replace(Trigger(**stored), feed=feed, settings=settings)
 
 
-def definition_of(told: Json) -> Definition:
-    target = told["target"] and Target(**told["target"])
-    return replace(Definition(**told), settings=_settings_of(told["settings"]), target=target)
+def target_json(target: Target) -> Json:
+    """Without its limit."""
+    return {name: each for name, each in asdict(target).items() if name != "limit"}
+
+
+def definition_json(definition: Definition) -> Json:
+    """Without what `additions_of` gives."""
+    members = asdict(definition) | {"target": definition.target and target_json(definition.target)}
+    del members["function_arn"]
+    return members
+
+
+def additions_of(definition: Definition, *, with_limit: bool) -> Json:
+    limit = definition.target.limit if definition.target and with_limit else None
+    return {"function_arn": definition.function_arn, "limit": limit}
+
+
+def definition_of(told: Json, additions: Json | None = None) -> Definition:
+    more = additions or {}
+    return replace(
+        Definition(**told),
+        settings=_settings_of(told["settings"]),
+        target=told["target"] and Target(**told["target"] | {"limit": more.get("limit")}),
+        function_arn=more.get("function_arn", ""),
+    )
 
 
 def _settings_of(stored: Json) -> Settings:

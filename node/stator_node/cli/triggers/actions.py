@@ -69,6 +69,8 @@ def _list(settings: TriggersSettings, call: Call) -> None:
 def _row(trigger: Json) -> list[str]:
     counts = progress.DELIVERED, progress.FILTERED, progress.ERRORS, progress.DEAD_LETTERS
     target = trigger.get("Function") or trigger["KinesisStreamArn"]
+    if "Qualifier" in trigger:
+        target += f":{trigger['Qualifier']}"
     return [
         *map(printable, (trigger["UUID"], trigger["TableName"], target, trigger["State"])),
         f"{trigger['LagSeconds']:,.1f}s",
@@ -79,6 +81,8 @@ def _row(trigger: Json) -> list[str]:
 def _notes(trigger: Json) -> Iterator[str]:
     if "Owner" in trigger:
         yield f"belongs to the Trigger object {trigger['Owner']}"
+    if "MaximumConcurrency" in trigger:
+        yield f"makes at most {_counted(trigger['MaximumConcurrency'], 'call')} at a time"
     if "EndedAt" in trigger:
         yield f"its stream ended at {time_text(trigger['EndedAt'])}"
     if trigger["SendsExistingItems"]:

@@ -89,6 +89,8 @@ class OperationCode(IntEnum):
     CACHE_WATCH = 104  # these two: `cache/messages.py`
     CACHE_TELL = 105
     SEARCH_VECTORS = 112  # its body: `stator_core.requests.vectors.search`
+    TURN_ASK = 116  # these two: `turns/cluster_keeper.py`
+    TURN_TELL = 117
 
 
 NAMES: dict[int, str] = {

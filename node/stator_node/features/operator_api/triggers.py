@@ -14,7 +14,7 @@ from typing import Final
 
 from stator_core.errors import DynamoDBError
 from stator_core.features.triggers import mappings
-from stator_core.features.triggers.trigger import Target, Trigger
+from stator_core.features.triggers.trigger import CONCURRENCY_MAX, Target, Trigger
 from stator_core.model.tables.arn import stream_arn
 from stator_core.model.tables.table import Table
 from stator_node.engine.tables.catalog import Catalog
@@ -29,7 +29,7 @@ from stator_node.features.triggers.wiring import Control
 from stator_node.interfaces import Clock, StorageFailed
 
 REPORTED_SECONDS: Final = 5.0  # after a stream's end, all leaders have told of its last records
-_PUT: Final = {"uid": str, "table": str, "mapping": dict, "target": dict}
+_PUT: Final = {"uid": str, "table": str, "mapping": dict, "target": dict, "limit": int}
 _TARGET: Final = {"url": str, "protocol": str, "timeout_seconds": int, "headers": dict}
 
 
@@ -45,7 +45,9 @@ class OperatorTriggers:
 
     async def put(self, request: OperatorRequest) -> Members:
         """How its mapping fares. Raises Refused."""
-        members = check_members(request.members, _PUT, frozenset(_PUT) - {"target"})
+        members = check_members(request.members, _PUT, frozenset(_PUT) - {"target", "limit"})
+        if not 1 <= members.get("limit", 1) <= CONCURRENCY_MAX:
+            raise malformed(f"limit is from 1 to {CONCURRENCY_MAX}")
         target = _target_of(members["target"]) if "target" in members else None
         try:
             trigger = await self._put(_owner_of(request), members, target)
@@ -81,6 +83,7 @@ class OperatorTriggers:
             new = self._created(owner, members)
         else:
             new = mappings.updated(old, members["mapping"], self._clock.now())
+        new = mappings.limited(new, members.get("limit"))
         if old is None or replace(new, modified=old.modified) != old:
             await self._service.save(new)
         self._streamed(members["table"])  # Without a stream, the last records are still sent.

@@ -40,6 +40,8 @@ AGE_SECONDS_MAX: Final = 3_600.0
 PAUSE_SECONDS_MIN: Final = 1.0
 PAUSE_SECONDS_MAX: Final = 60.0
 SAVED_AT_ONCE: Final = 100
+# Release 0.2.0 refuses a further member of an `Action`, so this is stored in its event.
+CALLED_AS: Final = "statorFunctionArn"
 SENT, FAILED, EXPIRED, DROPPED = OUTCOMES = "sent", "failed", "expired", "dropped"
 
 
@@ -76,6 +78,11 @@ class Queue:
         return min(oldest.values(), key=lambda name: (self.waiting[name].due, name))
 
 
+def _stored_event(action: str, before: Json, after: Json) -> Json:
+    called_as = {CALLED_AS: alarm_events.function_arn(action)}
+    return alarm_events.event_of(action, before, after) | called_as
+
+
 def attach(role: ControlRole, kept: Control, alarms: Alarms) -> None:
     actions = AlarmActions(role, kept)
     alarms.on_transitions = actions.take
@@ -99,7 +106,7 @@ class AlarmActions:
         """Alarms before and after their changes of state. Raises StorageFailed."""
         now = self._role.clock.now()
         actions = (
-            Action(after["AlarmName"], function, now, alarm_events.event_of(arn, before, after))
+            Action(after["AlarmName"], function, now, _stored_event(arn, before, after))
             for before, after in changes
             for arn, function in alarm_events.actions_of(after).items()
             if function in self._functions.of_flags
@@ -169,8 +176,10 @@ class AlarmActions:
         if (target := self._functions.of_flags.get(action.function)) is None:
             return "Nothing is bound to it any more"
         await self._role.leadership.confirm()
-        record = Record(NO_STAMP, "", name, name, orjson.dumps(action.event))
-        definition = Definition(KIND, action.function, Settings(), target)
+        event = dict(action.event)
+        arn = event.pop(CALLED_AS, "")
+        record = Record(NO_STAMP, "", name, name, orjson.dumps(event))
+        definition = Definition(KIND, action.function, Settings(), target, function_arn=arn)
         return (await self._call(definition, Event([record], is_bare=True))).for_log
 
     def _end(self, function: str, names: list[str], outcome: str) -> None:

@@ -93,7 +93,8 @@ class ArchivedTriggers:
             self._destinations.restore(table, Destination(**each))
         for old in map(trigger_of, record["mappings"] if table.stream_view else ()):
             own = (it for it in self._service.triggers.values() if it.table_id == table.table_id)
-            if not any(it.uuid == old.uuid or it.function == old.function for it in own):
+            called = mappings.version_called(old)
+            if not any(it.uuid == old.uuid or mappings.version_called(it) == called for it in own):
                 await self._service.save(mappings.restored(old, table, self._clock.now()))
                 logger.warning("mapping %s of %s is restored, disabled", old.uuid, table.name)
 

@@ -10,12 +10,11 @@ from __future__ import annotations
 import base64
 import logging
 from collections.abc import Callable, Iterator, Mapping
-from dataclasses import asdict
 from typing import Final
 
 import orjson
 
-from stator_core.features.triggers.trigger import Target
+from stator_core.features.triggers.trigger import Target, target_json
 from stator_node.engine.storage.pool_key import PoolKey, PoolKeyRefused
 from stator_node.engine.storage.records import Record, Records
 
@@ -54,7 +53,7 @@ class Functions(Mapping[str, Target]):
         elif target != self._stored.get(name) or not self._is_newest(name):
             sealed = self._pool_key.seal(_purpose(name), orjson.dumps(target.headers))
             self._records.save(
-                {name: asdict(target) | {"headers": base64.b64encode(sealed).decode()}}
+                {name: target_json(target) | {"headers": base64.b64encode(sealed).decode()}}
             )
             self._stored[name] = target
         self.on_changed()

@@ -13,7 +13,7 @@ from xxhash import xxh3_128_hexdigest
 from stator_core.errors import ServiceUnavailable
 from stator_core.exposition import Family
 from stator_core.features.triggers.progress import Progress
-from stator_core.features.triggers.trigger import Definition
+from stator_core.features.triggers.trigger import Definition, additions_of, definition_json
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.cluster.view import ClusterView
@@ -25,6 +25,8 @@ from stator_node.features.triggers.dead_letter_table import DeadLetterTables
 from stator_node.features.triggers.delivery.context import Call, DeliveryContext
 from stator_node.features.triggers.delivery.deliverers import Deliverers
 from stator_node.features.triggers.node_requests import TRIGGERS
+from stator_node.features.triggers.turns.cluster_keeper import TURNS
+from stator_node.features.triggers.turns.taking import Turns
 from stator_node.interfaces import Clock
 from stator_node.pending import wait
 
@@ -59,10 +61,12 @@ class LocalLeaders:
         call: Call,
         dead_letters: DeadLetterTables,
         clock: Clock,
+        turns: Turns,
     ) -> None:
         self._streams = streams
         self._commit = commit
-        self._deliverers = Deliverers(DeliveryContext(call, dead_letters, lambda *_: 0, clock))
+        context = DeliveryContext(call, dead_letters, lambda *_: 0, clock, turns)
+        self._deliverers = Deliverers(context)
         self._watching: ExitStack | None = None
 
     def check_able(self) -> None:
@@ -106,7 +110,8 @@ class ClusterLeaders:
         return bool(leaders) and all(each.table.triggers == table.triggers for each in leaders)
 
     async def tell(self, definitions: Sequence[Definition]) -> Reports:
-        version = xxh3_128_hexdigest(orjson.dumps(definitions))
+        has_turns = self._view.all_know(TURNS)  # Otherwise an older node might be their keeper.
+        version = xxh3_128_hexdigest(orjson.dumps((definitions, has_turns)))
         reports: list[dict[str, Progress]] = []
 
         async def ask(node_id: str, **members: Any) -> bool:
@@ -117,7 +122,13 @@ class ClusterLeaders:
                 return False
             said = orjson.loads(answer.body)
             if said["version"] != version:
-                return not members and await ask(node_id, definitions=definitions)
+                return not members and await ask(
+                    node_id,
+                    definitions=[*map(definition_json, definitions)],
+                    additions={
+                        it.uuid: additions_of(it, with_limit=has_turns) for it in definitions
+                    },
+                )
             reports.append({uuid: Progress(**its) for uuid, its in said["progress"].items()})
             return True
 

@@ -3,6 +3,8 @@
     request   {"version", "definitions"?}   all `Definition`s, where the node has another version
     answer    {"version", "progress"}       with that version: a `Progress` by UUID
 
+With the definitions comes "additions", by UUID: their members that release 0.2.0 does not know.
+
 The definitions are only in memory, since a target's headers may be secret.
 """
 
@@ -26,6 +28,8 @@ from stator_node.engine.transport.server import Request
 from stator_node.features.triggers.dead_letter_table import DeadLetterTables
 from stator_node.features.triggers.delivery.context import Call, DeliveryContext
 from stator_node.features.triggers.delivery.deliverers import Deliverers
+from stator_node.features.triggers.turns import cluster_keeper
+from stator_node.features.triggers.turns.taking import Turns
 from stator_node.interfaces import Caller
 from stator_node.pending import when_cancelled
 
@@ -41,13 +45,16 @@ class TriggerRequests:
     def __init__(self, node: Node, call: Call) -> None:
         self._host, self._calls = node.host, node.partition_calls
         tables = DeadLetterTables(self._execute, self._host.clock)
-        context = DeliveryContext(call, tables, self._cursor_of, self._host.clock)
+        process = f"{node.links.hello.sender_id} {self._host.clock.now()}"
+        turns = Turns(cluster_keeper.ClusterKeeper(self._calls), process)
+        cluster_keeper.serve(node)
+        context = DeliveryContext(call, tables, self._cursor_of, self._host.clock, turns)
         self._deliverers = Deliverers(context)
         self._version = ""
         self._wake_others, self._host.on_feed_changed = self._host.on_feed_changed, self._wake
         node.requests.register({OperationCode.TRIGGERS: self._answer})
         node.requests.reported[TRIGGERS] = lambda: 1
-        node.background.append(when_cancelled(self._deliverers.stop))
+        node.background += when_cancelled(self._deliverers.stop), when_cancelled(turns.stop)
 
     def families(self) -> Iterator[Family]:
         return self._deliverers.families()
@@ -62,7 +69,10 @@ class TriggerRequests:
     def _answer(self, request: Request) -> None:
         told = orjson.loads(request.body)
         if "definitions" in told:
-            self._deliverers.define(map(definition_of, told["definitions"]))
+            more = told.get("additions", {})
+            self._deliverers.define(
+                definition_of(it, more.get(it["uuid"])) for it in told["definitions"]
+            )
             self._version = told["version"]
         is_current = told["version"] == self._version
         answer = {"version": self._version, "progress": is_current and self._deliverers.report()}

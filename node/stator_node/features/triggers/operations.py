@@ -66,7 +66,7 @@ class TriggerOperations:
             for each in self._service.triggers.values()
             if self._is_visible(each, caller)
             and source in (None, mappings.source_arn(each))
-            and (function is None or members.function_of(function)[0] == each.function)
+            and (function is None or mappings.is_listed_for(each, function))
         )
         page, more = _page(found, body)
         return {
@@ -128,17 +128,21 @@ class TriggerOperations:
         return {"Configuration": await self._get_configuration(body, caller), "Code": {}}
 
     async def _get_configuration(self, body: Json, caller: Caller) -> Json:
-        return self._configuration(members.function_of(body["FunctionName"])[0], caller)
+        name, qualifier = members.function_of(body["FunctionName"])
+        if qualifier and body.get("Qualifier", qualifier) != qualifier:
+            raise members.invalid("The Qualifier is not the one that the FunctionName has.")
+        return self._configuration(name, caller, body.get("Qualifier", qualifier))
 
-    def _configuration(self, name: str, caller: Caller) -> Json:
-        arn = members.function_arn(table_arn(caller.region, self._role.caller.account, "*"), name)
+    def _configuration(self, name: str, caller: Caller, qualifier: str = "") -> Json:
+        beside = table_arn(caller.region, self._role.caller.account, "*")
+        arn = members.function_arn(beside, f"{name}:{qualifier}" if qualifier else name)
         if name not in self._functions:
             raise members.not_found(f"Function not found: {arn}")
         return {
             "FunctionName": name,
             "FunctionArn": arn,
             "Timeout": max(1, round(self._functions[name].timeout_seconds)),
-            "Version": "$LATEST",
+            "Version": members.version_of(qualifier),
             "State": "Active",
             "LastUpdateStatus": "Successful",
         }
@@ -155,11 +159,13 @@ class TriggerOperations:
 
     def _described(self, trigger: Trigger) -> Json:
         status = self._service.statuses[trigger.uuid]
-        told = status.progress
+        told, target = status.progress, self._service.definition(trigger).target
         described = {
             "UUID": trigger.uuid,
             "TableName": trigger.table_name,
             "Function" if mappings.is_mapping(trigger) else "KinesisStreamArn": trigger.function,
+            "Qualifier": trigger.shown.get("Qualifier"),
+            "MaximumConcurrency": target and target.limit,
             "Owner": trigger.owner or None,
             "State": self._state(trigger),
             "EndedAt": trigger.ended,

@@ -19,7 +19,7 @@ from typing import Final
 import orjson
 
 from stator_core.errors import DynamoDBError, LimitExceededException
-from stator_core.features.triggers import progress
+from stator_core.features.triggers import mappings, progress
 from stator_core.features.triggers.progress import Progress
 from stator_core.features.triggers.trigger import (
     TRIGGERS_OF_A_TABLE_MAX,
@@ -116,7 +116,13 @@ class TriggerService:
     def definition(self, trigger: Trigger) -> Definition:
         state, target = self._dead_letters.state(trigger.table_name), self._target_of(trigger)
         return Definition(
-            trigger.uuid, trigger.function, trigger.settings, target, trigger.is_enabled, state
+            trigger.uuid,
+            trigger.function,
+            trigger.settings,
+            target and mappings.with_limit(trigger, target),
+            trigger.is_enabled,
+            state,
+            mappings.function_arn(trigger) if "EventSourceArn" in trigger.shown else "",
         )
 
     def table_of(self, trigger: Trigger) -> Table | None:

@@ -17,6 +17,10 @@ from stator_node.features.triggers.functions import Functions
 from stator_node.features.triggers.leaders import ClusterLeaders, Leaders, LocalLeaders
 from stator_node.features.triggers.service import TriggerService
 from stator_node.features.triggers.targets import invoke
+from stator_node.features.triggers.turns.cluster_keeper import TURNS, ClusterKeeper
+from stator_node.features.triggers.turns.control_calls import in_turns
+from stator_node.features.triggers.turns.keeper import MemoryKeeper
+from stator_node.features.triggers.turns.taking import Turns
 from stator_node.pending import as_pending, wait
 from stator_node.roles.archived_records import ArchivedRecords
 from stator_node.roles.control import ControlRole, LocalData
@@ -47,7 +51,11 @@ def control(
     def target_of(trigger: Trigger) -> Target | None:
         return kinesis() if trigger.feed.stream_label is None else bound.get(trigger.function)
 
-    leaders, tables = _by_data(role, call)
+    def are_turns_kept() -> bool:
+        return role.view is None or role.view.all_know(TURNS)
+
+    turns = _turns(role)
+    leaders, tables = _by_data(role, call, turns)
     bound = Functions(records(functions.KIND), role.pool_key)
     keeping = DeadLetterKeeping(
         records(dead_letter_keeping.KIND),
@@ -61,15 +69,24 @@ def control(
     bound.of_flags = {it.name: _at_url(it) for it in role.settings.functions if it.url}
     bound.on_changed = made.news.set
     role.run(made.run)
-    return Control(made, bound, tables, call)
+    role.at_stop(turns.stop)
+    own_call = in_turns(call, turns, are_turns_kept, role.leadership.confirm)
+    return Control(made, bound, tables, own_call)
 
 
 def _at_url(function: FunctionSettings) -> Target:
     url = invoke.url_of(function.url, function.name)
-    return Target(url, "invoke", function.timeout_seconds, concurrency=function.concurrency)
+    return Target(url, "invoke", function.timeout_seconds, {}, function.concurrency, function.limit)
 
 
-def _by_data(role: ControlRole, call: Call) -> tuple[Leaders, DeadLetterTables]:
+def _turns(role: ControlRole) -> Turns:
+    if isinstance(data := role.data, LocalData):
+        return Turns(MemoryKeeper(), "local")
+    process = f"{data.view.links.hello.sender_id} {role.clock.now()}"
+    return Turns(ClusterKeeper(data.partition_calls), process)
+
+
+def _by_data(role: ControlRole, call: Call, turns: Turns) -> tuple[Leaders, DeadLetterTables]:
     data = role.data
     if not isinstance(data, LocalData):
         router = ClusterRouter(data.view, data.partition_calls, {})
@@ -77,7 +94,7 @@ def _by_data(role: ControlRole, call: Call) -> tuple[Leaders, DeadLetterTables]:
         return ClusterLeaders(data.view), DeadLetterTables(execute, role.clock)
     items = ItemOperations(role.catalog.serving, data.replica).by_name()
     tables = DeadLetterTables(lambda operation, body: items[operation](body), role.clock)
-    leaders = LocalLeaders(data.streams, data.commit, call, tables, role.clock)
+    leaders = LocalLeaders(data.streams, data.commit, call, tables, role.clock, turns)
     role.at_stop(leaders.stop)
     role.add_metrics(leaders.families)
     return leaders, tables

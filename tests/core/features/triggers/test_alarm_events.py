@@ -4,7 +4,7 @@ import orjson
 import pytest
 
 from stator_core.features.monitoring.cloudwatch import alarms
-from stator_core.features.triggers.alarm_events import actions_of, event_of
+from stator_core.features.triggers.alarm_events import actions_of, event_of, function_arn
 from support.past_minutes import BEGIN, alarm, stat
 
 ARN = "arn:aws:cloudwatch:eu-west-1:111122223333:alarm:Busy"
@@ -119,3 +119,11 @@ def test_a_function_gets_cloudwatchs_own_event(members):
             },
         },
     }
+
+
+def test_a_function_is_called_by_the_arn_that_the_action_has_or_beside_its_topic():
+    assert function_arn(f"{FUNCTION}:live") == f"{FUNCTION}:live"
+    assert function_arn("arn:aws:sns:eu-west-1:111122223333:f") == (
+        "arn:aws:lambda:eu-west-1:111122223333:function:f"
+    )
+    assert function_arn(f"{FUNCTION}:a\nb") == ""

@@ -1,5 +1,7 @@
 """The stored form of a trigger, and what a table's description says of it."""
 
+from dataclasses import replace
+
 import orjson
 
 from stator_core.features.triggers.trigger import (
@@ -7,6 +9,8 @@ from stator_core.features.triggers.trigger import (
     Settings,
     Target,
     Trigger,
+    additions_of,
+    definition_json,
     definition_of,
     trigger_of,
 )
@@ -48,3 +52,22 @@ def test_a_definition_travels_with_its_headers_and_never_prints_them():
 
     assert definition_of(orjson.loads(orjson.dumps(definition))) == definition
     assert "secret" not in repr(definition)
+
+
+GOLDEN_DEFINITION = (
+    '{"uuid":"u","function":"f","settings":{"batch_size":100,"batching_window_seconds":0,'
+    '"retries":-1,"record_age_seconds":-1,"bisects":false,"tumbling_window_seconds":0,'
+    '"reports_failures":false,"patterns":[],"has_microseconds":false},"target":{"url":"http://f",'
+    '"protocol":"invoke","timeout_seconds":30.0,"headers":{},"concurrency":1},"is_enabled":true,'
+    '"dead_letters":"absent"}'
+)
+
+
+def test_a_definition_is_told_as_release_0_2_0_reads_it_and_the_rest_apart():
+    old = Definition("u", "f", Settings(), Target("http://f", concurrency=1))
+    new = replace(old, target=replace(old.target, limit=1), function_arn="arn")
+    told = orjson.loads(GOLDEN_DEFINITION)
+
+    assert orjson.dumps(definition_json(new)).decode() == GOLDEN_DEFINITION
+    assert definition_of(told) == old
+    assert definition_of(told, additions_of(new, with_limit=True)) == new

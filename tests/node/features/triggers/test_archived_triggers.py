@@ -113,3 +113,17 @@ def test_the_archived_record_is_of_version_1_and_a_later_one_is_passed_over():
         await new.role.stop()
 
     virtual_hosts.run(main())
+
+
+def test_the_mappings_of_two_aliases_both_come_back():
+    async def main():
+        old, new = await Pool().start(), await Pool().start()
+        await old.make_music()
+        uuids = {(await old.map(FunctionName=name))["UUID"] for name in ("f:blue", "f:green")}
+        new.role.archived["triggers"].restore(old.offered()["triggers"])
+        await new.make_music()
+        await new.until(lambda: new.service.triggers.keys() == uuids)
+        await old.role.stop()
+        await new.role.stop()
+
+    virtual_hosts.run(main())

@@ -99,3 +99,24 @@ async def test_the_mapping_of_an_object_is_shown_and_not_changed(music):
     for name in ("UpdateEventSourceMapping", "DeleteEventSourceMapping", "TagResource"):
         with pytest.raises(DynamoDBError, match="Trigger object shop/mail"):
             await music.ask(f"lambda:{name}", **named, Tags={"a": "b"})
+
+
+@in_one_process
+async def test_each_alias_and_version_has_a_mapping_of_its_own(music):
+    async def listed(name):
+        found = await music.ask("lambda:ListEventSourceMappings", FunctionName=name)
+        return sorted(it["FunctionArn"].split(":", 6)[6] for it in found["EventSourceMappings"])
+
+    for name in ("f", "f:live", "f:7"):
+        made = await music.map(FunctionName=name)
+    assert music.service.definition(music.trigger).function_arn == made["FunctionArn"]
+    assert (await listed("f:live"), await listed("f:other")) == (["f:live"], [])
+    assert (await listed("f:$LATEST"), await listed("f")) == (["f"], ["f", "f:7", "f:live"])
+    for name in ("f:live", "f:$LATEST"):
+        with pytest.raises(DynamoDBError, match="mapping already exists"):
+            await music.map(FunctionName=name)
+    with pytest.raises(DynamoDBError, match='" f:live "'):
+        await music.ask("lambda:UpdateEventSourceMapping", UUID=made["UUID"], FunctionName="f:live")
+
+    shown = await music.ask("lambda:GetFunctionConfiguration", FunctionName="f", Qualifier="7")
+    assert shown["FunctionArn"].endswith(":function:f:7") and shown["Version"] == "7"

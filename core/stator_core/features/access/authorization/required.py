@@ -103,6 +103,7 @@ class TableLookup:
     signed: str
     has_regions: bool = False
     is_remote: bool = False
+    is_strict: bool = False
 
     @cached_property
     def plans(self) -> Plans:
@@ -123,6 +124,10 @@ class TableLookup:
         if table is not None:
             need.table, need.tags, need.policy = table, table.tags, table.policy_text(None)
         return need
+
+    def for_tags(self, *needs: Permission) -> list[Permission]:
+        """TagResource for the tags of a new resource. AWS wants an Allow, as `--strict` does."""
+        return [*needs] if self.is_strict else implied(*needs)
 
     def on_stream(self, action: str, arn: str, keys: Keys | None = None) -> Permission:
         """`arn` is a stream's. Conditions see no tags of it."""

@@ -17,7 +17,6 @@ from stator_core.features.access.authorization.required import (
     Permission,
     Reader,
     TableLookup,
-    implied,
     request_tags,
 )
 from stator_core.features.capacity.scaling import members as scaling
@@ -54,7 +53,7 @@ def _monitoring(operation: str, body: Body, table_lookup: TableLookup) -> list[P
         ),
         *(Permission(action, f"{head}insight-rule/{each}", keys) for each in rules),
     ]
-    return _with_tagging(needs, "cloudwatch", known) or [Permission(action, "*")]
+    return _with_tagging(needs, "cloudwatch", known, table_lookup) or [Permission(action, "*")]
 
 
 def _scaling(operation: str, body: Body, table_lookup: TableLookup) -> list[Permission]:
@@ -75,7 +74,7 @@ def _scaling(operation: str, body: Body, table_lookup: TableLookup) -> list[Perm
     key = scaling.key_of(body)
     on_target = table_lookup.looked_up(Permission(action, new, keys), TARGET, key.text)
     shared = table_lookup.on_peers("UpdateTable", key.table) if key.direction == "write" else []
-    needs = _with_tagging([on_target], SCALING, known)
+    needs = _with_tagging([on_target], SCALING, known, table_lookup)
     return [*needs, table_lookup.on_table("UpdateTable", key.table), *shared]
 
 
@@ -105,10 +104,12 @@ def _tag_keys(known: Body) -> Keys:
     return request_tags(tuple(tags.items()))
 
 
-def _with_tagging(needs: list[Permission], service: str, known: Body) -> list[Permission]:
+def _with_tagging(
+    needs: list[Permission], service: str, known: Body, table_lookup: TableLookup
+) -> list[Permission]:
     """Tags that come with a new resource are tags like any."""
     tagging = (need.of_action(f"{service}:TagResource") for need in needs)
-    return needs + implied(*tagging) if known.get("Tags") else needs
+    return needs + table_lookup.for_tags(*tagging) if known.get("Tags") else needs
 
 
 READERS: Final[dict[str, Reader]] = {

@@ -21,7 +21,6 @@ from stator_core.features.access.authorization.required import (
     Permission,
     Reader,
     TableLookup,
-    implied,
     request_tags,
 )
 from stator_core.features.access.authorization.tables import on_named_or_each
@@ -43,7 +42,7 @@ def _create(operation: str, body: Body, table_lookup: TableLookup) -> list[Permi
     if asked.get("StartingPosition") == members.EXISTING_ITEMS:
         needs += _scan(source.table_name, table_lookup)
     tagging = Permission(f"{LAMBDA}:TagResource", members.mapping_arn(table, "*"), keys)
-    return needs + implied(tagging) if asked.get("Tags") else needs
+    return needs + table_lookup.for_tags(tagging) if asked.get("Tags") else needs
 
 
 def _on_mapping(operation: str, body: Body, table_lookup: TableLookup) -> list[Permission]:

@@ -52,8 +52,8 @@ ROUTES: Final = (
     Route("TagResource", b"POST", _TAGS, 204),
     Route("UntagResource", b"DELETE", _TAGS, 204, "tagKeys"),
     Route("ListFunctions", b"GET", _FUNCTIONS, query="Marker MaxItems"),
-    Route("GetFunction", b"GET", _FUNCTION),
-    Route("GetFunctionConfiguration", b"GET", _FUNCTION + "/configuration"),
+    Route("GetFunction", b"GET", _FUNCTION, query="Qualifier"),
+    Route("GetFunctionConfiguration", b"GET", _FUNCTION + "/configuration", query="Qualifier"),
 )
 
 

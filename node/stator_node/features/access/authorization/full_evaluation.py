@@ -266,8 +266,16 @@ class FullEvaluation:
         others, where = self._place.others, (self._place.account, region, signed)
         if others is not None and region in others:
             find = partial(self._replica, region)
-            return TableLookup(find, tuple, *where, has_regions=True, is_remote=True)
-        return TableLookup(self._table, lambda: self._known.tables, *where, others is not None)
+            return TableLookup(
+                find,
+                tuple,
+                *where,
+                has_regions=True,
+                is_remote=True,
+                is_strict=self._place.is_strict,
+            )
+        found = self._table, lambda: self._known.tables
+        return TableLookup(*found, *where, others is not None, is_strict=self._place.is_strict)
 
     def _table(self, name: str) -> Table | None:
         table = self._known.tables.get(name)

@@ -12,6 +12,7 @@ from stator_core.features.triggers.outcomes import Outcome
 from stator_core.features.triggers.trigger import Definition
 from stator_core.model.tables.table import Table
 from stator_node.features.triggers.dead_letter_table import DeadLetterTables
+from stator_node.features.triggers.turns.taking import Turns
 from stator_node.interfaces import Clock
 
 Confirm = Callable[[], Awaitable[None]]
@@ -49,4 +50,5 @@ class DeliveryContext:
     dead_letters: DeadLetterTables
     cursor_of: CursorOf
     clock: Clock
+    turns: Turns
     definitions: dict[str, Definition] | None = None

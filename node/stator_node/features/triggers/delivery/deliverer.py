@@ -250,10 +250,14 @@ class Deliverer:
             await self._pause(attempts.pause)
 
     async def _call(self, definition: Definition, records: Sequence[Record]) -> Outcome:
-        await self._confirm()
-        calls, clock = self._calls, self._context.clock
-        self._called_at = asyncio.get_running_loop().time()
-        outcome = await self._context.call(definition, Event(records, self._window), self._confirm)
+        calls, clock, event = self._calls, self._context.clock, Event(records, self._window)
+        assert definition.target is not None
+        async with self._context.turns.turn(definition.target, self._wait_for_turn):
+            await self._confirm()
+            if definition.target.limit is not None and self.redefined.is_set():
+                raise Outdated  # It has changed, or was disabled, at the end of the wait.
+            self._called_at = asyncio.get_running_loop().time()
+            outcome = await self._context.call(definition, event, self._confirm)
         calls.called_at = clock.now()
         calls.counts[DELIVERED] += outcome.delivered
         calls.counts[SKIPPED] += outcome.skipped
@@ -266,6 +270,14 @@ class Deliverer:
             calls.counts[ERRORS] += 1
             self._complain(outcome.problem, outcome.for_log)
         return outcome
+
+    async def _wait_for_turn(self, problem: str | None) -> None:
+        """Raises Outdated, NotLeading."""
+        if not self.is_current():
+            raise NotLeading
+        if problem is not None:
+            self._complain(problem)
+        await self._pause(0)
 
     async def _confirm(self) -> None:
         await self.source.confirm()

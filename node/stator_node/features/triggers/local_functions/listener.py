@@ -60,7 +60,8 @@ class Listener:
             raise CannotStart(f"cannot listen on {where}: {error}") from error
         url = f"http://{HOST}:{self._server.addresses[0][1]}{self._path}"
         seconds = 2 * function.timeout_seconds + LOAD_SECONDS + SPARE_SECONDS
-        return Target(url, "invoke", seconds, {SECRET_HEADER: self._secret}, function.concurrency)
+        headers = {SECRET_HEADER: self._secret}
+        return Target(url, "invoke", seconds, headers, function.concurrency, function.limit)
 
     async def close(self) -> None:
         await self._runner.close()

@@ -15,7 +15,7 @@ from stator_core.features.triggers.trigger import Definition, Settings, Target
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.features.triggers.delivery.context import Confirm
 from stator_node.features.triggers.targets import cloudevents, invoke, kinesis
-from stator_node.features.triggers.targets.posts import Answer, NoAnswer, Post
+from stator_node.features.triggers.targets.posts import ARN_HEADER, Answer, NoAnswer, Post
 
 if TYPE_CHECKING:
     from stator_node.features.triggers.targets.connections import Connections
@@ -39,11 +39,14 @@ class TargetCalls:
     async def call(
         self, definition: Definition, event: Event, confirm: Confirm | None = None
     ) -> Outcome:
-        target, post = definition.target, partial(self.post, confirm=confirm)
+        target = definition.target
+        post: Post = partial(self.post, confirm=confirm)
         assert target is not None
         try:
             if target.protocol == "kinesis":
                 return _without_secrets(await kinesis.send(post, definition, event), target)
+            if definition.function_arn:
+                post = partial(_with_arn, post, definition.function_arn)
             sent = PROTOCOLS[target.protocol](post, target, definition.settings, event)
             return _without_secrets(await sent, target)
         except NoAnswer as error:
@@ -73,6 +76,12 @@ class TargetCalls:
         connections, self._connections, self._is_closed = self._connections, None, True
         if connections is not None:
             await connections.close()
+
+
+async def _with_arn(
+    post: Post, arn: str, target: Target, body: bytes, headers: Mapping[str, str]
+) -> Answer:
+    return await post(target, body, {**headers, ARN_HEADER: arn})
 
 
 def _without_secrets(outcome: Outcome, target: Target) -> Outcome:

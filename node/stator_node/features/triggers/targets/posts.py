@@ -15,6 +15,7 @@ ANSWER_BYTES_MAX: Final = 6_291_556  # Lambda's
 AWAY_STATUSES: Final = (429, 503)
 DENIED_STATUSES: Final = (401, 403)
 ERROR_HEADER: Final = "X-Amz-Function-Error"
+ARN_HEADER: Final = "X-Stator-Function-Arn"  # in a request: the ARN by which it is called
 LOCAL_HEADER: Final = "X-Stator-Local-Function"  # in each answer of a function of `stator local`
 
 

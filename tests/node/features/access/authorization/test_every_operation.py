@@ -8,7 +8,7 @@ import re
 
 import pytest
 
-from support.access_policies import deny, document
+from support.access_policies import allow, deny, document
 from support.blackbox import wait_for
 from support.every_request import OPERATIONS, request_for, values_for
 from support.two_regions import ANN, HERE, THERE, arn_of, endpoint, is_denied, two_regions
@@ -206,8 +206,18 @@ def test_a_restore_from_another_region_is_stopped_by_a_deny_of_its_source(region
     assert served(here.ann[HERE], RESTORES, arn_of(THERE, NAME), here.known[THERE]) == {}
 
 
+def check_that_tags_need_an_allow(strict):
+    register = "application-autoscaling:RegisterScalableTarget"
+    target = {"ServiceNamespace": "dynamodb", "ResourceId": f"table/{NAME}", "Tags": {"a": "b"}}
+    target["ScalableDimension"] = "dynamodb:table:ReadCapacityUnits"
+    for action, is_enough in ((register, False), ("application-autoscaling:*", True)):
+        strict.grant_only(allow("dynamodb:*"), allow(action))
+        assert is_denied(strict.ann[THERE](register, **target)) != is_enough
+
+
 def test_with_strict_no_arn_reaches_the_table_of_another_region(tmp_path):
     with endpoint(tmp_path, "--strict", "--table-delay-seconds=0") as strict:
+        check_that_tags_need_an_allow(strict)
         strict.admin[THERE].create(NAME)
         arn, admin = arn_of(HERE, NAME), strict.admin[HERE]
         own = [each for each in UNDER_ITS_POLICY if each.startswith("Stator")]
