@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import math
+import os
 import re
 from typing import Final
 from urllib.parse import urlsplit
@@ -28,7 +29,9 @@ _NAME: Final = re.compile(r"[\w-]{1,64}", re.ASCII)
 
 def add(parser: argparse.ArgumentParser, *, is_local: bool) -> None:
     """Only `stator local` runs handlers."""
-    local = ", a Python MODULE.HANDLER, or runtime:PORT for Lambda's Runtime API" * is_local
+    local = (
+        ", a Python [FOLDER:]MODULE.HANDLER, or runtime:PORT for Lambda's Runtime API" * is_local
+    )
     processes = f"; processes of a handler ({PROCESSES})" * is_local
     flags = group(parser, topics.TRIGGERS)
     flags.add_argument(
@@ -99,13 +102,16 @@ def _function(name: str, target: str, parsed: argparse.Namespace) -> FunctionSet
         return FunctionSettings(
             name, timeout, concurrency or CONCURRENCY, runtime_port=port, limit=limit
         )
+    folder, _, target = target.rpartition(":")
     handler = target.removeprefix("./").replace("/", ".")
     if not _HANDLER.fullmatch(handler):
         raise ValueError(f"give MODULE.HANDLER below the current folder, runtime:PORT or {_URL}")
     if re.search(r"\.py(?:\.\w+)?$", target):
         raise ValueError("give MODULE.HANDLER without .py, such as app.handler for app.py")
+    if folder and not os.path.isdir(folder):
+        raise ValueError(f"in FOLDER:MODULE.HANDLER, the folder must exist. A URL is {_URL}")
     # All calls of a handler meet in one process, so its concurrency is that limit already.
-    return FunctionSettings(name, timeout, concurrency or PROCESSES, handler=handler)
+    return FunctionSettings(name, timeout, concurrency or PROCESSES, handler=handler, folder=folder)
 
 
 def _is_url(text: str) -> bool:

@@ -46,6 +46,7 @@ class FunctionSettings:
     handler: str = ""  # MODULE.FUNCTION
     runtime_port: int = 0
     limit: int | None = None  # of calls at once from all processes together
+    folder: str = ""  # the root of a handler's code; empty: the current folder
 
 
 @dataclass(frozen=True, slots=True)

@@ -59,6 +59,7 @@ def test_a_supervisor_runs_no_code(target: str, capsys: pytest.CaptureFixture[st
         (["--function", "a=app"], "MODULE.HANDLER"),
         (["--function", "a=app:run"], "MODULE.HANDLER"),
         (["--function", "a=../app.run"], "below the current folder"),
+        (["--function", "a=me:hush@absent:app.run"], "the folder must exist"),
         (["--function", "a=app.py"], "without .py"),
         (["--function", "a=app.py.run"], "without .py"),
         (["--function", "a=runtime:0"], "from 1 to 65535"),
@@ -86,4 +87,10 @@ def test_a_limit_for_all_processes_bounds_the_concurrency_of_each() -> None:
     assert functions("local", *flags) == (
         FunctionSettings("a", 30, 2, "http://h:1", limit=2),
         FunctionSettings("b", 30, 2, handler="app.run"),
+    )
+
+
+def test_a_folder_before_a_handler_is_the_root_of_its_code(tmp_path) -> None:
+    assert functions("local", f"--function=a={tmp_path}:src/app.run") == (
+        FunctionSettings("a", 30, 4, handler="src.app.run", folder=str(tmp_path)),
     )

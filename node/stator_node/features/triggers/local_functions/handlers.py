@@ -2,6 +2,7 @@
 
 They are started as needed, and kept. One is killed, with all that it has started, when its call
 passes the deadline or nobody waits for it any more: it must not run beside the call's repetition.
+A process serves one Region and one version, since a handler reads them while it is imported.
 """
 
 from __future__ import annotations
@@ -20,6 +21,8 @@ from typing import Final
 
 import orjson
 
+from stator_core.features.triggers import members
+from stator_core.model.tables.arn import region_of
 from stator_node.features.triggers.local_functions import child, invocations
 from stator_node.features.triggers.local_functions.invocations import NotRun, Result
 from stator_node.features.triggers.targets.posts import ANSWER_BYTES_MAX
@@ -36,7 +39,7 @@ STOPPING: Final = "The server is stopping"
 
 
 class Missing(NotRun):
-    """A module, or the handler."""
+    """The module or the function that the flag names."""
 
 
 class Process:
@@ -117,21 +120,25 @@ class Handlers:
         self._started = asyncio.Event()
         self._turns = asyncio.Semaphore(function.concurrency)
         self._all: set[Process] = set()
-        self._idle: list[Process] = []
+        self._idle: dict[Process, dict[str, str]] = {}  # with the `_variables_of` its calls
         self._is_closed = False
 
     async def start(self, environment: Mapping[str, str]) -> None:
-        """Load it once. Other failures than something missing may pass. Raises CannotStart."""
+        """Load it once. Only a wrong flag ends the server: an edit mends other failures.
+
+        Raises CannotStart.
+        """
         self._environment = environment
         try:
-            self._idle.append(await self._load())
+            self._idle[await self._load(self._arn)] = _variables_of(self._arn)
         except Missing as error:
             raise CannotStart(f"--function {self._function.name}: {error}") from None
         except NotRun as error:
             logger.warning("function %s: %s", self._function.name, error)
         self._started.set()
 
-    async def invoke(self, event: bytes) -> Result:
+    async def invoke(self, event: bytes, arn: str) -> Result:
+        arn = arn or self._arn
         try:
             async with asyncio.timeout(self._function.timeout_seconds):
                 await self._started.wait()
@@ -139,10 +146,10 @@ class Handlers:
         except TimeoutError:
             raise NotRun("No process of the function is free (--function-concurrency)") from None
         try:
-            while self._idle:
-                if (result := await self._run(self._idle.pop(), event)) is not None:
+            while (process := self._take_idle(arn)) is not None:
+                if (result := await self._run(process, event, arn)) is not None:
                     return result
-            if (result := await self._run(await self._load(), event)) is None:
+            if (result := await self._run(await self._load(arn), event, arn)) is None:
                 raise NotRun("The handler's files changed while it was loaded")
             return result
         finally:
@@ -156,10 +163,24 @@ class Handlers:
         if ending:
             await asyncio.wait(ending, timeout=2 * END_SECONDS)
 
-    async def _run(self, process: Process, event: bytes) -> Result | None:
+    def _take_idle(self, arn: str) -> Process | None:
+        """None: start one. An idle one of another Region or version makes room for it."""
+        wanted = _variables_of(arn)
+        process = next((it for it, its in reversed(self._idle.items()) if its == wanted), None)
+        if process is not None:
+            del self._idle[process]
+        elif self._idle and len(self._all) >= self._function.concurrency:
+            oldest = next(iter(self._idle))
+            del self._idle[oldest]
+            oldest.close()
+        return process
+
+    async def _run(self, process: Process, event: bytes, arn: str) -> Result | None:
         """None: the process has not taken the event, and is gone."""
         seconds, kind = self._function.timeout_seconds, None
-        context = orjson.dumps([str(uuid.uuid4()), self._arn, time.time() + seconds])
+        context = orjson.dumps(
+            [invocations.trace_id(), str(uuid.uuid4()), arn, time.time() + seconds]
+        )
         try:
             if not process.is_running:
                 return None
@@ -169,7 +190,7 @@ class Handlers:
             return invocations.timed_out(seconds)
         finally:
             if kind in (child.RESULT, child.ERROR):
-                self._idle.append(process)
+                self._idle[process] = _variables_of(arn)
             else:
                 process.close()
         if kind is None and self._is_closed:
@@ -183,9 +204,9 @@ class Handlers:
             return None
         return Result(body, kind == child.ERROR)
 
-    async def _load(self) -> Process:
+    async def _load(self, arn: str) -> Process:
         """Raises NotRun."""
-        process, kind, handler = await self._spawn(), None, self._function.handler
+        process, kind, handler = await self._spawn(arn), None, self._function.handler
         try:
             async with asyncio.timeout(LOAD_SECONDS):
                 kind, why = await process.ask()
@@ -201,7 +222,7 @@ class Handlers:
             raise NotRun(f"{handler} cannot be loaded: {ended}{why.decode()}")
         return process
 
-    async def _spawn(self) -> Process:
+    async def _spawn(self, arn: str) -> Process:
         """Raises NotRun."""
         if self._is_closed:
             raise NotRun(STOPPING)
@@ -217,7 +238,8 @@ class Handlers:
                     stdout=asyncio.subprocess.PIPE,
                     stderr=asyncio.subprocess.STDOUT,
                     pass_fds=[theirs.fileno()],
-                    env=self._environment,
+                    env={**self._environment, **_variables_of(arn)},
+                    cwd=self._function.folder or None,
                     start_new_session=True,
                 )
             except OSError as error:
@@ -227,3 +249,13 @@ class Handlers:
         self._all.add(process)
         process.ended.add_done_callback(lambda _: self._all.discard(process))
         return process
+
+
+def _variables_of(arn: str) -> dict[str, str]:
+    """The part of a process' environment that follows from the ARN by which it is called."""
+    region, qualifier = region_of(arn), "".join(arn.split(":")[7:])
+    return {
+        "AWS_REGION": region,
+        "AWS_DEFAULT_REGION": region,
+        "AWS_LAMBDA_FUNCTION_VERSION": members.version_of(qualifier),
+    }

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import secrets
+import time
 from typing import NamedTuple, Protocol
 
 import orjson
@@ -19,10 +21,19 @@ class NotRun(Exception):
 
 
 class Runner(Protocol):
-    async def invoke(self, event: bytes) -> Result:
-        """It ends in bounded time. Raises NotRun."""
+    async def invoke(self, event: bytes, arn: str) -> Result:
+        """Call it by this ARN; empty: by the server's own. It ends in bounded time.
+
+        Raises NotRun.
+        """
 
     async def close(self) -> None: ...
+
+
+def trace_id() -> str:
+    """X-Ray's, of a call that is not sampled. Its SDKs expect one in each call."""
+    root = f"1-{int(time.time()):08x}-{secrets.token_hex(12)}"
+    return f"Root={root};Parent={secrets.token_hex(8)};Sampled=0"
 
 
 def error(kind: str, message: str) -> Result:

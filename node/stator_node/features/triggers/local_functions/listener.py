@@ -18,7 +18,12 @@ from stator_core.features.triggers.trigger import Target
 from stator_node.features.triggers.local_functions.handlers import LOAD_SECONDS
 from stator_node.features.triggers.local_functions.invocations import NotRun, Runner
 from stator_node.features.triggers.targets import invoke
-from stator_node.features.triggers.targets.posts import ANSWER_BYTES_MAX, ERROR_HEADER, LOCAL_HEADER
+from stator_node.features.triggers.targets.posts import (
+    ANSWER_BYTES_MAX,
+    ARN_HEADER,
+    ERROR_HEADER,
+    LOCAL_HEADER,
+)
 from stator_node.roles.role import CannotStart
 from stator_node.roles.settings import FunctionSettings
 
@@ -71,9 +76,9 @@ class Listener:
         given = request.headers.get(SECRET_HEADER, "").encode(errors="replace")
         if not hmac.compare_digest(given, self._secret.encode()):
             return web.json_response({"message": "Only triggers call this function"}, status=403)
-        headers = {LOCAL_HEADER: self._function.name}
+        arn, headers = request.headers.get(ARN_HEADER, ""), {LOCAL_HEADER: self._function.name}
         try:
-            result = await self._runner.invoke(await request.read())
+            result = await self._runner.invoke(await request.read(), arn)
         except NotRun as error:
             return web.json_response({"message": str(error)}, status=503, headers=headers)
         if result.is_error:

@@ -39,13 +39,14 @@ class Runtimes:
             web.post(f"{PREFIX}/init/error", self._init_error),
         ]
 
-    async def invoke(self, event: bytes) -> Result:
+    async def invoke(self, event: bytes, arn: str) -> Result:
         asking, seconds = await self._free_runtime(), self._function.timeout_seconds
         request_id = str(uuid.uuid4())
         headers = {
             "Lambda-Runtime-Aws-Request-Id": request_id,
             "Lambda-Runtime-Deadline-Ms": str(int(1000 * (time.time() + seconds))),
-            "Lambda-Runtime-Invoked-Function-Arn": self._arn,
+            "Lambda-Runtime-Invoked-Function-Arn": arn or self._arn,
+            "Lambda-Runtime-Trace-Id": invocations.trace_id(),
         }
         asking.set_result(
             web.Response(body=event, headers=headers, content_type="application/json")

@@ -212,7 +212,8 @@ def check_that_tags_need_an_allow(strict):
     target["ScalableDimension"] = "dynamodb:table:ReadCapacityUnits"
     for action, is_enough in ((register, False), ("application-autoscaling:*", True)):
         strict.grant_only(allow("dynamodb:*"), allow(action))
-        assert is_denied(strict.ann[THERE](register, **target)) != is_enough
+        answer = strict.ann[THERE](register, **target)
+        assert ("AccessDenied" in answer.get("Error", "")) != is_enough
 
 
 def test_with_strict_no_arn_reaches_the_table_of_another_region(tmp_path):

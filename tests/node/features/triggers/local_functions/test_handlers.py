@@ -14,6 +14,10 @@ from pathlib import Path
 import pytest
 import uvloop
 
+from stator_core.features.triggers.batches import Event
+from stator_core.features.triggers.outcomes import Outcome
+from stator_core.features.triggers.records import Record
+from stator_core.features.triggers.trigger import Definition, Settings
 from stator_node.features.triggers.local_functions.handlers import Handlers
 from stator_node.features.triggers.local_functions.listener import Listener
 from stator_node.features.triggers.local_functions.serving import environment_of, of_lambda
@@ -88,7 +92,8 @@ def test_a_handler_gets_a_context_and_prints_into_the_log(caplog: pytest.LogCapt
 def test_each_failure_of_a_handler_uses_a_retry_and_the_next_call_is_served() -> None:
     failures = {
         "1 / 0": "ZeroDivisionError: division by zero",
-        "{1}": "TypeError: The handler has returned a set, which is no JSON",
+        "{1}": "Runtime.MarshalError: Unable to marshal response: "
+        "Object of type set is not JSON serializable",
         "'x' * 7_000_000": "Function.ResponseSizeTooLarge: The answer has over 6291556 bytes",
         "sys.exit(3)": "Runtime.ExitError: The process ended with exit status 3",
         "os.kill(os.getpid(), 9)": "Runtime.ExitError: The process ended with signal 9",
@@ -156,18 +161,43 @@ def test_changed_files_are_loaded_again_and_a_broken_one_uses_no_retry(app: Path
     [
         ("src.nothing.handler", "there is no src/nothing.py in /"),
         ("app.other", "app.py has no function other"),
-        ("needy.handler", "needy imports absent, which .*python.* lacks"),
     ],
 )
-def test_what_is_missing_is_said_at_the_start(handler: str, said: str, app: Path) -> None:
+def test_what_is_missing_is_said_at_the_start(handler: str, said: str) -> None:
     async def run() -> None:
         async with running(handler):
             pass
 
-    app.with_name("needy.py").write_text("import absent")
-
     with pytest.raises(CannotStart, match=f"--function f: .*{said}"):
         uvloop.run(run())
+
+
+def test_a_missing_import_ends_no_server_and_uses_no_retry(app: Path) -> None:
+    async def run() -> None:
+        async with running() as call:
+            outcome = await call("1")
+            assert outcome.is_away and "app imports absent, which" in str(outcome.for_log)
+            app.with_name("absent.py").touch()
+            assert (await call("1")).state == 1
+
+    app.write_text(f"import absent\n{APP}")
+    uvloop.run(run())
+
+
+def test_a_call_brings_its_arn_and_bytes_or_an_errors_members_are_an_answer() -> None:
+    async def run() -> None:
+        async with running("plain.handler") as call:
+            for number in range(2):
+                record = Record(1, "s", "1", "id", b"%d" % number)
+                called = Definition("u", "f", Settings(), call.target, function_arn=f"{ARN}:live")
+                assert await call.calls.call(called, Event([record])) == Outcome(1)
+
+    Path("plain.py").write_text(
+        "def handler(event, context):\n"
+        "    assert context.invoked_function_arn.endswith(':live')\n"
+        "    return [b'done', {'errorMessage': 'none'}][event['Records'][0]]"
+    )
+    uvloop.run(run())
 
 
 def test_a_module_that_exits_is_tried_again_at_each_call(app: Path) -> None:
