@@ -21,8 +21,6 @@ from stator_core.errors import (
     TransactionCanceledException,
     UnrecognizedClientException,
 )
-from stator_core.features.access.authorization.operations import READERS
-from stator_core.features.access.authorization.required import TableLookup
 from stator_core.services import ServiceError
 from support import blackbox, kinesis_destination, virtual_time, web_identity
 from support.access_policies import deny, document
@@ -33,6 +31,7 @@ from support.past_minutes import alarm
 from support.scaling import WRITES, minutes, music
 from support.service_clients import client_of
 from support.session_gateway import Gateway, key_of
+from support.tagged_requests import needs_allow_of_tags
 from support.transaction_bodies import ABSENT, ALL_OLD
 from support.transferring import in_a_harbour
 from support.triggering import in_one_process, poisoned
@@ -306,23 +305,8 @@ def test_a_policy_whose_condition_cannot_hold_is_refused(client: Any, create_tab
         create_table(ResourcePolicy=document(deny(Principal="*", Condition=never)))
 
 
-@pytest.mark.parametrize("is_strict", [False, True])
-def test_tags_of_a_new_target_need_no_allow(is_strict: bool) -> None:
-    lookup = TableLookup(
-        {}.get, list, "111122223333", "us-east-1", "us-east-1", is_strict=is_strict
-    )
-    target = {"ServiceNamespace": "dynamodb", "ResourceId": "table/Music", "Tags": {"a": "b"}}
-    target["ScalableDimension"] = "dynamodb:table:ReadCapacityUnits"
-    stream = f"{lookup.arn('Music')}/stream/2027-01-15T08:00:00.000"
-    mapping = {"FunctionName": "f", "EventSourceArn": stream, "Tags": {"a": "b"}}
-
-    for operation, body in {
-        "application-autoscaling:RegisterScalableTarget": target,
-        "monitoring:PutMetricAlarm": alarm("Drill", Tags=[{"Key": "a", "Value": "b"}]),
-        "lambda:CreateEventSourceMapping": mapping,
-    }.items():
-        [need] = [it for it in READERS[operation](body, lookup) if "TagResource" in it.action]
-        assert need.is_implied != is_strict
+def test_tags_of_a_new_target_need_no_allow() -> None:
+    assert [needs_allow_of_tags(is_strict=it) for it in (False, True)] == [{False}, {True}]
 
 
 def test_iam_has_no_instance_profiles(url: str) -> None:

@@ -253,7 +253,10 @@ def _call(handler: Handler, event: bytes, context: LambdaContext) -> tuple[int, 
     try:
         result = handler(json.loads(event), context)
     except Exception as error:  # noqa: BLE001 - it is the user's code
-        trace = traceback.format_tb(error.__traceback__)[1:]
+        frames = traceback.extract_tb(error.__traceback__)[1:]
+        trace = traceback.format_list(
+            [(it.filename, it.lineno or 0, it.name, it.line) for it in frames]
+        )
         _print(error)
         return _error(type(error).__name__, str(error), request_id, trace)
     try:

@@ -60,7 +60,7 @@ SAME = (
 LOGS = (
     "logging.getLogger('a').info('logged %s', 1, extra={'order': 7})",
     "logging.debug('logged not')",
-    "logging.error('logged', exc_info=KeyError('k'))",
+    "logging.error('logged', exc_info=KeyError('k')) or print()",
     "logging.root.handlers[0].setFormatter(logging.Formatter('%(aws_request_id)s %(msg)s\\n'))",
     "logging.warning('logged in my format')",
     "context.log('logged ') or context.log('last\\n')",
