@@ -9,15 +9,14 @@ import re
 from contextlib import closing
 
 from stator_core.model.values.item import validate_item
-from stator_node.item_files.schemas import Key, Schema
-from support import sample_values
+from support import item_files, sample_values
 from support.access_policies import document
 from support.console_visitor import Shown, Visitor
 from support.service_clients import client_of
 
 HOSTILE = "<img src=x onerror=alert(1)>'\"&amp; $(id) `id` {{7*7}}"
 DIGITS = "1234567890123456789012345678901234567.8"
-SCHEMA = Schema("Things", {"": (Key("pk", "S", False),)})
+SCHEMA = item_files.SCHEMA
 AWKWARD = {
     "pk": {"S": HOSTILE},
     HOSTILE: {"S": "\r\n a\rb\n\x00\u2028</textarea>"},

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import itertools
 import re
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from typing import Final, NamedTuple
 
@@ -34,11 +34,7 @@ class Header(NamedTuple):
 def find_header(head: str, keys: Sequence[str], given: str | None) -> Header:
     """`head` is the file's beginning, and `given` the request's Delimiter."""
     desired = {key.strip(BLANK) for key in keys}
-    readings = [
-        (delimiter, _first_rows(head, Records(delimiter, is_spaced)))
-        for delimiter in dict.fromkeys((given or "") + _USUAL_DELIMITERS)
-        for is_spaced in (False, True)
-    ]
+    readings = list(first_rows(head, given))
     found = [
         (line, delimiter, rows)
         for delimiter, rows in readings
@@ -64,8 +60,15 @@ def find_header(head: str, keys: Sequence[str], given: str | None) -> Header:
                 f"Lines {line} and {other} both name the key {_named(keys)}, so either could be "
                 "the header. Remove the title or the second header, or give a HeaderList"
             )
-    text = re.split(r"\r\n?|\n", head)[line - 1]
+    text = re.split(r"\r\n?|\n", head, maxsplit=line)[line - 1]
     return Header(line, delimiter, 0 < text.count(delimiter) == text.count(f"{delimiter} "))
+
+
+def first_rows(head: str, given: str | None = None) -> Iterator[tuple[str, _Rows]]:
+    """Each delimiter that the file may have, and the rows that the file then begins with."""
+    for delimiter in dict.fromkeys((given or "") + _USUAL_DELIMITERS):
+        for is_spaced in (False, True):
+            yield delimiter, _first_rows(head, Records(delimiter, is_spaced))
 
 
 def plain(fields: Sequence[str]) -> list[str]:

@@ -1,6 +1,7 @@
 """Splits CSV text into records (RFC 4180), incrementally.
 
-Python's `csv` wants whole lines, and loses its place after a field that is too long.
+Python's `csv` wants whole lines, loses its place after a field that is too long, and does not tell
+which fields had quotes.
 """
 
 from __future__ import annotations
@@ -13,7 +14,9 @@ from stator_core.limits import ITEM_SIZE_BYTES_MAX
 from stator_node.item_files.rows import Unreadable, shown
 
 RECORD_CHARACTERS_MAX: Final = 3 * ITEM_SIZE_BYTES_MAX  # Quotes are doubled.
-_LINES = re.compile(r"([^\r\n]*)(\r\n?|\n|\Z)")
+# Each step takes a whole run of text, so that an open quote costs no step for each line after it.
+_IN_QUOTES: Final = re.compile(r'(?>(?:[^"]++|""){0,4096})')
+_OUTSIDE_QUOTES: Final = re.compile(r'([^"\r\n]*+)("|\r\n?|\n|\Z)')
 _START, _BARE, _QUOTED, _CLOSED = range(4)
 
 
@@ -21,57 +24,85 @@ class Records:
     """`line` is where the record begins that was given last, or is being read.
 
     `is_marked`: it began with a byte-order mark, as where files were joined.
+    `quoted` has the positions of its fields that were in quotes.
     """
 
-    def __init__(self, delimiter: str, is_spaced: bool = False) -> None:
+    def __init__(
+        self, delimiter: str, is_spaced: bool = False, characters_max: int = RECORD_CHARACTERS_MAX
+    ) -> None:
         """`is_spaced`: blanks before a field are no part of it."""
         self._is_spaced = is_spaced
+        self._characters_max = characters_max
         self.line = self._lines = 1
-        self._delimiter = delimiter
+        self.delimiter = delimiter
+        self._rest_of_field = re.compile(rf"[^{re.escape(delimiter)}\r\n]*+")
+        self._begin_record()
+
+    def _begin_record(self) -> None:
         self._state = _START
         self._fields: list[str] = []
         self._field: list[str] = []
         self._length = 0
-        self.is_marked = False
+        self.line, self.is_marked = self._lines, False
+        self.quoted: set[int] = set()
 
     def feed(self, text: str, is_last: bool) -> Iterator[list[str] | None]:
-        """The fields of each record; None for one that is too long. Raises Unreadable."""
-        for content, end in _LINES.findall(text):
-            if not self._length and content.startswith("\ufeff"):
-                content, self.is_marked = content.lstrip("\ufeff"), True
-            self._read(content)
-            self._length += len(content) + len(end)
-            if is_too_long := self._length > RECORD_CHARACTERS_MAX:
-                self._fields, self._field = [], []
-            if not end:
-                break
-            self._lines += 1
+        """The fields of each record; None for one that is too long. Raises Unreadable.
+
+        No piece of text may end between a carriage return and a line feed.
+        """
+        at = 0
+        while at < len(text):
+            start, is_ended = at, False
             if self._state == _QUOTED:
-                self._field.append(end)
-                continue
-            yield None if is_too_long else [*self._fields, "".join(self._field)]
-            self._fields, self._field, self._length = [], [], 0
-            self._state, self.line, self.is_marked = _START, self._lines, False
+                at = self._read_quoted(text, at)
+            else:
+                at, is_ended = self._read_unquoted(text, at)
+            self._length += at - start
+            if is_too_long := self._length > self._characters_max:
+                self._fields, self._field, self.quoted = [], [], set()
+            if is_ended:
+                self._lines += 1
+                yield None if is_too_long else [*self._fields, "".join(self._field)]
+                self._begin_record()
         if is_last and self._state == _QUOTED:
             raise Unreadable("A quote that opens in this row is never closed")
 
-    def _read(self, content: str) -> None:
-        for number, part in enumerate(content.split('"')):
-            if number:
-                self._quote()
-            if self._state == _QUOTED:
-                self._field.append(part)
-            elif part:
-                self._unquoted(part)
+    def _read_quoted(self, text: str, at: int) -> int:
+        run = _IN_QUOTES.match(text, at)
+        assert run is not None
+        part, end = run[0], run.end()
+        self._lines += part.count("\n") + part.count("\r") - part.count("\r\n")
+        self._field.append(part.replace('""', '"'))
+        if text.startswith('"', end):
+            self._state = _CLOSED
+            return end + 1
+        return end
 
-    def _quote(self) -> None:
-        if self._state in (_BARE, _CLOSED):
+    def _read_unquoted(self, text: str, at: int) -> tuple[int, bool]:
+        """Gives where to go on, and whether the record has ended."""
+        run = _OUTSIDE_QUOTES.match(text, at)
+        assert run is not None
+        part, after = run.groups()
+        if not self._length and part.startswith("\ufeff"):
+            part, self.is_marked = part.lstrip("\ufeff"), True
+        if part:
+            self._split(part)
+        if after != '"':
+            return run.end(), bool(after)
+        if self._state == _BARE:  # Quotes in a field that began without one are ordinary text.
+            rest = self._rest_of_field.match(text, run.end(1))
+            assert rest is not None
+            self._field.append(rest[0])
+            return rest.end(), False
+        if self._state == _CLOSED:  # It is the second of two quotes, and the text was cut between.
             self._field.append('"')
-        if self._state != _BARE:
-            self._state = _CLOSED if self._state == _QUOTED else _QUOTED
+        self._state = _QUOTED
+        self.quoted.add(len(self._fields))
+        return run.end(), False
 
-    def _unquoted(self, part: str) -> None:
-        first, *others = part.split(self._delimiter)
+    def _split(self, part: str) -> None:
+        first, *others = part.split(self.delimiter)
         if self._is_spaced:
             first = first.lstrip(" ") if self._state == _START else first
             others = [each.lstrip(" ") for each in others]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import json
 import re
 from collections import Counter
@@ -95,10 +96,21 @@ def wrong_at(text: str, at: int, cause: str) -> WrongText:
 
 def line_of(text: str, path: Path, start: int = 0) -> int:
     """Where `path` leads from the well-formed value at `start`, as far as it does."""
-    at = skip_blanks(text, start)
-    for step in path:
-        at = offsets_in(text, at).get(step, at)
-    return text.count("\n", 0, at) + 1
+    return Lines(text).of(path, start)
+
+
+class Lines:
+    """Finds the lines of several values in one text, and parses no part of it twice for that."""
+
+    def __init__(self, text: str) -> None:
+        self._text = text
+        self._offsets_in = functools.cache(functools.partial(offsets_in, text))
+
+    def of(self, path: Path, start: int) -> int:
+        at = skip_blanks(self._text, start)
+        for step in path:
+            at = self._offsets_in(at).get(step, at)
+        return self._text.count("\n", 0, at) + 1
 
 
 def offsets_in(text: str, start: int) -> dict[str | int, int]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Iterator
 from typing import Any, Final, NamedTuple, Protocol
 
@@ -15,6 +16,11 @@ TOO_MANY_VALUES: Final = "The row has more values than an item can hold"
 ITEM_TWICE: Final = "The row has Item twice. Give each item a row of its own"
 CUT_OFF: Final = "Unexpected end of item"
 TOO_LONG: Final = "Item size has exceeded the maximum allowed size"
+# What a message advises about an import's request. A file that a person chooses comes without one.
+_ABOUT_THE_REQUEST: Final = re.compile(
+    r"(?: and Delimiter)?(?:, or|[.;] [Ii]f it is [a-z ]+,) give a HeaderList"
+    r"|: set InputCompressionType to \w+|, which InputCompressionType says it is"
+)
 
 
 class Row(NamedTuple):
@@ -90,3 +96,8 @@ def check_only_item(members: Iterable[str]) -> None:
 def shown(text: str) -> str:
     """The beginning of a file's text, for a message."""
     return repr(text[:80]) + ("..." if len(text) > 80 else "")
+
+
+def without_request(cause: object) -> str:
+    """A parser's message as a sentence, without its advice about an import's request."""
+    return _ABOUT_THE_REQUEST.sub("", str(cause)) + "."

@@ -6,8 +6,16 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
+from stator_core.errors import DynamoDBError
 from stator_core.limits import HASH_KEY_BYTES_MAX, ITEM_SIZE_BYTES_MAX, RANGE_KEY_BYTES_MAX
-from stator_core.model.values.item import AttributeValue, Item, item_size, type_of, value_size
+from stator_core.model.values.item import (
+    AttributeValue,
+    Item,
+    item_size,
+    type_of,
+    validate_item,
+    value_size,
+)
 from stator_core.model.values.vector import fits_32_bits
 from stator_node.item_files.values import TYPES, WrongValue, cut, quoted, scalar
 
@@ -120,6 +128,14 @@ class Schema:
 
     def label_of(self, item: Item) -> str:
         return " / ".join(cut(each) for each in texts_of(self.keys, item))
+
+    def accept(self, item: Item) -> None:
+        """Makes an item canonical, in place, and checks it. Raises WrongValue."""
+        try:
+            validate_item(item)
+        except DynamoDBError as error:
+            raise WrongValue(str(error).rstrip(".")) from None
+        self.check(item)
 
     def check(self, item: Item) -> None:
         """What PutItem would refuse, said of the attribute. Raises WrongValue."""

@@ -9,7 +9,8 @@ from __future__ import annotations
 import asyncio
 import codecs
 import zlib
-from collections.abc import AsyncIterable, AsyncIterator
+from collections.abc import AsyncIterable, AsyncIterator, Iterator
+from functools import cached_property
 from typing import Any, Final
 
 from stator_node.item_files.rows import Unreadable
@@ -19,9 +20,14 @@ ZSTD_WINDOW_BYTES_MAX: Final = 32 << 20  # levels up to 20
 # So many bytes unpack to at most 4 MB.
 _STEP_BYTES: Final = {"GZIP": 4096, "ZSTD": 128}
 _HEAD_BYTES: Final = 8
+_COMPRESSIONS: Final = {b"\x1f\x8b": "GZIP", b"\x28\xb5\x2f\xfd": "ZSTD"}
 _NO_TEXT: Final = {
-    b"\x1f\x8b": "is compressed with gzip: set InputCompressionType to GZIP",
-    b"\x28\xb5\x2f\xfd": "is compressed with zstd: set InputCompressionType to ZSTD",
+    **{
+        magic: f"is compressed with {name.lower()}: set InputCompressionType to {name}"
+        for magic, name in _COMPRESSIONS.items()
+    },
+    b"BZh91AY&": "is compressed with bzip2: unpack it",
+    b"\xfd7zXZ\0": "is compressed with xz: unpack it",
     b"PK\x03\x04": "is a ZIP archive or a workbook: unpack it, or save it as CSV",
     b"\xd0\xcf\x11\xe0": "is an Excel workbook: save it as CSV",
     b"\xe0\x01\x00\xea": "is binary Ion: write it as Ion text",
@@ -34,35 +40,84 @@ _MARKS: Final = {
 }
 
 
-async def unpacked(chunks: AsyncIterable[bytes], compression: str) -> AsyncIterator[bytes]:
+class _Unpacker:
     """Files that were joined after compression are read as one."""
-    import zstandard
 
-    zstd = zstandard.ZstdDecompressor(max_window_size=ZSTD_WINDOW_BYTES_MAX)
-    frame: Any = None
-    step = _STEP_BYTES[compression]
-    async for chunk in chunks:
+    def __init__(self, compression: str) -> None:
+        self._compression = compression
+        self._frame: Any = None
+
+    def feed(self, chunk: bytes) -> Iterator[bytes]:
+        """Also gives an empty piece now and then, at which the caller can let others run."""
+        import zstandard
+
+        step = _STEP_BYTES[self._compression]
         for start in range(0, len(chunk), step):
             rest = chunk[start : start + step]
-            while rest := rest if frame else rest.lstrip(b"\0"):  # Some tools pad with zeros.
-                if frame is None:
-                    is_gzip = compression == "GZIP"
-                    frame = zlib.decompressobj(wbits=31) if is_gzip else zstd.decompressobj()
+            while rest := rest if self._frame else rest.lstrip(b"\0"):  # Some tools pad with zeros.
+                self._frame = frame = self._frame or self._new_frame()
                 try:
                     content, rest = frame.decompress(rest), b""
                 except (zlib.error, zstandard.ZstdError) as error:
                     raise Unreadable(
-                        f"The file cannot be unpacked as {compression}, which "
+                        f"The file cannot be unpacked as {self._compression}, which "
                         f"InputCompressionType says it is: {error}"
                     ) from None
                 if frame.eof:
-                    frame, rest = None, frame.unused_data
+                    self._frame, rest = None, frame.unused_data
                 if content:
                     yield content
             if start % PIECE_BYTES == 0:
+                yield b""
+
+    def end(self) -> None:
+        if self._frame is not None:
+            raise Unreadable(f"The file is cut off: its {self._compression} data has no end")
+
+    def _new_frame(self) -> Any:
+        if self._compression == "GZIP":
+            return zlib.decompressobj(wbits=31)
+        return self._zstd.decompressobj()
+
+    @cached_property
+    def _zstd(self) -> Any:
+        import zstandard
+
+        return zstandard.ZstdDecompressor(max_window_size=ZSTD_WINDOW_BYTES_MAX)
+
+
+async def unpacked(chunks: AsyncIterable[bytes], compression: str) -> AsyncIterator[bytes]:
+    unpacker = _Unpacker(compression)
+    async for chunk in chunks:
+        for piece in unpacker.feed(chunk):
+            if piece:
+                yield piece
+            else:
                 await asyncio.sleep(0)
-    if frame is not None:
-        raise Unreadable(f"The file is cut off: its {compression} data has no end")
+    unpacker.end()
+
+
+def unpacked_whole(content: bytes, bytes_max: int) -> bytes:
+    """Unpacks a file if its first bytes say that it is compressed."""
+    for magic, compression in _COMPRESSIONS.items():
+        if content.startswith(magic):
+            unpacker, whole = _Unpacker(compression), bytearray()
+            for piece in unpacker.feed(content):
+                whole += piece
+                if len(whole) > bytes_max:
+                    raise Unreadable(
+                        f"Unpacked, the file has over {bytes_max >> 20} MB. Divide it, or import it"
+                    )
+            unpacker.end()
+            return bytes(whole)
+    return content
+
+
+def decoded_whole(content: bytes) -> str:
+    try:
+        return _decoder(content).decode(content, final=True)
+    except UnicodeDecodeError as error:
+        raise _damaged(error) from None
 
 
 async def decoded(chunks: AsyncIterable[bytes]) -> AsyncIterator[str]:
@@ -82,7 +137,11 @@ async def decoded(chunks: AsyncIterable[bytes]) -> AsyncIterator[str]:
                 await asyncio.sleep(0)
         yield held + (decoder or _decoder(head)).decode(head, final=True)
     except UnicodeDecodeError as error:
-        raise Unreadable(f"The file is damaged {error.encoding.upper()}: {error.reason}") from None
+        raise _damaged(error) from None
+
+
+def _damaged(error: UnicodeDecodeError) -> Unreadable:
+    return Unreadable(f"The file is damaged {error.encoding.upper()}: {error.reason}")
 
 
 def _decoder(head: bytes) -> codecs.IncrementalDecoder:

@@ -19,3 +19,11 @@ def test_what_was_written_is_read_wherever_the_text_is_cut(rows):
     for pieces in ([file.getvalue()], re.findall(r"\r\n|.|\n", file.getvalue())):
         records = Records(";")
         assert [row for piece in pieces for row in records.feed(piece, False)] == rows
+
+
+def test_it_tells_which_fields_had_quotes():
+    records = Records(",")
+
+    found = [(fields, records.quoted) for fields in records.feed('"a",b"",""\n1,"2"\n', True)]
+
+    assert found == [(["a", 'b""', ""], {0, 2}), (["1", "2"], {1})]

@@ -32,6 +32,7 @@ from stator_node.features.console.views import (
     stream,
     table_list,
     triggers,
+    upload,
     vector_search,
 )
 from stator_node.features.console.web.console import Console
@@ -58,6 +59,7 @@ VIEWS: Final = (
     stream,
     table_list,
     triggers,
+    upload,
     vector_search,
 )
 STOP_SECONDS: Final = 2.0

@@ -39,6 +39,7 @@ class JsonRecords:
 
     def feed(self, text: str, is_last: bool) -> Iterator[Row]:
         text, self._rest, position = self._rest + text, "", 0
+        line_end = 0  # A line is tried whole only once, however many records it has.
         while position < len(text):
             if not self._depth:
                 position = _end_of(_SPACE, text, position)
@@ -47,11 +48,13 @@ class JsonRecords:
                 if text[position] != "{":
                     found = shown(text[position : position + 20])
                     raise Unreadable(f"Unexpected token {found} where a record should begin")
-                end = text.find("\n", position)
-                if end > 0 and (record := _usual(text[position:end])) is not None:
-                    position = end + 1
-                    yield Row(0, record)
-                    continue
+                if position >= line_end:
+                    end = text.find("\n", position)
+                    line_end = end if end > 0 else len(text)
+                    if end > 0 and (record := _usual(text[position:end])) is not None:
+                        position = end + 1
+                        yield Row(0, record)
+                        continue
             begun, position = position, self._scan(text, position)
             self._text.add(text[begun : position - len(self._rest)])
             if not self._depth:

@@ -11,13 +11,13 @@ from typing import Any, Final, TypeVar
 import orjson
 
 from stator_core.engine.throttling.refusals import THROTTLED
-from stator_core.limits import BATCH_WRITE_REQUESTS_MAX
+from stator_core.limits import BATCH_GET_KEYS_MAX, BATCH_WRITE_REQUESTS_MAX
 from stator_core.model.values.item import Item
 from stator_node.features.console.client.api import Api, Problem, Refused
 from stator_node.features.console.client.protocols import Json
 from stator_node.features.console.items import saving
 from stator_node.features.console.items.paging import units_of
-from stator_node.item_files.schemas import Schema
+from stator_node.item_files.schemas import Schema, texts_of
 
 REQUESTS_AT_ONCE: Final = 8
 BATCH_BYTES_MAX: Final = 1 << 20
@@ -55,6 +55,24 @@ class Bulk:
             if "LastEvaluatedKey" not in answer:
                 return
             request = request | {"ExclusiveStartKey": answer["LastEvaluatedKey"]}
+
+    async def with_stored(
+        self, items: Iterable[Item]
+    ) -> AsyncIterator[list[tuple[Item, Item | None]]]:
+        """Gives the items in batches, each with the item that the table has under its key."""
+        table, keys, waiting = self.schema.table, self.schema.keys, iter(items)
+        while batch := list(itertools.islice(waiting, BATCH_GET_KEYS_MAX)):
+            found: dict[tuple[str, ...], Item] = {}
+            wanted = {"Keys": [self.schema.key_of(each) for each in batch], "ConsistentRead": True}
+            for tries in itertools.count():  # An answer has at least one item, so this ends.
+                answer = await self._ask("BatchGetItem", {"RequestItems": {table: wanted}})
+                self.read_units += units_of(answer)
+                for each in answer["Responses"].get(table, ()):
+                    found[tuple(texts_of(keys, each))] = each
+                if not (wanted := answer.get("UnprocessedKeys", {}).get(table)):
+                    break
+                await asyncio.sleep(PAUSES[min(tries, 4)])
+            yield [(each, found.get(tuple(texts_of(keys, each)))) for each in batch]
 
     async def empty(self) -> None:
         names = {f"#{at}": key.name for at, key in enumerate(self.schema.keys)}

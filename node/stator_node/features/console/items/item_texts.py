@@ -1,4 +1,4 @@
-"""An item as the text of the editor or of a file.
+"""An item as the text of the editor.
 
 No key can be a map. So the partition key shows whether a text is plain JSON or DynamoDB JSON.
 """
@@ -53,13 +53,6 @@ def read_edit(text: str, schema: Schema, before: Item, is_plain: bool, is_final:
     except WrongValue as wrong:
         raise _located(text, wrong) from None
     return Edit(item, _located(text, doubt) if doubt else None)
-
-
-def item_of(value: Any, schema: Schema) -> Item:
-    """From JSON of either form. It is canonical, and fits the table. Raises WrongValue."""
-    item, _ = _item(value, schema, {}, True)
-    schema.check(item)
-    return item
 
 
 def _item(

@@ -14,14 +14,13 @@ import orjson
 
 from stator_core.model.values.item import AttributeValue, type_of
 from stator_node.item_files.json_text import Path, written
+from stator_node.item_files.plain_items import as_unsaid
 from stator_node.item_files.values import (
     SETS,
     TYPES,
     WrongValue,
     cut,
     plain,
-    scalar,
-    set_of,
 )
 
 _LOOKS_LIKE: Final = {"B": "S"} | dict.fromkeys(SETS, "L")
@@ -114,13 +113,7 @@ class _Edit:
 
 def _as(kind: str, new: AttributeValue, path: Path) -> AttributeValue:
     try:
-        if kind == "B":
-            return {kind: scalar(kind, new["S"], path)}
-        wanted = "N" if kind == "NS" else "S"
-        for at, each in enumerate(new["L"]):
-            if wanted not in each:
-                raise WrongValue(f"A {TYPES[kind]} holds no {TYPES[type_of(each)]}", (*path, at))
-        return set_of(kind, [each[wanted] for each in new["L"]], path)
+        return as_unsaid(kind, new, path)
     except WrongValue as wrong:
         advice = f"To give {shown(path)} another type, undo this and switch to DynamoDB JSON"
         raise WrongValue(f"{wrong}. {advice}", wrong.path) from None

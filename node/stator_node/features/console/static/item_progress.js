@@ -14,8 +14,7 @@ async function* linesOf(response) {
   }
 }
 
-async function send(form, signal, bar, status) {
-  const fields = new FormData(form);
+async function send(form, fields, signal, bar, status) {
   const body = form.querySelector("[type=file]") ? fields : new URLSearchParams(fields);
   const response = await ask(form.getAttribute("action"), { method: "POST", body, signal });
   for await (const told of linesOf(response)) {
@@ -38,6 +37,7 @@ async function submit(event) {
   const progress = form.querySelector(".progress");
   const [bar, status, stop] = progress.children;
   const stopping = new AbortController();
+  const fields = new FormData(form); // The last problem may hold choices, so it goes only now.
   form.querySelector(":scope > .problem")?.remove();
   form.ariaBusy = "true";
   bar.removeAttribute("value");
@@ -45,7 +45,7 @@ async function submit(event) {
   stop.onclick = () => stopping.abort();
   progress.hidden = bar.hidden = stop.hidden = false;
   try {
-    await send(form, stopping.signal, bar, status);
+    await send(form, fields, stopping.signal, bar, status);
   } catch (problem) {
     if (stopping.signal.aborted) status.append(" Stopped. A few more may have been done.");
     else showProblem(form, problem instanceof Element ? problem : problemOf(CUT_OFF));
@@ -58,4 +58,8 @@ async function submit(event) {
 
 for (const form of document.querySelectorAll("[data-progress]")) {
   form.addEventListener("submit", submit);
+  // What was chosen for one file must not hold for the next.
+  form.querySelector("[type=file]")?.addEventListener("change", () => {
+    form.querySelector(":scope > .problem")?.remove();
+  });
 }

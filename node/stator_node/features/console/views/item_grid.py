@@ -97,7 +97,7 @@ async def download(visit: Visit) -> web.StreamResponse:
     search = Search.of(visit.fields, schema)
     pages = partial(Bulk(visit.api, schema).pages, search.operation, search.request(schema))
     if chosen == "csv":
-        pieces = downloads.csv_pieces(pages, [key.name for key in schema.keys])
+        pieces = downloads.csv_pieces(pages, schema.keys)
     else:
         pieces = downloads.json_pieces(pages, chosen == "plain")
     first = await anext(pieces)  # Up to here a problem can have a page.

@@ -1,14 +1,14 @@
-"""Deletes the selected items, empties a table, and uploads a file.
+"""Deletes the selected items, and empties a table.
 
-These may take long, so the answer is lines of JSON: the `progress` twice a second, and at last a
-`problem` or where to go. The work ends with the connection.
+These and uploads may take long, so the answer is lines of JSON: the `progress` twice a second, and
+at last a `problem` or where to go. The work ends with the connection.
 """
 
 from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections.abc import AsyncIterator, Callable, Coroutine
+from collections.abc import Coroutine, Sequence
 from typing import Any, Final
 
 import orjson
@@ -16,11 +16,9 @@ from aiohttp import web
 
 from stator_core.model.values.item import Item
 from stator_node.features.console.client.api import Problem
-from stator_node.features.console.items import searches, uploads
 from stator_node.features.console.items.bulk import Bulk
 from stator_node.features.console.items.grids import grid_url
 from stator_node.features.console.tables.parts import schema_of
-from stator_node.features.console.web.console import BODY_BYTES_MAX
 from stator_node.features.console.web.rendering import number
 from stator_node.features.console.web.visit import BadInput, Routes, Visit
 from stator_node.item_files import json_text
@@ -47,7 +45,7 @@ async def delete(visit: Visit) -> web.StreamResponse:
             raise WrongValue("The form does not say how the items were shown")
     except (WrongText, WrongValue):
         raise BadInput("The selection does not fit the table. Load the page again.") from None
-    return await _told(visit, job, _delete(job, keys, digests, names), "Deleted", len(keys))
+    return await told(visit, job, _delete(job, keys, digests, names), "Deleted", len(keys))
 
 
 async def _delete(job: Bulk, keys: list[Item], digests: set[str], names: list[str]) -> None:
@@ -69,45 +67,18 @@ async def _delete(job: Bulk, keys: list[Item], digests: set[str], names: list[st
 async def empty(visit: Visit) -> web.StreamResponse:
     visit.confirm(visit.table)
     job = Bulk(visit.api, await schema_of(visit.api, visit.table))
-    return await _told(visit, job, job.empty(), "Deleted", None)
+    return await told(visit, job, job.empty(), "Deleted", None)
 
 
-@routes.get("/tables/{table}/items/upload")
-async def upload_form(visit: Visit) -> web.Response:
-    schema = await schema_of(visit.api, visit.table)
-    return visit.page("many_items/upload.html", schema=schema, bytes_max=BODY_BYTES_MAX)
-
-
-@routes.post("/tables/{table}/items/upload")
-async def upload(visit: Visit) -> web.StreamResponse:
-    if not isinstance(file := visit.fields.get("file"), web.FileField):
-        raise BadInput("Choose a file.", "file")
-    with file.file:
-        text = await uploads.text_of(_chunks(file.file.read))
-    try:
-        numbers = searches.listed(visit.text("numbers")) if visit.text("numbers").strip() else []
-    except (WrongText, WrongValue) as wrong:
-        raise BadInput(f"The columns with numbers: {wrong}", "numbers") from None
-    job = Bulk(visit.api, await schema_of(visit.api, visit.table))
-    read = uploads.Upload(text, job.schema, tuple(numbers))
-    count, faults = await asyncio.to_thread(read.check)
-    if faults:
-        is_cut = len(faults) == uploads.FAULTS_MAX
-        return visit.page("many_items/faults.html", status=400, faults=faults, is_cut=is_cut)
-    if not count:
-        raise BadInput("The file has no items.", "file")
-    write = job.put if "replace" in visit.fields else job.put_new
-    return await _told(visit, job, write(read.items()), "Wrote", count)
-
-
-async def _chunks(read: Callable[[int], bytes]) -> AsyncIterator[bytes]:
-    while chunk := await asyncio.to_thread(read, 1 << 20):
-        yield chunk
-
-
-async def _told(
-    visit: Visit, job: Bulk, work: Coroutine[Any, Any, None], did: str, total: int | None
+async def told(
+    visit: Visit,
+    job: Bulk,
+    work: Coroutine[Any, Any, None],
+    did: str,
+    total: int | None,
+    notes: Sequence[str] = (),
 ) -> web.StreamResponse:
+    """Does the work, and tells its progress. `notes` are added to the notice of its success."""
     task = asyncio.create_task(work)
     try:
         if not visit.is_by_script:
@@ -120,16 +91,18 @@ async def _told(
             while not task.done():
                 slow = " The table's capacity slows this down." if job.is_throttled else ""
                 handled = job.done + job.skipped + job.gone + len(job.changed)
-                told = {"progress": _so_far(job, did) + slow, "done": handled, "total": total}
-                await response.write(orjson.dumps(told) + b"\n")
+                line = {"progress": _so_far(job, did) + slow, "done": handled, "total": total}
+                await response.write(orjson.dumps(line) + b"\n")
                 await asyncio.wait([task], timeout=PROGRESS_SECONDS)
-            await response.write(orjson.dumps(_outcome(visit, job, task, did)) + b"\n")
+            await response.write(orjson.dumps(_outcome(visit, job, task, did, notes)) + b"\n")
         return response
     finally:
         task.cancel()
 
 
-def _outcome(visit: Visit, job: Bulk, task: asyncio.Task[None], did: str) -> dict[str, str]:
+def _outcome(
+    visit: Visit, job: Bulk, task: asyncio.Task[None], did: str, notes: Sequence[str]
+) -> dict[str, str]:
     try:
         task.result()
     except Problem as problem:
@@ -137,7 +110,7 @@ def _outcome(visit: Visit, job: Bulk, task: asyncio.Task[None], did: str) -> dic
         return {"problem": shown, "progress": f"{_so_far(job, did)} The rest was not done."}
     reads = f" Read units: {number(job.read_units)}." if job.read_units else ""
     notice = f"{_so_far(job, did)} Write units: {number(job.write_units)}.{reads}"
-    return {"location": _back(visit), "notice": notice}
+    return {"location": _back(visit), "notice": " ".join((notice, *notes))}
 
 
 def _so_far(job: Bulk, did: str) -> str:

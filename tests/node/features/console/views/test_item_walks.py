@@ -9,6 +9,7 @@ import pytest
 from support import blackbox
 from support.console import ConsoleProcess
 from support.console_items import AWKWARD, DIGITS, HOSTILE, named, put, stored
+from support.item_files import thing
 
 pytestmark = pytest.mark.long
 
@@ -101,6 +102,36 @@ def test_items_are_filtered_downloaded_deleted_and_uploaded(tab, create_table, c
     tab.click("Upload")
     tab.shows("Wrote 60 items.")
     assert stored(connection, table) == before
+
+
+def test_an_upload_asks_its_questions_and_forgets_the_answers_with_the_file(
+    tab, create_table, connection
+):
+    put(connection, table := create_table("S", "N"), thing("a", sk=1200, town=50667))
+    page, label = tab.page, tab.page.get_by_label
+    page.goto(f"/tables/{table}/items/upload")
+    content = ";PK;sk;town\n0;a;1.200;Köln\n1;a;800;Ulm\n;Summe;2.000;\n".encode("cp1252")
+    file = {"name": "towns.csv", "mimeType": "text/csv", "buffer": content}
+    page.locator("[type=file]").set_input_files(file)
+    label("Replace items").check()
+    tab.click("Upload")
+    label("Leave out the totals").check()
+    page.locator("[type=file]").set_input_files(file | {"name": "again.csv"})
+    assert label("Leave out the totals").count() == 0
+
+    tab.click("Upload")
+    for each in ("Western European (Windows", "Rename", "Leave out what", "Leave out the", "1200"):
+        label(each).check()
+    tab.click("Upload with these choices")
+    label("Change the types").check()
+    tab.judge("items-upload-choices")
+    tab.click("Upload with these choices")
+
+    tab.shows("Wrote 2 items.")
+    assert stored(connection, table) == [
+        thing("a", sk=1200, town="Köln"),
+        thing("a", sk=800, town="Ulm"),
+    ]
 
 
 def test_an_edit_outlasts_a_server_that_is_away_and_another_s_change(

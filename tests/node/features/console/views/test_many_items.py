@@ -1,11 +1,9 @@
-"""Deleting, emptying and uploading, by HTTP."""
+"""Deleting and emptying, by HTTP."""
 
-import gzip
 import json
 
 import pytest
 
-from support.access_policies import allow, only_keys
 from support.console_items import (
     AWKWARD,
     HOSTILE,
@@ -14,9 +12,7 @@ from support.console_items import (
     named,
     outcome,
     put,
-    signed_in,
     stored,
-    upload,
 )
 from support.table_bodies import attributes
 
@@ -91,54 +87,11 @@ def test_a_table_is_downloaded_and_emptied_page_by_page(visitor, create_table, c
     put(connection, table := create_table("S", "N"), *named(1100, sk={"N": "1"}))
     path = f"/tables/{table}/items/empty"
 
-    assert len(visitor.get(path.replace("empty", "download"), format="csv").html.split()) == 1101
+    downloaded = visitor.get(path.replace("empty", "download"), format="csv")
+    assert len(downloaded.html.splitlines()) == 1101
     assert f"Type {table} to confirm" in visitor.post(path, confirm="").text
     shown = visitor.post(path, confirm=table)
 
     assert json.loads(shown.html.splitlines()[0])["progress"] == "Deleted 0 items."
     assert outcome(shown)["notice"].startswith("Deleted 1,100 items.")
     assert stored(connection, table) == []
-
-
-def test_a_download_uploads_unchanged(visitor, create_table, connection):
-    source, target = create_table(), create_table()
-    put(connection, source, AWKWARD, *named(30))
-    file = visitor.get(f"/tables/{source}/items/download", format="json").html
-
-    assert outcome(upload(visitor, target, file))["notice"].startswith("Wrote 31 items.")
-    assert stored(connection, target) == stored(connection, source)
-
-
-def test_an_upload_replaces_only_if_asked(visitor, create_table, connection):
-    put(connection, table := create_table(), *named(1))
-    file = "pk\tn\r\n0000\t7\r\n0001\t1\r\n".encode("utf-16")
-
-    told = outcome(upload(visitor, table, file, numbers="n"))
-
-    assert told["notice"].startswith("Wrote 1 item. Skipped 1 that the table has already.")
-    assert stored(connection, table) == named(2)
-    outcome(upload(visitor, table, file, replace="on"))
-    assert stored(connection, table)[0]["n"] == {"S": "7"}
-
-
-def test_a_file_with_a_mistake_writes_nothing(visitor, create_table, connection):
-    table = create_table()
-
-    shown = upload(visitor, table, '{"pk": "a"}\n{"pk": 1}\n{"pk": "b", "<b>": 1, "<b>": 2}')
-
-    assert shown.status == 400 and stored(connection, table) == []
-    assert 'Line 2: The key "pk" must be a string' in shown.text
-    assert 'Line 3: "<b>" is there twice' in shown.text
-    assert upload(visitor, table, gzip.compress(b"{}")).text == "The file is compressed with gzip."
-    assert upload(visitor, table, " \n").text == "The file has no items."
-    assert visitor.post(f"/tables/{table}/items/upload").text == "Choose a file."
-
-
-def test_a_refusal_midway_says_how_far_it_came(console, url, create_table):
-    table = create_table()
-    user = signed_in(console.url, url, table, allow(Condition=only_keys("a")))
-
-    told = outcome(upload(user, table, "pk\na\nb"))
-
-    assert told["progress"] == "Wrote 1 item. The rest was not done."
-    assert "Why was this refused?" in told["problem"]

@@ -1,0 +1,112 @@
+"""Finds the types that an upload would change in the items it replaces, and can keep them.
+
+A file without types turns numbers into strings and sets into lists, and programs that read the
+table then fail. So the user sees each such change first, and the form's answer names what was seen.
+"""
+
+from __future__ import annotations
+
+import hashlib
+from collections import Counter
+from collections.abc import Collection
+from contextlib import suppress
+from typing import Final, NamedTuple
+
+from stator_core.model.values.item import AttributeValue, Item, type_of, validate_item
+from stator_node.item_files import csv_cells
+from stator_node.item_files.json_text import written
+from stator_node.item_files.number_marks import POINT
+from stator_node.item_files.plain_items import as_unsaid
+from stator_node.item_files.schemas import Schema
+from stator_node.item_files.values import SETS, TYPES, WrongValue, cut
+
+_EMPTY: Final = {"S": ""}
+_Place = tuple[str | None, ...]  # None stands for any element of a list
+
+
+class Change(NamedTuple):
+    """`old` and `new` are types in words."""
+
+    place: str
+    old: str
+    new: str
+
+
+class TypeChanges:
+    """Compares items with those that they replace. `counts` has how many values each change meets.
+
+    With `keeps`, a value gets the stored type wherever it can be read as that, and only the other
+    values count. `untyped` are the attributes whose empty string the file cannot write.
+    """
+
+    def __init__(self, schema: Schema, untyped: Collection[str], keeps: bool) -> None:
+        self._schema, self._untyped, self._keeps = schema, untyped, keeps
+        self.counts: Counter[Change] = Counter()
+        self.examples: dict[Change, str] = {}  # the label of the first item that each meets
+        self._label = ""
+
+    @property
+    def digest(self) -> str:
+        """Stands for these changes in a form."""
+        listed = sorted([*change, count] for change, count in self.counts.items())
+        return hashlib.sha256(written(listed).encode()).hexdigest()[:32]
+
+    def compare(self, item: Item, stored: Item | None) -> Item:
+        """Gives the item to write."""
+        if stored is None or stored == item:
+            return item
+        self._label = self._schema.label_of(item)
+        made = self._members(item, stored, (), self._keeps)
+        for name, value in stored.items():
+            if value == _EMPTY and name in self._untyped and name not in item:
+                if self._keeps:
+                    made[name] = value
+                else:
+                    self._count((name,), "empty string", "absent")
+        validate_item(made)  # It sorts the new sets.
+        return made
+
+    def _members(self, new: Item, old: Item, place: _Place, keeps: bool) -> Item:
+        return {
+            name: self._value(value, old[name], (*place, name), keeps) if name in old else value
+            for name, value in new.items()
+        }
+
+    def _value(
+        self, new: AttributeValue, old: AttributeValue, place: _Place, keeps: bool
+    ) -> AttributeValue:
+        if keeps and type_of(new) != type_of(old):
+            with suppress(WrongValue):
+                new = _as_stored(new, old)
+        kind, was = type_of(new), type_of(old)
+        if kind != was:
+            self._count(place, TYPES[was], TYPES[kind])
+        elif kind == "M":
+            return {kind: self._members(new[kind], old[kind], place, keeps)}
+        elif kind == "L":
+            # In a list of another length the elements may have moved, so none is converted.
+            keeps = keeps and len(new[kind]) == len(old[kind])
+            pairs = zip(new[kind], old[kind], strict=False)
+            elements = [self._value(one, other, (*place, None), keeps) for one, other in pairs]
+            return {kind: elements + new[kind][len(elements) :]}
+        return new
+
+    def _count(self, place: _Place, old: str, new: str) -> None:
+        steps = "".join("[]" if step is None else f".{cut(step)}" for step in place)
+        change = Change(steps.removeprefix("."), old, new)
+        self.counts[change] += 1
+        self.examples.setdefault(change, self._label)
+
+
+def _as_stored(new: AttributeValue, old: AttributeValue) -> AttributeValue:
+    """`new` with the type of `old`, or as it is. Raises WrongValue."""
+    kind, text = type_of(old), new.get("S")
+    if kind == "N":
+        # `12.500` has two meanings. Only the reader of the whole file can decide between them.
+        if text and (text == old[kind] or not {".", ","}.intersection(text)):
+            return csv_cells.value_of(kind, text, POINT)
+    elif kind == "B" or (kind in SETS and text is None):
+        return as_unsaid(kind, new)
+    elif text and kind != "S":
+        return csv_cells.value_of(kind, text, POINT)
+    return new

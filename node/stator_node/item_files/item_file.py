@@ -1,0 +1,145 @@
+"""Reads a file of items that a person has chosen, in whichever format it is.
+
+    file = ItemFile(content, schema, bytes_max, answers)
+    checked = file.check()
+    if checked.is_sound:
+        write(file.items())
+
+Otherwise show `checked.questions` or `checked.faults` under the file's name, and begin again with
+the answers. The file is read once to check it, and again each time its items are asked for.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterator, Mapping
+from functools import partial
+from types import MappingProxyType
+from typing import Final, NamedTuple, Protocol
+
+from stator_core.model.values.item import Item
+from stator_node.item_files import code_pages
+from stator_node.item_files.csv_items import CsvItems
+from stator_node.item_files.ion_rows import IonRows
+from stator_node.item_files.json_items import JsonItems
+from stator_node.item_files.json_text import WrongText
+from stator_node.item_files.questions import Dialogue, Entry, Question
+from stator_node.item_files.rows import Unreadable, without_request
+from stator_node.item_files.schemas import Schema, texts_of
+from stator_node.item_files.unpacking import unpacked_whole
+from stator_node.item_files.values import WrongValue
+
+FAULTS_MAX: Final = 10
+_ION: Final = re.compile(r"\s*+(?:\$ion_1_0\s|\{\s*+Item\s*+:)")
+# Also below comments or a code fence, so that the fault is told as JSON's.
+_JSON: Final = re.compile(r"(?>\s*(?:[/#`].*\s+){0,20})(?:\{|\[\s*+(?:[{\[\]]|\Z))")
+
+
+class Checked(NamedTuple):
+    """`questions` has each question with its answer, if it has one.
+
+    While a question is open there are no faults, since an answer may mend them. `notes` are
+    sentences on how the file was read.
+    """
+
+    items: int
+    faults: list[WrongText]
+    questions: list[tuple[Question, str | None]]
+    notes: list[str]
+
+    @property
+    def is_sound(self) -> bool:
+        return not self.faults and all(answer is not None for _, answer in self.questions)
+
+
+class _Reader(Protocol):
+    @property
+    def untyped(self) -> Collection[str]: ...
+
+    def entries(self) -> Iterator[Entry | WrongText]:
+        """Raises WrongText for a fault after which nothing can be read."""
+
+
+class ItemFile:
+    def __init__(
+        self,
+        content: bytes,
+        schema: Schema,
+        bytes_max: int,
+        answers: Mapping[str, str] = MappingProxyType({}),
+        numbers: Collection[str] = (),
+    ) -> None:
+        """`bytes_max` bounds what the content unpacks to. `answers` are by the names of questions.
+        `numbers` are the columns of CSV that hold numbers.
+        """
+        self._content, self._schema, self._bytes_max = content, schema, bytes_max
+        self._numbers, self._dialogue = numbers, Dialogue(answers)
+        self._sound: _Reader | None = None
+
+    def check(self) -> Checked:
+        """Reads the whole file, or up to `FAULTS_MAX` faults."""
+        schema, dialogue = self._schema, self._dialogue
+        seen: set[tuple[str, ...]] = set()
+        faults, reader = [], None
+        try:
+            for entry in (reader := self._reader()).entries():
+                if isinstance(entry, WrongText):
+                    faults.append(entry)
+                elif (key := tuple(texts_of(schema.keys, entry.item))) in seen:
+                    twice = f"An earlier item has the key {schema.label_of(entry.item)} too."
+                    faults.append(WrongText(entry.line(), twice))
+                else:
+                    seen.add(key)
+                if len(faults) == FAULTS_MAX:
+                    break
+        except WrongText as wrong:
+            faults.append(wrong)
+        questions = [(each, dialogue.answer_to(each)) for each in dialogue.questions.values()]
+        checked = Checked(len(seen), [] if dialogue.is_open else faults, questions, dialogue.notes)
+        self._sound = reader if checked.is_sound else None
+        return checked
+
+    def items(self) -> Iterator[Item]:
+        """Each is canonical, and fits the table."""
+        assert self._sound is not None, "Only a file that was checked and is sound has items."
+        return (entry.item for entry in self._sound.entries() if isinstance(entry, Entry))
+
+    @property
+    def untyped(self) -> Collection[str]:
+        """The attributes for which the file cannot tell an empty string from no value."""
+        return self._sound.untyped if self._sound else ()
+
+    def _reader(self) -> _Reader:
+        try:
+            content = unpacked_whole(self._content, self._bytes_max)
+            text = code_pages.text_of(content, self._dialogue)
+        except Unreadable as error:
+            raise WrongText(1, without_request(error)) from None
+        if _ION.match(text):
+            return _IonItems(text, self._schema)
+        if _JSON.match(text):
+            return JsonItems(text, self._schema, self._dialogue)
+        return CsvItems(text, self._schema, self._numbers, self._dialogue)
+
+
+class _IonItems:
+    """The rows of an export in Ion. They have their types, so nothing is left to ask."""
+
+    untyped: Final[frozenset[str]] = frozenset()
+
+    def __init__(self, text: str, schema: Schema) -> None:
+        self._text, self._schema = text + "\n", schema
+
+    def entries(self) -> Iterator[Entry | WrongText]:
+        rows = IonRows()
+        try:
+            for row in rows.feed(self._text, is_last=True):
+                try:
+                    if row.item is None:
+                        raise WrongValue(row.fault)
+                    self._schema.accept(row.item)
+                    yield Entry(row.item, partial(int, row.line))
+                except WrongValue as wrong:
+                    yield WrongText(row.line, f"{wrong}.")
+        except Unreadable as error:
+            raise WrongText(rows.line, f"{error}.") from None

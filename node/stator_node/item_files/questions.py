@@ -1,0 +1,62 @@
+"""What a file leaves open, and what the person who chose it has answered."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import NamedTuple
+
+from stator_core.model.values.item import Item
+from stator_node.item_files.values import quoted
+
+
+class Question(NamedTuple):
+    """`cause` says what is ambiguous in `line`. `options` has a label for each possible answer."""
+
+    name: str
+    line: int
+    cause: str
+    options: dict[str, str]
+
+
+class Entry(NamedTuple):
+    """An item of a file. `line()` finds where it begins, which may take a while."""
+
+    item: Item
+    line: Callable[[], int]
+
+
+class Dialogue:
+    """Collects the questions that the readers of one file ask, and their notes on how they read."""
+
+    def __init__(self, answers: Mapping[str, str]) -> None:
+        self._answers = answers
+        self.questions: dict[str, Question] = {}
+        self.notes: list[str] = []
+
+    @property
+    def is_open(self) -> bool:
+        return any(self.answer_to(each) is None for each in self.questions.values())
+
+    def answer_to(self, question: Question) -> str | None:
+        answer = self._answers.get(question.name)
+        return answer if answer in question.options else None
+
+    def ask(self, question: Question) -> str:
+        """Gives the answer. Without one it gives the first option, so that the reader can go on
+        and find the file's other questions. No item is handed out while a question is open.
+        """
+        question = self.questions.setdefault(question.name, question)
+        return self.answer_to(question) or next(iter(question.options))
+
+    def note(self, sentence: str) -> None:
+        if sentence not in self.notes:
+            self.notes.append(sentence)
+
+    def ask_about_case(self, line: int, found: str, key: str, is_optional: bool = False) -> bool:
+        """Whether the name `found` stands for `key`, from which it differs only by case."""
+        options = {"rename": f"Rename {quoted(found)} to {quoted(key)}"}
+        if is_optional:
+            options["keep"] = f"Keep {quoted(found)}, so that the index does not have these items"
+        which = "index key" if is_optional else "key"
+        cause = f"The file has {quoted(found)}, but the {which} is {quoted(key)}, and case matters."
+        return self.ask(Question(f"case-{key.encode().hex()}", line, cause, options)) == "rename"
