@@ -43,6 +43,9 @@ async def load_configuration() -> Configuration:
     found.api_key = {name: value.strip() for name, value in found.api_key.items()}
     # Requests take the way of kopf's watches, which heed no proxy of the environment.
     found.client_session_kwargs = {"trust_env": False}
+    # Python 3.13 verifies strictly, and kubectl does not: the authorities of older EKS and MicroK8s
+    # clusters lack extensions that strict verification asks for. Chain and name are still verified.
+    found.disable_strict_ssl_verification = True
     return found
 
 

@@ -9,6 +9,7 @@ reconcile reads what is there. Made by `operator_process.py`.
 from __future__ import annotations
 
 import asyncio
+import ssl
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
@@ -71,11 +72,20 @@ def registry(
     return made
 
 
+class _ConnectionInfo(kopf.ConnectionInfo):
+    """Accepts the same authorities as the client of `connection.py`, which gives the reason."""
+
+    def as_ssl_context(self) -> ssl.SSLContext:
+        context = super().as_ssl_context()
+        context.verify_flags &= ~ssl.VERIFY_X509_STRICT
+        return context
+
+
 async def _log_in(**_: Any) -> kopf.ConnectionInfo:
     """kopf reads files when it logs in, and never again: so a login is good for a while only."""
     found = await load_configuration()
     scheme, _space, token = found.api_key.get(AUTHORIZATION, "").partition(" ")
-    return kopf.ConnectionInfo(
+    return _ConnectionInfo(
         server=found.host,
         proxy_url=found.proxy,
         ca_path=found.ssl_ca_cert,
