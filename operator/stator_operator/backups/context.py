@@ -57,13 +57,12 @@ class ReconcileContext:
         return await self._api.items("Table", self.namespace)
 
     async def namesakes(self, body: Object) -> list[Object]:
-        """The objects of its kind and tableName."""
-        fields = f"spec.tableName={body['spec']['tableName']}"
-        return await self._api.items(body["kind"], self.namespace, fields=fields)
+        """The other objects of its kind and tableName."""
+        return await self.observer.sole.namesakes(body)
 
     async def pool_of(self, table_name: str) -> str:
         """The name of the pool that a table lies in."""
-        found = await self.tables(table_name)
+        found = await self.observer.sole.known("Table", self.namespace, table_name)
         if not found:
             text = f"no Table has the tableName {table_name}: see `kubectl get tables`"
             raise Blocked("TableUnknown", text)
@@ -99,7 +98,7 @@ class ReconcileContext:
         return await self.tables(table_name)
 
     async def ask(self, pool: str, method: str, path: str, body: Object | None) -> Object:
-        address = await self.observer.observer.supervisor(self.namespace, pool)
+        address = await self.observer.supervisor(self.namespace, pool)
         if address is None:
             raise await self._supervisor_away(pool)
         try:

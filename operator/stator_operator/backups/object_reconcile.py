@@ -33,6 +33,7 @@ class ObjectReconcile(ABC):
         body = await context.get(key.kind, key.name)
         if body is None:
             context.metrics.said(key.kind, key.namespace, key.name, [])
+            self.observer.sole.forget(key)
             return None
         try:
             outcome = await self.step(context, body)

@@ -52,6 +52,8 @@ class ClusterSync:
     metrics: Metrics
     _locks: dict[PoolName, asyncio.Lock] = field(default_factory=lambda: defaultdict(asyncio.Lock))
     _refusals: dict[PoolName, dict[str, str]] = field(default_factory=lambda: defaultdict(dict))
+    # Pools that had no Cache at the last listing. A Cache's reconcile lists again, by `report`.
+    _without_caches: set[PoolName] = field(default_factory=set)
 
     async def once(self, namespace: str, pool: str) -> float:
         """Report, and wait for clients' changes. The seconds until it is to be done again."""
@@ -71,10 +73,11 @@ class ClusterSync:
         return 0.0
 
     async def report(self, namespace: str, pool: str) -> None:
+        self._without_caches.discard((namespace, pool))
         if (address := await self.observer.supervisor(namespace, pool)) is not None:
-            await self._exchange(address)
+            await self._exchange(address, must_list=True)
 
-    async def _exchange(self, address: SupervisorAddress) -> bool:
+    async def _exchange(self, address: SupervisorAddress, *, must_list: bool = False) -> bool:
         """Until each change was tried. Whether there can be Cache objects."""
         (namespace, pool), ask = address.pool, self.observer.supervisors.ask
         tried: list[Change] = []
@@ -82,7 +85,7 @@ class ClusterSync:
             refusals = self._refusals[address.pool]
             while True:
                 try:
-                    caches = await self.api.items("Cache", namespace)
+                    caches = await self._caches(address.pool, must_list=must_list or bool(tried))
                 except (NotFound, RoleLacksRule):
                     await ask(address, "PUT", PATH, {"refusal": NOT_INSTALLED})
                     return False
@@ -99,6 +102,15 @@ class ClusterSync:
                         refusals.pop(change.name, None)
                     except (Refused, WebhookFails) as error:
                         refusals[change.name] = write_refused(error).message
+
+    async def _caches(self, pool: PoolName, *, must_list: bool) -> list[Object]:
+        if pool in self._without_caches and not must_list:
+            return []
+        self._without_caches.discard(pool)
+        caches = await self.api.items("Cache", pool[0])
+        if not any(each["spec"]["pool"] == pool[1] for each in caches):
+            self._without_caches.add(pool)
+        return caches
 
     async def _write(self, namespace: str, pool: str, change: Change) -> None:
         """The next report tells of an object that has come, gone or changed meanwhile."""

@@ -25,12 +25,12 @@ from stator_operator.pools.supervisor_client import (
 )
 from stator_operator.tables.object import (
     SupervisorEntry,
-    TableObject,
     owning_table,
     supervisor_entry,
     table_object,
 )
 from stator_operator.tables.plan import ObservedTable
+from stator_operator.tables.sole_objects import SoleObjects
 
 logger = logging.getLogger(__name__)
 
@@ -54,7 +54,7 @@ class _Pool:
     read_at: float
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class TableObserver:
     """What is looked with. One for the process.
 
@@ -67,19 +67,20 @@ class TableObserver:
     observer: Observer
     remembered_seconds: float = REMEMBERED_SECONDS
     _pools: dict[tuple[str, str], _Pool] = field(default_factory=dict)
+    sole: SoleObjects = field(init=False)
+
+    def __post_init__(self) -> None:
+        self.sole = SoleObjects(self.api)
 
     async def table(self, key: Key) -> TableObservation | None:
         """The table; None: there is no such object. Raises ApiError."""
         body = await self.api.get("Table", key.namespace, key.name)
         if body is None:
+            self.sole.forget(key)
             return None
         table = table_object(body)
-        namesakes = [
-            table_object(each)
-            for each in await self.objects(key.namespace, table.table_name)
-            if each["metadata"]["uid"] != table.uid
-        ]
-        found = await self._pool(table)
+        namesakes = [table_object(each) for each in await self.sole.namesakes(body)]
+        found = await self._pool(table.namespace, table.pool, anew=table.storage is not None)
         pool, supervisor, entry = found.body, found.supervisor, None
         lodgers: tuple[str, ...] = ()
         if supervisor is not None:
@@ -111,13 +112,21 @@ class TableObserver:
             return False
         return table_name == dead_letters.table_name(owner["spec"]["tableName"])
 
-    async def _pool(self, table: TableObject) -> _Pool:
-        """The pool of a table. One of its own is looked at anew each time: it may be changed."""
-        name, now = (table.namespace, table.pool), asyncio.get_running_loop().time()
+    async def supervisor(self, namespace: str, pool: str) -> SupervisorAddress | None:
+        """Where a pool's leading supervisor answers; None: none does. Raises ApiError."""
+        return (await self._pool(namespace, pool)).supervisor
+
+    async def _pool(self, namespace: str, pool: str, *, anew: bool = False) -> _Pool:
+        """A table's own pool is read `anew` each time, because the table may be changing it.
+
+        That no supervisor answers is remembered too: all tables ask again every few seconds then.
+        """
+        name, now = (namespace, pool), asyncio.get_running_loop().time()
         known = self._pools.get(name)
-        if known is not None and table.storage is None:
+        if known is not None and known.body is not None and not anew:
             is_fresh = now - known.read_at < self.remembered_seconds
-            if is_fresh and known.supervisor and self.observer.supervisors.leads(known.supervisor):
+            leader = known.supervisor
+            if is_fresh and (leader is None or self.observer.supervisors.leads(leader)):
                 return known
         body, supervisor = await self.api.get("StoragePool", *name), None
         if body is not None:
@@ -128,7 +137,7 @@ class TableObserver:
 
     async def objects(self, namespace: str, table_name: str) -> list[Object]:
         """The Tables of a namespace with this tableName. Raises ApiError."""
-        return await self.api.items("Table", namespace, fields=f"spec.tableName={table_name}")
+        return await self.sole.listed("Table", namespace, table_name)
 
     async def _others(self, supervisor: SupervisorAddress, table_name: str) -> tuple[str, ...]:
         """The tables of a pool but for this one and its dead letters. Raises ApiError."""

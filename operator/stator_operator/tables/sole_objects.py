@@ -1,0 +1,89 @@
+"""Finds the objects that have a tableName, and spares the listing where only one has it.
+
+Every reconcile of a Table or GlobalTable must know whether another object claims the same table.
+The API server answers such a listing by reading all objects of the kind, so listing each time
+would cost the square of their number.
+
+Remembering that an object is the only one cannot hide a namesake for long: a newer object is not
+remembered, so its own reconcile lists, finds both, and ends the memory of the older one.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections import Counter
+from typing import NamedTuple
+
+from stator_operator.kubernetes.api import KubernetesApi
+from stator_operator.kubernetes.kinds import Object
+from stator_operator.kubernetes.work_queue import Key
+
+
+class _Identity(NamedTuple):
+    name: str
+    uid: str
+
+
+class SoleObjects:
+    """One for the process. Its coroutines raise ApiError."""
+
+    def __init__(self, api: KubernetesApi) -> None:
+        self._api = api
+        # By kind and namespace, and then by tableName.
+        self._sole: dict[tuple[str, str], dict[str, _Identity]] = {}
+        self._first_listing = asyncio.Lock()
+
+    async def listed(self, kind: str, namespace: str, table_name: str) -> list[Object]:
+        """The objects with this tableName, as they are now."""
+        found = await self._api.items(kind, namespace, fields=f"spec.tableName={table_name}")
+        if (sole := self._sole.get((kind, namespace))) is not None:
+            sole.pop(table_name, None)
+            if len(found) == 1:
+                sole[table_name] = _identity(found[0])
+        return found
+
+    async def known(self, kind: str, namespace: str, table_name: str) -> list[Object]:
+        """Like `listed`, but the result may lack a namesake that was just made."""
+        if known := (await self._of(kind, namespace)).get(table_name):
+            body = await self._api.get(kind, namespace, known.name)
+            if body is not None and _identity(body) == known:
+                return [body]
+        return await self.listed(kind, namespace, table_name)
+
+    async def namesakes(self, body: Object) -> list[Object]:
+        """The other objects of its kind and tableName. For a deletion they are always listed."""
+        kind, namespace = body["kind"], body["metadata"]["namespace"]
+        table_name, own = body["spec"]["tableName"], _identity(body)
+        is_sole = (await self._of(kind, namespace)).get(table_name) == own
+        if is_sole and "deletionTimestamp" not in body["metadata"]:
+            return []
+        found = await self.listed(kind, namespace, table_name)
+        return [each for each in found if _identity(each) != own]
+
+    def forget(self, key: Key) -> None:
+        """The object is gone."""
+        sole = self._sole.get((key.kind, key.namespace), {})
+        for table_name in [name for name, each in sole.items() if each.name == key.name]:
+            del sole[table_name]
+
+    async def _of(self, kind: str, namespace: str) -> dict[str, _Identity]:
+        """One listing tells a new operator of all the objects of a namespace."""
+        if (kind, namespace) not in self._sole:
+            async with self._first_listing:
+                if (kind, namespace) not in self._sole:
+                    listed = await self._api.items(kind, namespace, kept=_names)
+                    counts = Counter(each["tableName"] for each in listed)
+                    self._sole[kind, namespace] = {
+                        each["tableName"]: each["identity"]
+                        for each in listed
+                        if counts[each["tableName"]] == 1
+                    }
+        return self._sole[kind, namespace]
+
+
+def _identity(body: Object) -> _Identity:
+    return _Identity(body["metadata"]["name"], body["metadata"]["uid"])
+
+
+def _names(body: Object) -> Object:
+    return {"identity": _identity(body), "tableName": body["spec"]["tableName"]}
