@@ -162,6 +162,24 @@ def test_another_leads_and_the_first_returns_to_change_nothing(pool, fault):
     assert fault.__name__ not in {each["table"] for each in pool.steer("status")["partitions"]}
 
 
+def test_a_gateway_finds_the_supervisor_while_its_name_leads_only_to_former_ones(pool):
+    """As after both supervisors were replaced, while a DNS cache still has the old addresses."""
+    zone, gateway = next(iter(pool.gateways.items()))
+    options = gateway.options
+    gateway.kill()
+    gateway.options = [
+        each.replace("127.0.0.1", "127.0.0.2") if each.startswith("--supervisor=") else each
+        for each in options
+    ]
+    assert gateway.options != options
+    try:
+        pool.start([gateway])
+        create(pool.apis[zone], "PastTheCache")
+    finally:
+        gateway.kill()
+        gateway.options = options
+
+
 def test_without_a_supervisor_users_and_sessions_are_served_and_a_deleted_key_is_not(pool):
     api, (early, late) = pool.api, pool.apis.values()
     kept, deleted = user_with_key(api, "ann", READS), new_key(api, "ann")

@@ -66,7 +66,12 @@ async def _serve(settings: GatewaySettings) -> int:
 
     seeds = partial(Seeds, hello=hello, is_linked=links.is_up, tls=lambda: links.tls)
     pods = seeds(settings.seeds, joined=view.met)
-    supervisor = seeds(settings.supervisor, joined=remote.joined, one_listens=True)
+    supervisor = seeds(
+        settings.supervisor,
+        joined=remote.joined,
+        one_listens=True,
+        reported_host=lambda: None if remote.has_supervisor() else view.supervisor_host,
+    )
     stopped = asyncio.Event()
     process.stop_on_signals(stopped)
     # These outlive the role, whose last audit records still need the cluster.

@@ -98,6 +98,7 @@ class ClusterView:
         self.hints = LeaderHints()
         self.changes = 0  # grows when partitions, leaders or tables change; not with figures
         self.epoch = 0  # of the latest supervisor that any node has told of
+        self.supervisor_host: str | None = None  # of that supervisor; older nodes do not tell it
         self.feeds: dict[int, FeedView] = {}  # by partition
         self._clock = clock
         self._zone = zone
@@ -384,7 +385,10 @@ class ClusterView:
         node.members = report.get("members", node.members)
         started_at = self._clock.now() - report.get("life", 0) / 1000
         here: set[int] = set(report["held"]) if "held" in report else set()
-        self.epoch = max(self.epoch, report.get(SUPERVISORS, {}).get("epoch", 0))
+        supervisor = report.get(SUPERVISORS, {})
+        if supervisor.get("epoch", 0) >= self.epoch:
+            self.epoch = supervisor.get("epoch", 0)
+            self.supervisor_host = supervisor.get("host") or self.supervisor_host
         for said in replicas_in(report):
             try:
                 replica = parse_replica(node.node_id, said, started_at, self._like(node, said))

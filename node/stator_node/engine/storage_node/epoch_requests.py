@@ -33,15 +33,20 @@ class EpochRequests:
         self._host = host
         self._epoch, self._acceptor = 0, Acceptor()
         self._steered_until = 0.0
+        self._supervisor_host: str | None = None
         if (stored := host.store.get_from("meta", SUPERVISORS_KEY)) is not None:
             members = orjson.loads(log_format.without_checksum(SUPERVISORS_KEY, stored))
             self._epoch, self._acceptor = members["epoch"], creation.from_json(members["acceptor"])
         self._durable = self._members()
 
     def report(self) -> dict[str, Any]:
-        """`is_steered`: by a supervisor whose record is still in its folder."""
+        """`is_steered`: by a supervisor whose record is still in its folder.
+
+        `host`: where the last command came from. Gateways look for the supervisor there too,
+        because a DNS cache may still name only the supervisors that it has replaced.
+        """
         if self._durable["epoch"]:
-            return {"epoch": self._durable["epoch"]}
+            return {"epoch": self._durable["epoch"], "host": self._supervisor_host}
         return {**self._durable, "is_steered": self._host.clock.monotonic() < self._steered_until}
 
     def admits(self, request: Request, epoch: int = 0) -> bool:
@@ -62,7 +67,10 @@ class EpochRequests:
         epoch, operation = ENVELOPE.unpack_from(request.body)
         body = request.body[ENVELOPE.size :]
         command = OwnRequest(request.partition_id, operation, request.flags, body, request.answer)
-        return command if self.admits(command, epoch) else None
+        if not self.admits(command, epoch):
+            return None
+        self._supervisor_host = request.peer_host
+        return command
 
     def propose(self, request: Request) -> None:
         """Both phases of `system/creation.py`: {"ballot", "proposal"}. Answers its acceptor."""

@@ -5,6 +5,9 @@ who answered, with the address, to whoever keeps links (`cluster/view.py`, `remo
 Used by `gateway.py` and `supervisor.py`. Invariants: a name that is not answered
 changes nothing, so pods that were found stay known while nobody resolves names; an address whose
 pod is linked is not asked again; one that is taken over by another pod is.
+
+A lookup is never given up, since a resolver repeats a lost query only after five seconds. Each name
+has one lookup under way at most, and its last answer counts meanwhile.
 """
 
 from __future__ import annotations
@@ -32,6 +35,7 @@ logger = logging.getLogger(__name__)
 
 LOOK_SECONDS = 1.0
 ANSWER_SECONDS_MAX = 2.0
+FIRST_LOOKUP_SECONDS_MAX = 30.0
 ADDRESSES_MAX = 1_024
 
 
@@ -47,13 +51,18 @@ class Seeds:
         tls: Callable[[], ssl.SSLContext | None],
         *,
         one_listens: bool = False,
+        reported_host: Callable[[], str | None] = lambda: None,
     ) -> None:
         """`seeds`: names with ports. `joined` is called whenever a pod was met.
 
         `is_linked`: it need not be met again. `tls` is asked each time: certificates are renewed.
         `one_listens`: while one is linked, it is right that the others take no connection.
+        `reported_host`: one more host to try at the seeds' ports, which DNS may not know yet.
         """
         self._one_listens = one_listens
+        self._reported_host = reported_host
+        self._lookups: dict[Address, asyncio.Task[None]] = {}  # those that are under way
+        self._resolved: dict[Address, list[Address]] = {}
         self._tls = tls
         self._seeds = [Address(host, port) for host, port in seeds]
         self._hello = hello
@@ -65,27 +74,54 @@ class Seeds:
 
     async def run(self) -> None:
         """Look, forever."""
-        while True:
-            await self.look()
-            await asyncio.sleep(LOOK_SECONDS)
+        try:
+            while True:
+                await self.look()
+                await asyncio.sleep(LOOK_SECONDS)
+        finally:
+            for lookup in self._lookups.values():
+                lookup.cancel()
 
     async def look(self) -> None:
         """Look once: ask everybody who may be new."""
-        resolved = [await self._resolved(seed) for seed in self._seeds]
-        found = dict.fromkeys([address for each in resolved for address in each][:ADDRESSES_MAX])
-        met = await asyncio.gather(*(self._meet(each) for each in found))
+        await self._look_up_names()
+        resolved = [self._resolved.get(seed, []) for seed in self._seeds]
+        found = [address for each in resolved for address in each][:ADDRESSES_MAX]
+        if (host := self._reported_host()) is not None:
+            found += [Address(host, seed.port) for seed in self._seeds]
+        met = await asyncio.gather(*(self._meet(each) for each in dict.fromkeys(found)))
         self.unanswered = met.count(False) + resolved.count([])
 
-    async def _resolved(self, seed: Address) -> list[Address]:
+    async def _look_up_names(self) -> None:
+        """Wait long for a name's first answer, and briefly for a newer one."""
+        begun = {
+            seed: asyncio.create_task(self._look_up(seed))
+            for seed in dict.fromkeys(self._seeds)
+            if seed not in self._lookups
+        }
+        self._lookups |= begun
+        if begun:
+            await asyncio.wait(begun.values(), timeout=ANSWER_SECONDS_MAX)
+        first = {seed: each for seed, each in self._lookups.items() if seed not in self._resolved}
+        for seed in first:
+            self._complaints.say(f"the name {seed.host}", "DNS has not answered yet")
+        if first:
+            await asyncio.wait(first.values(), timeout=FIRST_LOOKUP_SECONDS_MAX)
+        for seed in first:
+            self._resolved.setdefault(seed, [])
+
+    async def _look_up(self, seed: Address) -> None:
         loop = asyncio.get_running_loop()
         try:
-            async with asyncio.timeout(ANSWER_SECONDS_MAX):
-                entries = await loop.getaddrinfo(seed.host, seed.port, type=socket.SOCK_STREAM)
-        except (TimeoutError, OSError) as error:
-            self._complaints.say(f"the name {seed.host}", str(error) or "no answer in time")
-            return []
-        self._complaints.well(f"the name {seed.host}")
-        return [Address(str(entry[4][0]), seed.port) for entry in entries]
+            entries = await loop.getaddrinfo(seed.host, seed.port, type=socket.SOCK_STREAM)
+        except (OSError, ValueError) as error:  # ValueError: the name cannot be encoded.
+            self._complaints.say(f"the name {seed.host}", str(error) or type(error).__name__)
+            self._resolved[seed] = []
+        else:
+            self._complaints.well(f"the name {seed.host}")
+            self._resolved[seed] = [Address(str(entry[4][0]), seed.port) for entry in entries]
+        finally:
+            del self._lookups[seed]
 
     async def _meet(self, address: Address) -> bool:
         """Whether it is known who is there."""

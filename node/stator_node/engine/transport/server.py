@@ -60,6 +60,11 @@ class Request:
         self.operation: int = operation
         self.body = payload[REQUEST_BODY]
 
+    @property
+    def peer_host(self) -> str | None:
+        """The address that the request came from."""
+        return self._connection.peer_host.removeprefix("::ffff:")
+
     def answer(self, status: Status, body: bytes) -> None:
         """Send the answer; nothing happens if the asker has gone."""
         header = answer_header(self._number, status)
@@ -87,6 +92,10 @@ class OwnRequest(Request):
         self.operation = operation
         self.body = body
         self._settle = settle
+
+    @property
+    def peer_host(self) -> None:
+        return None
 
     def answer(self, status: Status, body: bytes) -> None:
         self._settle(status, body)

@@ -10,6 +10,7 @@ from stator_node.engine.transport import peer_warnings
 from stator_node.engine.transport.frame_format import FrameRefused, Hello
 from stator_node.engine.transport.links import Address
 from stator_node.engine.transport.seeds import Seeds, shake_hands
+from support import virtual_hosts
 from support.blackbox import free_port
 from support.frame_peers import CLUSTER, HOST, Pod, hello_of, run
 
@@ -104,6 +105,35 @@ def test_a_name_that_means_nothing_and_an_address_of_nobody_change_nothing() -> 
         assert met.found == []
 
     run(body())
+
+
+def test_a_name_is_found_though_every_lookup_takes_longer_than_a_look(monkeypatch) -> None:
+    """As where each first query is lost, and the resolver repeats it after five seconds."""
+    lookups, greeted = [], []
+
+    async def slow_lookup(host, port, **_):
+        lookups.append(host)
+        await asyncio.sleep(11)
+        return [(0, 0, 0, "", (f"10.0.0.{len(lookups)}", port))]
+
+    async def greet(address, *_):
+        greeted.append(address.host)
+        return hello_of("n1", "gateway")
+
+    async def body() -> None:
+        monkeypatch.setattr(asyncio.get_running_loop(), "getaddrinfo", slow_lookup)
+        seeds = Met().seeds(Address("pods", 1))
+        await seeds.look()
+        assert (greeted, seeds.unanswered) == (["10.0.0.1"], 0)
+        for _ in range(3):
+            await seeds.look()
+        assert (greeted, len(lookups)) == (["10.0.0.1"] * 4, 2)
+        await asyncio.sleep(11)
+        await seeds.look()
+        assert greeted[-1] == "10.0.0.2"
+
+    monkeypatch.setattr("stator_node.engine.transport.seeds.shake_hands", greet)
+    virtual_hosts.run(body())
 
 
 def test_a_pod_of_another_cluster_is_refused() -> None:
