@@ -91,6 +91,8 @@ pool:
     # podAnnotations: {}
     # env: [{name: AZURE_STORAGE_ACCOUNT_NAME, value: backups}]
     # caBundle: {configMapName: store-ca}
+    # Where the cluster's network mishandles NetworkPolicies, the pool can do without its own.
+    # networkPolicy: {enabled: false}
     # In a dual-stack cluster, serve clients and Regions in both families.
     # ipFamilyPolicy: PreferDualStack
     # Encryption at rest. Make the Secret yourself, and keep a copy elsewhere. Once set, it stays.
@@ -128,7 +130,7 @@ console:
   tolerations: []
 
 networkPolicy:
-  # The operator's own, and the console's. Those of pools are the operator's work.
+  # The operator's own, and the console's. The pool's have pool.spec.networkPolicy.enabled.
   enabled: true
 
 podMonitor:

@@ -145,6 +145,18 @@ def test_a_new_pool_enforces_capacity_until_somebody_says_otherwise(release):
         assert made_again() is enforces, f"beside a volume of the pool {pool}"
 
 
+@pytest.mark.parametrize("release", ["Helm 4"], indirect=True)
+def test_the_values_take_back_a_size_that_the_volumes_have_not_got(release):
+    release.put("install", CHART, "100Gi")
+    status = '--patch={"status": {"volumeSizeMin": "2Gi"}}'
+    words = "storagepool/default", "--subresource=status", "--type=merge", status, release.own
+    release.kubectl("patch", *words)
+
+    for wanted, expected in (("1Gi", "100Gi"), ("2Gi", "2Gi")):
+        release.run("upgrade", CHART, wanted)
+        assert release.spec()["volume"]["size"] == expected
+
+
 @pytest.mark.parametrize("release", ["rendered"], indirect=True)
 def test_what_is_rendered_is_upgraded_by_its_values(release, older):
     release.put("install", older, "1Gi")

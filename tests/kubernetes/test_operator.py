@@ -357,6 +357,12 @@ def test_volumes_of_a_class_that_cannot_grow_stay_and_it_is_said_what_to_change(
     pods = f"--selector={COMPONENT_LABEL}=storage"
     until(lambda: len(kubectl.items("pods", pods, own)) == 6, "the rest of it is carried out")
 
+    smaller = made | {"spec": made["spec"] | {"volume": made["spec"]["volume"] | {"size": "10Gi"}}}
+    kubectl.apply(smaller, namespace=namespace)
+    until(lambda: reason() == "Accepted", "the size is taken back")
+    kubectl.apply(made, namespace=namespace)
+    until(lambda: reason() == "VolumesCannotGrow", "it is asked for again")
+
     patch = json.dumps({"allowVolumeExpansion": True})
     kubectl("patch", "storageclass", fixed_class, f"--patch={patch}")
     until(lambda: {size for _, size in sizes().values()} == {"20Gi"}, "they are let grow")

@@ -274,6 +274,7 @@
   - watch
   - create
   - patch
+  - delete
 - apiGroups:
   - events.k8s.io
   resources:

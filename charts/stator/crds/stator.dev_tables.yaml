@@ -208,7 +208,8 @@ spec:
                     properties:
                       size:
                         type: string
-                        description: How large each volume is. It can grow, not shrink.
+                        description: How large each volume is. It can grow. It can be lowered only while
+                          the volumes have not got it, and only as far as status.volumeSizeMin.
                         minLength: 1
                         maxLength: 20
                         x-kubernetes-validations:
@@ -216,9 +217,6 @@ spec:
                           message: must be a quantity such as 500m or 10Gi
                         - rule: '!isQuantity(self) || quantity(self).compareTo(quantity(''1Gi'')) >= 0'
                           message: a volume has at least 1Gi
-                        - rule: '!isQuantity(self) || !isQuantity(oldSelf) || quantity(self).compareTo(quantity(oldSelf))
-                            >= 0'
-                          message: volumes cannot shrink
                       storageClassName:
                         type: string
                         description: The storage class. Without it, the cluster's default.
@@ -485,6 +483,14 @@ spec:
                     - SingleStack
                     - PreferDualStack
                     - RequireDualStack
+                  networkPolicy:
+                    type: object
+                    description: The NetworkPolicies of the pool and its caches.
+                    properties:
+                      enabled:
+                        type: boolean
+                        description: Whether there are any. Without it there are. False removes them,
+                          and every pod of the cluster can then connect to the storage pods and supervisors.
                   gateway:
                     type: object
                     description: The pods that clients speak to.
@@ -2070,6 +2076,15 @@ spec:
                 type: string
                 description: The labels of those pods.
                 maxLength: 1024
+              volumeSizeMin:
+                type: string
+                description: The least size that the volumes' size can be set back to. It is there only
+                  while the storage class has not given the size that is asked for.
+                minLength: 1
+                maxLength: 20
+                x-kubernetes-validations:
+                - rule: isQuantity(self)
+                  message: must be a quantity such as 500m or 10Gi
               itemCount:
                 type: integer
                 format: int64
@@ -2197,6 +2212,13 @@ spec:
         - rule: '!has(self.spec.storage) || (self.metadata.name.size() <= 30 && self.metadata.name.matches(''^[a-z]([-a-z0-9]*[a-z0-9])?$''))'
           message: 'the name of a Table with storage of its own has at most 30 characters: lower-case
             letters, digits and hyphens, a letter first'
+        - rule: '!has(self.spec.storage) || !has(oldSelf.spec.storage) || !isQuantity(self.spec.storage.volume.size)
+            || !isQuantity(oldSelf.spec.storage.volume.size) || quantity(self.spec.storage.volume.size).compareTo(quantity(oldSelf.spec.storage.volume.size))
+            >= 0 || (has(oldSelf.status) && has(oldSelf.status.volumeSizeMin) && quantity(self.spec.storage.volume.size).compareTo(quantity(oldSelf.status.volumeSizeMin))
+            >= 0)'
+          message: 'volumes cannot shrink: only a size that they have not got can be taken back, as far
+            as status.volumeSizeMin'
+          fieldPath: .spec.storage.volume.size
     selectableFields:
     - jsonPath: .spec.tableName
     - jsonPath: .spec.pool

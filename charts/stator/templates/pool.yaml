@@ -12,7 +12,10 @@
 {{- if $there }}
 {{- /* Volumes that somebody has grown keep their size, to the letter: then Helm 4 sees no conflict. */}}
 {{- $wanted := include "stator.bytes" $spec.volume.size | float64 }}
-{{- if and $wanted (le $wanted (include "stator.bytes" $there.spec.volume.size | float64)) }}
+{{- $has := include "stator.bytes" $there.spec.volume.size | float64 }}
+{{- /* A size that the storage class has not given can be taken back, as far as the status says. */}}
+{{- $least := include "stator.bytes" (dig "status" "volumeSizeMin" $there.spec.volume.size $there) | float64 }}
+{{- if and $wanted (or (eq $wanted $has) (and (lt $wanted $has) (lt $wanted $least))) }}
 {{- $_ := set $spec.volume "size" $there.spec.volume.size }}
 {{- end }}
 {{- end }}

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import base64
 from contextlib import suppress
+from dataclasses import replace
 
 from stator_core.features.cache.rules import HTTP_PORT
 from stator_operator import naming
@@ -41,6 +42,10 @@ def usable_pool(cache: Cache, body: Object | None, settings: PodSettings) -> Poo
     if pool.is_in_maintenance:
         text = f"nothing is changed while its pool has {naming.MAINTENANCE_ANNOTATION}"
         raise Blocked("Maintenance", text, passes=True)
+    # Policies that were just switched on come after the pool's own. Without those, the cache's
+    # would let only cache nodes reach the pool's pods.
+    if body["status"].get("observedGeneration", pool.generation) < pool.generation:
+        return replace(pool, has_network_policies=False)
     return pool
 
 

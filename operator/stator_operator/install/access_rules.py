@@ -80,7 +80,7 @@ SERVED: Final = (
     AccessRule("", ("pods",), (*READ, "patch", "delete")),
     AccessRule("", ("pods/eviction",), ("create",)),
     AccessRule("policy", ("poddisruptionbudgets",), APPLY),
-    AccessRule("networking.k8s.io", ("networkpolicies",), APPLY),
+    AccessRule("networking.k8s.io", ("networkpolicies",), (*APPLY, "delete")),
     AccessRule("events.k8s.io", ("events",), ("create", "patch")),
 )
 

@@ -85,6 +85,7 @@ EVENTS: Final[dict[str, EventType]] = {
     "ScaleOutFailed": "Warning",
     "NoRoomForPods": "Warning",
     "AtMaximum": "Warning",
+    "DiskShared": "Warning",
     "NoMetrics": "Warning",
     "LoadUnknown": "Normal",
     "ScalingWaits": "Normal",

@@ -56,6 +56,8 @@ def other_children(cache: Cache, pool: Pool) -> list[Object]:
     own, nodes = _metadata(cache, cache.service), {"matchLabels": cache.selector}
     budget = gateway_budget(pool) | {"metadata": own}
     budget["spec"]["selector"] = nodes
+    if not pool.has_network_policies:  # The pool's reconcile removes those that are there.
+        return [_service(cache, pool), budget]
     clients = {"ports": [tcp_port(each) for each in _ports(cache).values()]}
     of_clients = policy(pool, cache.service, naming.CACHE, clients) | {"metadata": own}
     of_clients["spec"]["podSelector"] = nodes

@@ -35,6 +35,14 @@ class GrowClaim:
 
 
 @dataclass(frozen=True, slots=True)
+class LowerClaim:
+    """Ask for less growth than before, where the API server allows that."""
+
+    name: str
+    size: str
+
+
+@dataclass(frozen=True, slots=True)
 class MarkClaim:
     """Note on a claim (annotation `stator.dev/departure`) how far its pod is on its way out.
 
@@ -91,6 +99,14 @@ class DeleteAutoscaler:
 
 
 @dataclass(frozen=True, slots=True)
+class DeletePolicy:
+    """Delete a NetworkPolicy."""
+
+    name: str
+    uid: str
+
+
+@dataclass(frozen=True, slots=True)
 class RestartPod:
     """Delete a pod, this very one: it comes back with the newest template.
 
@@ -127,12 +143,14 @@ class GiveUpNode:
 ObjectAction = (
     Apply
     | GrowClaim
+    | LowerClaim
     | MarkClaim
     | NotePoolKey
     | DeleteClaim
     | OrphanSet
     | DeleteSet
     | DeleteAutoscaler
+    | DeletePolicy
     | RestartPod
 )
 NodeAction = DrainNode | KeepNode | GiveUpNode

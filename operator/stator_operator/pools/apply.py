@@ -34,11 +34,13 @@ from stator_operator.pools.actions import (
     Apply,
     DeleteAutoscaler,
     DeleteClaim,
+    DeletePolicy,
     DeleteSet,
     DrainNode,
     GiveUpNode,
     GrowClaim,
     KeepNode,
+    LowerClaim,
     MarkClaim,
     NotePoolKey,
     ObjectAction,
@@ -51,6 +53,12 @@ from stator_operator.pools.node_writing import request_node_change
 from stator_operator.pools.observe import Children
 from stator_operator.pools.secrets import Create
 from stator_operator.pools.supervisor_client import SupervisorAddress, Supervisors
+
+_DELETED_KINDS: dict[type, str] = {
+    DeleteClaim: "PersistentVolumeClaim",
+    DeleteAutoscaler: AUTOSCALER,
+    DeletePolicy: "NetworkPolicy",
+}
 
 
 @dataclass(slots=True)
@@ -121,6 +129,11 @@ class Writer:
                 return await self._apply(key, action, present, retemplated)
             case GrowClaim():
                 return await self._grow(key, action, present)
+            case LowerClaim():
+                # Kubernetes allows it from 1.32 on. A claim that keeps its request serves on.
+                with contextlib.suppress(NotFound, Refused):
+                    await self._request_size(key, action)
+                return None
             case OrphanSet(name, uid) | DeleteSet(name, uid):
                 self.metrics.wrote("StatefulSet")
                 orphan = isinstance(action, OrphanSet)
@@ -130,8 +143,8 @@ class Writer:
                 return await self._restart(key, action)
             case MarkClaim() | NotePoolKey():
                 return await self._mark(key, action)
-            case DeleteClaim(name, uid) | DeleteAutoscaler(name, uid):
-                kind = "PersistentVolumeClaim" if isinstance(action, DeleteClaim) else AUTOSCALER
+            case DeleteClaim(name, uid) | DeleteAutoscaler(name, uid) | DeletePolicy(name, uid):
+                kind = _DELETED_KINDS[type(action)]
                 self.metrics.wrote(kind)
                 await self.api.delete(kind, key.namespace, name, uid)
                 return None
@@ -176,11 +189,14 @@ class Writer:
             await self.api.create(body)
         return None
 
-    async def _grow(self, key: Key, action: GrowClaim, present: Children) -> Waiting | None:
+    async def _request_size(self, key: Key, action: GrowClaim | LowerClaim) -> None:
         patch = {"spec": {"resources": {"requests": {"storage": action.size}}}}
         self.metrics.wrote("PersistentVolumeClaim")
+        await self.api.merge("PersistentVolumeClaim", key.namespace, action.name, patch)
+
+    async def _grow(self, key: Key, action: GrowClaim, present: Children) -> Waiting | None:
         try:
-            await self.api.merge("PersistentVolumeClaim", key.namespace, action.name, patch)
+            await self._request_size(key, action)
         except NotFound:
             return None  # It has gone meanwhile; its successor is made with the new size.
         except RoleLacksRule:
@@ -243,10 +259,7 @@ def role_lacks_rule(refused: RoleLacksRule) -> Waiting:
 
 
 def _cannot_grow(action: GrowClaim, claim: Object, refused: Refused) -> Waiting:
-    """Why a claim does not grow, and what to do. One that is not bound yet is of no class' making.
-
-    The pool's size cannot be set back, so there must be a way on.
-    """
+    """Why a claim does not grow, and what to do. One without a volume only has to wait for it."""
     if claim.get("status", {}).get("phase") == "Pending":
         text = f"claim {action.name} grows to {action.size} when it has a volume"
         return Waiting(Reason.VOLUMES_GROW, text)
@@ -254,8 +267,8 @@ def _cannot_grow(action: GrowClaim, claim: Object, refused: Refused) -> Waiting:
     return Waiting(
         "VolumesCannotGrow",
         f"claim {action.name} cannot grow to {action.size} and stays as it is, with its data: set"
-        f" allowVolumeExpansion of StorageClass {of_class} to true, or have more pods by"
-        f" spec.podsPerZone ({refused.message})",
+        f" allowVolumeExpansion of StorageClass {of_class} to true, or set spec.volume.size"
+        f" back and have more pods by spec.podsPerZone ({refused.message})",
     )
 
 

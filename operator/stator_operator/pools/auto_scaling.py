@@ -17,7 +17,14 @@ from typing import Final
 
 from stator_operator import naming
 from stator_operator.kubernetes.conditions import Condition, time_text
-from stator_operator.pools.demand import Demand, History, sampled, without_cores
+from stator_operator.pools.demand import (
+    Demand,
+    History,
+    fullness_of,
+    sampled,
+    shared_disks,
+    without_cores,
+)
 from stator_operator.pools.disruption import absence, unsettled
 from stator_operator.pools.observation import ObservedPool
 from stator_operator.pools.scale_in import FULL_FRACTION
@@ -254,6 +261,14 @@ class _Rules:
                 continue
             text = f"zone {zone} has no room for another pod, {text}: add machines or raise quotas"
             return Condition(CONDITION, False, "NoRoomForPods", text)
+        for group in shared_disks(self.observed.nodes or ()):
+            if fullness_of(*group) > self.scaling.target_disk:
+                first, second = sorted(each.pod for each in group)[:2]
+                text = (
+                    f"the volumes of pods {first} and {second} share one disk, which is fuller than"
+                    " the target: more pods would not help, so make room on that disk"
+                )
+                return Condition(CONDITION, False, "DiskShared", text)
         most, history = self.scaling.pods_max, self.history
         # Over the whole history, so that a load near the bound is not reported again and again.
         if any(

@@ -7,11 +7,12 @@ one pod. So it stays the same when pods come or go, and a decision does not chan
 
 from __future__ import annotations
 
+from collections import defaultdict
+from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import Final
 
 from stator_operator.pools.observation import ObservedNode, ObservedPool
-from stator_operator.resources.quantity import amount
 from stator_operator.resources.storage_pool import AutoScaling, Pool
 
 SAMPLE_SECONDS: Final = 15.0  # how often a pool that sizes itself is looked at
@@ -20,8 +21,8 @@ SAMPLE_SECONDS_MAX: Final = 30.0  # no sample stands for longer
 GAP_SECONDS_MAX: Final = 120.0  # a supervisor is replaced in less
 # An idle pod takes about the processor time of so many operations a second.
 IDLE_OPERATIONS: Final = 100.0
-# A file system that is larger than this, in volumes, is shared: others' files say nothing of ours.
-OWN_DISK_MAX: Final = 1.25
+# So much of its nodes' files must show on a shared disk. Their sizes are up to a minute old.
+SHARED_FILES_MIN: Final = 0.75
 
 
 @dataclass(frozen=True, slots=True, order=True)
@@ -83,7 +84,8 @@ def sampled(history: History, pool: Pool, observed: ObservedPool, now: float) ->
         return history
     heard = [each for each in observed.nodes if each.is_heard]
     load, disk, before_moves = {}, {}, {}
-    volume_bytes = float(amount(pool.volume_size))
+    # A further pod would bring no room to a disk that the pods share already.
+    sharing = {each.node_id for group in shared_disks(heard) for each in group}
     for zone in pool.zones:
         nodes = [each for each in heard if each.zone == zone]
         cores = sum(each.cores or 0.0 for each in nodes)
@@ -94,7 +96,8 @@ def sampled(history: History, pool: Pool, observed: ObservedPool, now: float) ->
             before_moves[zone] = history.before_moves.get(zone, (at_target, operations))
             cores = min(cores, _without_copying(*before_moves[zone], operations))
         load[zone] = _load(scaling, zone, cores, operations)
-        disk[zone] = _disk(scaling, zone, [_fullness(each, volume_bytes) for each in nodes])
+        fullness = [fullness_of(each) for each in nodes if each.node_id not in sharing]
+        disk[zone] = _disk(scaling, zone, fullness)
     whole_since = None
     if {each.zone for each in heard} >= set(pool.zones) and without_cores(observed) is None:
         goes_on = history.whole_since is not None and passed <= GAP_SECONDS_MAX
@@ -135,9 +138,29 @@ def _disk(scaling: AutoScaling, zone: str, fullness: list[float]) -> Demand:
     return Demand(sum(fullness) / scaling.target_disk, text)
 
 
-def _fullness(node: ObservedNode, volume_bytes: float) -> float:
-    """By its items, as placement reckons, or by all files on its volume, if that is more."""
-    by_items = node.used_bytes / max(1, node.used_bytes + node.free_bytes)
-    if not 0 < node.disk_bytes <= OWN_DISK_MAX * volume_bytes:
-        return by_items
-    return max(by_items, 1 - node.free_bytes / node.disk_bytes)
+def shared_disks(nodes: Iterable[ObservedNode]) -> list[list[ObservedNode]]:
+    """The groups of nodes whose volumes take from the same free space, as on kind.
+
+    Folders with quotas lie on one file system too. But each of them sees only its own files as
+    used, whereas a disk that is really shared shows everybody's.
+    """
+    by_disk = defaultdict(list)
+    for node in nodes:
+        if node.is_heard and node.disk_id:
+            by_disk[node.disk_id].append(node)
+    return [
+        group
+        for group in by_disk.values()
+        if len(group) > 1
+        and min(each.disk_bytes - each.free_bytes for each in group)
+        >= SHARED_FILES_MIN * sum(each.folder_bytes for each in group)
+    ]
+
+
+def fullness_of(*nodes: ObservedNode) -> float:
+    """How much of their room these nodes of one disk have filled.
+
+    Other programs' files are neither room nor data: a new pod would take over none of them.
+    """
+    own = sum(max(each.used_bytes, each.folder_bytes) for each in nodes)
+    return own / max(1, own + min(each.free_bytes for each in nodes))

@@ -73,7 +73,11 @@ class ObservedSet:
 
 @dataclass(frozen=True, slots=True)
 class ObservedClaim:
-    """A storage pod's volume claim, and the size that it asks for."""
+    """A storage pod's volume claim, and the size that it asks for.
+
+    `capacity`: what its volume has, if it says. `is_unprovided`: it has no volume, and names
+    neither one nor a source of data, so deleting it loses nothing.
+    """
 
     name: str
     zone: str
@@ -82,6 +86,8 @@ class ObservedClaim:
     uid: str = ""
     departure: Departure = Departure.NONE
     notes_pool_key: bool = False  # stator.dev/pool-key
+    capacity: str | None = None
+    is_unprovided: bool = False
 
     @property
     def pod_name(self) -> str:
@@ -100,7 +106,8 @@ class ObservedNode:
     answers. `is_given_up`: it is not waited for any more. `replicas`: how many it holds, or
     partitions name it for. `needed`: partitions that would have no majority of good copies
     without it. `cores`: the processor that it takes, and `disk_bytes`: the size of its file system;
-    earlier releases tell neither.
+    earlier releases tell neither. `folder_bytes`: the size of its own files. `disk_id` is equal for
+    nodes on one file system. Releases up to 0.2.0 tell neither of these two.
     """
 
     node_id: str
@@ -116,6 +123,8 @@ class ObservedNode:
     disk_bytes: int = 0
     cores: float | None = None
     operations_per_second: float = 0.0
+    folder_bytes: int = 0
+    disk_id: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -124,6 +133,15 @@ class ObservedAutoscaler:
 
     uid: str
     reasons: frozenset[str] = frozenset()
+
+
+@dataclass(frozen=True, slots=True)
+class ObservedPolicy:
+    """A NetworkPolicy that the operator has made, for the pool or for one of its caches."""
+
+    name: str
+    uid: str
+    is_of_cache: bool
 
 
 @dataclass(frozen=True, slots=True)
@@ -193,6 +211,7 @@ class ObservedPool:
     gateway_replicas: int = 0
     autoscaler: ObservedAutoscaler | None = None
     moving: int = 0
+    policies: tuple[ObservedPolicy, ...] = ()
 
     @property
     def hears_any_node(self) -> bool:

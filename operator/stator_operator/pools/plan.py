@@ -24,7 +24,7 @@ from stator_operator.objects.supervisor import (
     supervisor_policy,
     supervisor_service,
 )
-from stator_operator.pools.actions import Apply, Draft, Plan, Reason
+from stator_operator.pools.actions import Apply, DeletePolicy, Draft, Plan, Reason
 from stator_operator.pools.disruption import pods_to_stay
 from stator_operator.pools.gateways import plan_gateways
 from stator_operator.pools.observation import ObservedPod, ObservedPool
@@ -48,6 +48,10 @@ def plan(pool: Pool, observed: ObservedPool) -> Plan:
         )
         return draft.plan()
     draft.do(*(Apply(body) for body in common_children(pool, pods_to_stay(pool, observed))))
+    if not pool.has_network_policies:
+        # The caches' go first: left alone, they would let only cache nodes reach the pool's pods.
+        policies = sorted(observed.policies, key=lambda each: not each.is_of_cache)
+        draft.do(*(DeletePolicy(each.name, each.uid) for each in policies))
     plan_gateways(pool, observed, draft)
     for zone in pool.zones:
         if not is_foreign(pool, observed.set_of(zone)):
@@ -67,13 +71,12 @@ def common_children(pool: Pool, staying: int) -> Iterator[Object]:
     """The children that a pool has once. `staying`: storage pods that no drain may take."""
     yield storage_service(pool)
     yield storage_budget(pool, staying)
-    yield storage_policy(pool)
     yield supervisor_service(pool)
-    yield supervisor_policy(pool)
     yield supervisor_budget(pool)
     yield gateway_service(pool)
     yield gateway_budget(pool)
-    yield gateway_policy(pool)
+    if pool.has_network_policies:
+        yield from (storage_policy(pool), supervisor_policy(pool), gateway_policy(pool))
     if pool.region is not None:
         yield region_service(pool, pool.region)
 

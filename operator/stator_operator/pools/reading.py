@@ -8,7 +8,7 @@ pod that counts as updated, and a supervisor of another cluster says nothing.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Iterator
 from dataclasses import replace
 from datetime import datetime
 from typing import Any
@@ -25,11 +25,13 @@ from stator_operator.pools.observation import (
     ObservedKeys,
     ObservedNode,
     ObservedPod,
+    ObservedPolicy,
     ObservedPool,
     ObservedSet,
     ObservedSupervisors,
 )
 from stator_operator.pools.pod_reading import is_started, lost_seconds, obstacle_of, refusal_of
+from stator_operator.resources.custom_resource import API_VERSION
 from stator_operator.resources.storage_pool import Pool
 
 # States of `placement_types.NodeState` in which a node answers.
@@ -94,7 +96,17 @@ def observed_pool(
         gateway_replicas=of_gateways.get("Deployment", {}).get("spec", {}).get("replicas", 0),
         autoscaler=_autoscaler(pool, of_gateways.get(AUTOSCALER)),
         moving=0 if own_facts is None else own_facts.get("moving", 0),
+        policies=tuple(_policies(pool, workloads)),
     )
+
+
+def _policies(pool: Pool, objects: Iterable[Object]) -> Iterator[ObservedPolicy]:
+    """One that a person made is not ours, whatever labels it has."""
+    for each in objects:
+        if each["kind"] == "NetworkPolicy" and (owner := controller(each)) is not None:
+            is_of_cache = (owner["apiVersion"], owner["kind"]) == (API_VERSION, "Cache")
+            if is_of_cache or is_same_owner(owner, pool.owner()):
+                yield ObservedPolicy(each["metadata"]["name"], each["metadata"]["uid"], is_of_cache)
 
 
 def _gateway_obstacle(pod: Object) -> str:
@@ -144,6 +156,8 @@ def _nodes(pool: Pool, facts: dict[str, Any] | None) -> tuple[ObservedNode, ...]
             disk_bytes=each.get("disk_bytes", 0),
             cores=each.get("cores"),
             operations_per_second=each.get("operations_per_second", 0.0),
+            folder_bytes=each.get("folder_bytes", 0),
+            disk_id=each.get("disk_id", ""),
         )
         for each in facts["nodes"]
     )
@@ -303,6 +317,11 @@ def _supervisors(pool: Pool, objects: Iterable[Object], now: datetime) -> Observ
 
 
 def _observed_claim(claim: Object) -> ObservedClaim:
+    status = claim.get("status", {})
+    names_data = any(
+        claim["spec"].get(each)
+        for each in ("volumeName", "selector", "dataSourceRef", "dataSource")
+    )
     return ObservedClaim(
         name=claim["metadata"]["name"],
         zone=_zone(claim),
@@ -311,6 +330,8 @@ def _observed_claim(claim: Object) -> ObservedClaim:
         uid=claim["metadata"]["uid"],
         departure=_departure(claim),
         notes_pool_key=naming.POOL_KEY_ANNOTATION in claim["metadata"].get("annotations", {}),
+        capacity=status.get("capacity", {}).get("storage"),
+        is_unprovided=status.get("phase") == "Pending" and not names_data,
     )
 
 

@@ -86,6 +86,7 @@ class PoolReconcile:
                 *found.of_kind("StatefulSet"),
                 *found.of_kind("Deployment"),
                 *found.of_kind(AUTOSCALER),
+                *found.of_kind("NetworkPolicy"),
             ],
             found.of_kind("Pod"),
             found.of_kind("PersistentVolumeClaim"),

@@ -2,7 +2,8 @@
 
 In: a `Pool` and what is there. Out: actions into the plan of `plan.py`. Until all claims of a
 zone have grown, or for ever where their class cannot, the set keeps the size that it has, and all
-else of it is as wanted. Invariants: a volume is never made smaller; a pod whose volume may hold
+else of it is as wanted. A size that the volumes have not got can be taken back.
+Invariants: a volume is never made smaller; a pod whose volume may hold
 data is not taken away, except that a suspended pool has none, and all its volumes; a StatefulSet of
 somebody else is left alone.
 """
@@ -13,7 +14,16 @@ from dataclasses import replace
 
 from stator_operator import naming
 from stator_operator.objects.stateful_set import stateful_set
-from stator_operator.pools.actions import Apply, Draft, GrowClaim, OrphanSet, Reason
+from stator_operator.pools.actions import (
+    Apply,
+    DeleteClaim,
+    Draft,
+    GrowClaim,
+    LowerClaim,
+    OrphanSet,
+    Reason,
+    RestartPod,
+)
 from stator_operator.pools.observation import (
     Departure,
     ObservedClaim,
@@ -23,6 +33,8 @@ from stator_operator.pools.observation import (
 )
 from stator_operator.resources.quantity import amount
 from stator_operator.resources.storage_pool import Pool
+
+SMALLEST_VOLUME = "1Gi"  # that the definition allows
 
 
 def is_foreign(pool: Pool, present: ObservedSet | None) -> bool:
@@ -55,6 +67,9 @@ def plan_set(pool: Pool, zone: str, observed: ObservedPool, draft: Draft) -> Non
         # A set's own claims cannot be changed, and those that there are may take their time.
         pool = replace(pool, volume_size=present.volume_size)
     elif present is not None and amount(present.volume_size) > amount(pool.volume_size):
+        if amount(size_given(observed)) <= amount(pool.volume_size):
+            _withdraw_size(pool, present, observed, draft)
+            return
         draft.wait(
             Reason.VOLUMES_ARE_LARGER,
             f"StatefulSet {name} asks for volumes of {present.volume_size}: set"
@@ -63,6 +78,55 @@ def plan_set(pool: Pool, zone: str, observed: ObservedPool, draft: Draft) -> Non
         return
     pods = 0 if pool.is_suspended else pods_to_have(pool, zone, observed)
     draft.do(Apply(stateful_set(pool, zone, pods)))
+    _replace_unprovided_claims(pool, zone, observed, draft)
+    _say_what_has_not_grown(pool, zone, observed, draft)
+
+
+def size_given(observed: ObservedPool) -> str:
+    """The largest size that the storage class has given to all of the pool's volumes.
+
+    The pool's size may be set back as far as this. A volume that was given more than its claim
+    asks for counts by the claim.
+    """
+    given = (
+        min(each.size, each.capacity or each.size, key=amount)
+        for each in observed.claims
+        if not (each.is_unprovided or each.is_ending)
+    )
+    return min(given, key=amount, default=SMALLEST_VOLUME)
+
+
+def _withdraw_size(pool: Pool, present: ObservedSet, observed: ObservedPool, draft: Draft) -> None:
+    """Lower the claims first: only the old set tells them from claims that a person has grown."""
+    for claim in observed.claims:
+        is_ours = claim.zone == present.zone and amount(claim.size) == amount(present.volume_size)
+        # Kubernetes refuses a request that is not above what the volume has.
+        if is_ours and claim.capacity and amount(claim.capacity) < amount(pool.volume_size):
+            draft.do(LowerClaim(claim.name, pool.volume_size))
+    draft.do(OrphanSet(naming.stateful_set_name(pool.name, present.zone), present.uid))
+
+
+def _replace_unprovided_claims(pool: Pool, zone: str, observed: ObservedPool, draft: Draft) -> None:
+    """A claim without a volume cannot be changed. The set makes a new one with the next pod."""
+    for claim in observed.claims:
+        is_too_large = amount(claim.size) > amount(pool.volume_size)
+        if claim.zone == zone and claim.is_unprovided and is_too_large and not claim.is_ending:
+            draft.do(DeleteClaim(claim.name, claim.uid))
+            if (pod := observed.pod_called(claim.pod_name)) is not None:
+                draft.do(RestartPod(pod.name, pod.uid, at_once=True))
+
+
+def _say_what_has_not_grown(pool: Pool, zone: str, observed: ObservedPool, draft: Draft) -> None:
+    """A volume that no pod uses may grow only when one does, so it is not waited for."""
+    for claim in observed.claims:
+        if claim.zone != zone or not claim.capacity or observed.pod_called(claim.pod_name) is None:
+            continue
+        if amount(claim.capacity) < amount(pool.volume_size) <= amount(claim.size):
+            draft.wait(
+                Reason.VOLUMES_GROW,
+                f"claim {claim.name} has {claim.capacity} of {pool.volume_size}: if that lasts, see"
+                " its Events, or set spec.volume.size back",
+            )
 
 
 def pods_to_have(pool: Pool, zone: str, observed: ObservedPool) -> int:

@@ -35,6 +35,8 @@ from stator_operator.pools.observation import (
     ObservedSupervisors,
 )
 from stator_operator.pools.scaling_record import record_status
+from stator_operator.pools.sets import size_given
+from stator_operator.resources.quantity import amount
 from stator_operator.resources.storage_pool import Archive, Pool
 
 Object = dict[str, Any]
@@ -75,6 +77,8 @@ def pool_status(
         "zones": zones,
         "conditions": merged(conditions, before.get("conditions", []), pool.generation, now),
     }
+    if amount(least := size_given(observed)) < amount(pool.volume_size):
+        status["volumeSizeMin"] = least
     if scaled is not None:
         status["autoScaling"] = record_status(scaled.record)
     if observed.pods and all(each.is_updated for each in observed.pods):

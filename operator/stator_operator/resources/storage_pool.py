@@ -178,6 +178,7 @@ class Pool:
     is_suspended: bool = False
     is_in_maintenance: bool = False
     enforces_capacity: bool = False
+    has_network_policies: bool = True
     archive: Archive | None = None
     encryption: Encryption | None = None
     region: Region | None = None
@@ -260,6 +261,7 @@ def pool_of(body: dict[str, Any], settings: PodSettings, found_cluster_id: str |
             metadata.get("annotations", {}), naming.MAINTENANCE_ANNOTATION
         ),
         enforces_capacity=spec.get("enforceCapacity", False),
+        has_network_policies=spec.get("networkPolicy", {}).get("enabled", True),
         archive=_archive(spec["archive"]) if "archive" in spec else None,
         encryption=_encryption(spec["encryption"]) if "encryption" in spec else None,
         telemetry=_telemetry(spec["telemetry"]) if "telemetry" in spec else None,

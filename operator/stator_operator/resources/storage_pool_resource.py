@@ -77,15 +77,11 @@ VOLUME = Structure(
     "The volume of each storage pod.",
     {
         "size": quantity(
-            "How large each volume is. It can grow, not shrink.",
+            "How large each volume is. It can grow. It can be lowered only while the volumes have"
+            " not got it, and only as far as status.volumeSizeMin.",
             Rule(
                 "!isQuantity(self) || quantity(self).compareTo(quantity('1Gi')) >= 0",
                 "a volume has at least 1Gi",
-            ),
-            Rule(
-                "!isQuantity(self) || !isQuantity(oldSelf)"
-                " || quantity(self).compareTo(quantity(oldSelf)) >= 0",
-                "volumes cannot shrink",
             ),
         ),
         "storageClassName": object_name(
@@ -101,6 +97,27 @@ VOLUME = Structure(
     required=("size",),
     rules=(stays_or_stays_away("storageClassName", "storageClassName"),),
 )
+
+VOLUME_SIZE_MIN = quantity(
+    "The least size that the volumes' size can be set back to. It is there only while the storage"
+    " class has not given the size that is asked for."
+)
+
+
+def never_shrinks(part: str) -> Rule:
+    """A rule for a whole object, since it needs the status. `part` is the path of a pool's spec."""
+    new, old = (f"{each}.{part}.volume.size" for each in ("self", "oldSelf"))
+    least = "oldSelf.status.volumeSizeMin"
+    return Rule(
+        f"!has(self.{part}) || !has(oldSelf.{part}) || !isQuantity({new}) || !isQuantity({old})"
+        f" || quantity({new}).compareTo(quantity({old})) >= 0"
+        f" || (has(oldSelf.status) && has({least})"
+        f" && quantity({new}).compareTo(quantity({least})) >= 0)",
+        "volumes cannot shrink: only a size that they have not got can be taken back, as far as"
+        " status.volumeSizeMin",
+        at=f".{part}.volume.size",
+    )
+
 
 TOLERATIONS = ListOf(
     "Taints of nodes that pods may stand on all the same, as in a pod.",
@@ -410,6 +427,15 @@ SPEC = Structure(
             " supervisor listen on both too. Without it, SingleStack: the cluster's first family.",
             values=("SingleStack", "PreferDualStack", "RequireDualStack"),
         ),
+        "networkPolicy": Structure(
+            "The NetworkPolicies of the pool and its caches.",
+            {
+                "enabled": Boolean(
+                    "Whether there are any. Without it there are. False removes them, and every pod"
+                    " of the cluster can then connect to the storage pods and supervisors."
+                )
+            },
+        ),
         "gateway": GATEWAY,
         "tls": TLS,
         "archive": ARCHIVE,
@@ -457,6 +483,7 @@ STATUS = Structure(
         "pods": Integer("How many storage pods there are.", 0),
         "readyPods": Integer("How many of them serve.", 0),
         "image": Text("The image that all storage pods run, once they do.", 512),
+        "volumeSizeMin": VOLUME_SIZE_MIN,
         "zones": ListOf(
             "The zones one by one.",
             Structure(
@@ -515,5 +542,5 @@ STORAGE_POOL = Resource(
         Column("Reason", condition("Ready", "reason"), wide=True),
     ),
     scale=Scale(".spec.podsPerZone", ".status.podsPerZone", ".status.selector"),
-    rules=(NAME_RULE,),
+    rules=(NAME_RULE, never_shrinks("spec")),
 )

@@ -332,6 +332,7 @@ STATUS = Structure(
         "pool": Text("The StoragePool that the table lies in.", POOL_NAME_CHARACTERS_MAX),
         "podsPerZone": Integer("Storage pods per zone, of a table with storage of its own.", 0),
         "selector": Text("The labels of those pods.", 1_024),
+        "volumeSizeMin": storage_pool_resource.VOLUME_SIZE_MIN,
         "itemCount": Integer("How many items it has.", 0),
         "tableSizeBytes": Integer("Their size.", 0),
         "partitions": Structure(
@@ -386,5 +387,5 @@ TABLE = Resource(
     ),
     selectable=(".spec.tableName", ".spec.pool"),
     scale=Scale(".spec.storage.podsPerZone", ".status.podsPerZone", ".status.selector"),
-    rules=(NAME_RULE,),
+    rules=(NAME_RULE, storage_pool_resource.never_shrinks("spec.storage")),
 )

@@ -48,6 +48,11 @@ class TableReconcile:
         if waiting is not None and waiting.reason in ("PoolStarts", "SupervisorAway"):
             waiting = replace(waiting, message=with_cause(waiting.message, found.pool))
         status = table_status(observed, waiting, before, now)
+        status.pop("volumeSizeMin", None)
+        if observed.table.storage is not None and observed.pool_owner == observed.table.uid:
+            # The API server judges a smaller spec.storage.volume.size by the Table's own status.
+            if least := (found.pool or {}).get("status", {}).get("volumeSizeMin"):
+                status["volumeSizeMin"] = least
         await self.status_writer.write(found.body, status)
         return _again(outcome, status)
 

@@ -254,3 +254,49 @@ async def test_a_restored_cluster_gets_its_object_and_its_nodes_hear_of_changed_
     assert shop.pools.supervisor.clusters.offer() == offered
     await AccessKeyPropagator(shop.pools.api, shop.sync.metrics).once("music", "default")
     assert shop.get("pods", "shop-cache-x0")["metadata"]["annotations"]
+
+
+@in_a_shop
+async def test_caches_are_not_listed_again_while_there_are_none(shop):
+    def listings():
+        return sum(each.plural == "caches" and not each.name for each in shop.server.asked)
+
+    await shop.pools.until_rest()
+    for _ in range(3):
+        await shop.sync.once("music", "default")
+    assert listings() == 1
+
+    shop.dax("CreateCluster", **NEW)
+    await shop.sync.once("music", "default")
+    await shop.rest()
+    assert shop.shown()["Status"] == "available"
+
+
+@in_a_shop
+async def test_network_policies_are_removed_and_come_back_in_an_order_that_cuts_nothing(shop):
+    def policies():
+        return {each["metadata"]["name"] for each in shop.server.of("NetworkPolicy")}
+
+    await shop.pools.until_rest()
+    shop.server.put(cache_body())
+    await shop.rest()
+    await shop.pools.until_rest()
+    before, pods = policies(), shop.server.of("Pod")
+    own = shop.server.of("NetworkPolicy")[0]
+    labels = own["metadata"]["labels"]
+    shop.server.put(own | {"metadata": {"name": "mine", "namespace": "music", "labels": labels}})
+
+    change(shop.server, networkPolicy={"enabled": False})
+    await shop.pools.until_rest()
+    await shop.look()
+    deleted = [each.name for each in shop.server.asked if each.method == "DELETE"]
+    assert policies() == {"mine"}
+    assert set(deleted[:2]) == {"shop-cache", "shop-cache-to-pool"}
+    assert shop.server.of("Pod") == pods
+
+    change(shop.server, networkPolicy={"enabled": True})
+    await shop.look()
+    assert policies() == {"mine"}
+    await shop.pools.until_rest()
+    await shop.look()
+    assert policies() == before | {"mine"}

@@ -8,7 +8,9 @@ import pytest
 
 from sample_pool import GIBIBYTE, a_pool, observed
 from scaling_world import scaling
+from stator_operator.pools.auto_scaling import Memory, scale
 from stator_operator.pools.demand import History, Sample, sampled
+from stator_operator.pools.scaling_record import record_of
 
 
 def sample(spec: dict[str, object], **figures: float) -> Sample:
@@ -34,13 +36,43 @@ def test_operations_count_where_they_have_a_target() -> None:
     assert sample({}, **figures).load["zone-1"].pods == 0
 
 
-@pytest.mark.parametrize("disk, fullness", [(10, 0.6), (500, 0.2), (0, 0.2)])
-def test_all_files_count_on_a_disk_of_its_own_and_items_alone_on_a_shared_one(
-    disk: int, fullness: float
-) -> None:
-    found = sample({}, used_bytes=GIBIBYTE, free_bytes=4 * GIBIBYTE, disk_bytes=disk * GIBIBYTE)
+@pytest.mark.parametrize(
+    "disk, folder, fullness",
+    [(10, 6, 0.6), (500, 6, 0.6), (10, 1, 0.2), (500, 0, 0.2), (0, 0, 0.2)],
+)
+def test_all_files_of_a_pod_count_and_those_of_others_do_not(disk, folder, fullness) -> None:
+    sizes = {"disk_bytes": disk * GIBIBYTE, "folder_bytes": folder * GIBIBYTE}
+    found = sample({}, used_bytes=GIBIBYTE, free_bytes=4 * GIBIBYTE, **sizes)
 
     assert found.disk["zone-1"].pods == pytest.approx(2 * fullness / 0.6)
+
+
+def decided(**figures):
+    """The pods of a zone and the condition's reason, after one look at a pool of small size."""
+    pool = a_pool(autoScaling=scaling())
+    seen = observed(pool)
+    seen = replace(seen, nodes=tuple(replace(each, cores=0.0, **figures) for each in seen.nodes))
+    scaled = scale(pool, seen, record_of(pool, seen, {}), Memory(), 0.0)
+    return scaled.record.pods["zone-1"], scaled.condition.reason
+
+
+@pytest.mark.parametrize("disk", [5, 10, 12, 500])
+def test_a_pool_without_data_does_not_grow_on_a_disk_that_others_have_filled(disk) -> None:
+    figures = {"used_bytes": 0, "free_bytes": GIBIBYTE, "disk_bytes": disk * GIBIBYTE}
+
+    assert decided(**figures) == (1, "WithinTargets")
+
+
+def test_a_full_disk_that_all_pods_share_is_reported_and_gets_no_pod() -> None:
+    sizes = {"folder_bytes": 3 * GIBIBYTE, "free_bytes": GIBIBYTE, "disk_bytes": 10 * GIBIBYTE}
+
+    assert decided(disk_id="one", **sizes) == (1, "DiskShared")
+
+
+def test_full_folders_with_quotas_on_one_disk_get_more_pods() -> None:
+    sizes = {"folder_bytes": 9 * GIBIBYTE, "free_bytes": GIBIBYTE, "disk_bytes": 10 * GIBIBYTE}
+
+    assert decided(disk_id="one", **sizes)[0] == 2
 
 
 def test_a_clock_that_is_set_back_or_a_new_zone_begins_the_history_anew() -> None:

@@ -4,11 +4,22 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from sample_pool import a_pool, applied_sets, kinds, observed, reasons
+import pytest
+
+from sample_pool import a_pool, applied_sets, kinds, observed, reasons, with_claim
 from stator_operator.objects.stateful_set import stateful_set
-from stator_operator.pools.actions import Apply, GrowClaim, OrphanSet
+from stator_operator.pools.actions import (
+    Apply,
+    DeleteClaim,
+    GrowClaim,
+    LowerClaim,
+    OrphanSet,
+    RestartPod,
+)
 from stator_operator.pools.observation import ObservedClaim, ObservedPool
 from stator_operator.pools.plan import plan
+from stator_operator.pools.reading import _observed_claim
+from stator_operator.pools.status import pool_status
 
 
 def test_volumes_grow_first_and_their_set_is_replaced_then() -> None:
@@ -22,7 +33,7 @@ def test_volumes_grow_first_and_their_set_is_replaced_then() -> None:
 
 
 def test_all_else_of_a_set_is_as_wanted_while_its_volumes_cannot_grow() -> None:
-    """A size cannot be set back: a class whose volumes never grow is not to hold up the rest."""
+    """A class whose volumes never grow is not to hold up the rest."""
     pool = a_pool(volume={"size": "20Gi"}, podsPerZone=2, image="stator:2")
     applies = [each.body for each in plan(pool, observed(pool)).actions if isinstance(each, Apply)]
     sets = [each for each in applies if each["metadata"]["name"].startswith("default-zone")]
@@ -53,6 +64,64 @@ def test_a_set_with_larger_volumes_waits_for_a_person() -> None:
 
     assert reasons(pool, observed(pool)) == ["VolumesAreLarger"] * 3
     assert applied_sets(pool, observed(pool)) == {}
+
+
+def with_claims(world: ObservedPool, **changes: object) -> ObservedPool:
+    return replace(world, claims=tuple(replace(each, **changes) for each in world.claims))
+
+
+def least_size(pool, world):
+    return pool_status(pool, world, plan(pool, world), {}, "now").get("volumeSizeMin")
+
+
+def test_the_status_allows_a_smaller_size_only_while_the_volumes_lack_the_present_one() -> None:
+    pool = a_pool()
+    world = observed(pool)
+
+    assert least_size(pool, with_claims(world, capacity="10Gi")) is None
+    assert least_size(pool, with_claims(world, capacity="500Gi")) is None
+    assert least_size(pool, with_claims(world, size="4Gi", capacity="4Gi")) == "4Gi"
+    assert least_size(pool, with_claims(world, capacity="4Gi")) == "4Gi"
+    assert least_size(pool, with_claims(world, is_unprovided=True)) == "1Gi"
+    assert least_size(pool, with_claim(world, world.pods[0].name, is_unprovided=True)) is None
+
+
+def test_growth_that_was_not_fulfilled_is_reported_and_can_be_withdrawn() -> None:
+    stuck = with_claims(observed(a_pool()), capacity="4Gi")
+
+    assert reasons(a_pool(), stuck) == ["VolumesGrow"] * 3
+    assert kinds(a_pool(volume={"size": "5Gi"}), stuck) == [LowerClaim, OrphanSet] * 3
+    assert kinds(a_pool(volume={"size": "4Gi"}), stuck) == [OrphanSet] * 3
+    assert reasons(a_pool(volume={"size": "3Gi"}), stuck) == ["VolumesAreLarger"] * 3
+    without_sets = replace(stuck, sets=())
+    assert reasons(a_pool(volume={"size": "4Gi"}), without_sets) == []
+    assert len(applied_sets(a_pool(volume={"size": "4Gi"}), without_sets)) == 3
+
+
+def test_claims_that_never_got_a_volume_are_made_anew_after_their_set() -> None:
+    pool = a_pool(volume={"size": "5Gi"})
+    world = with_claims(observed(pool), is_unprovided=True)
+    sets = tuple(replace(each, volume_size="5Gi") for each in world.sets)
+
+    assert kinds(pool, world) == [OrphanSet] * 3
+    assert kinds(pool, replace(world, sets=sets)) == [DeleteClaim, RestartPod] * 3
+    assert kinds(pool, replace(observed(pool), sets=sets)) == []
+
+
+@pytest.mark.parametrize(
+    "phase, more, expected",
+    [
+        ("Pending", {}, True),
+        ("Pending", {"volumeName": "retained"}, False),
+        ("Pending", {"dataSource": {"name": "snapshot"}}, False),
+        ("Lost", {}, False),
+    ],
+)
+def test_a_claim_that_may_lead_to_data_is_never_made_anew(phase, more, expected) -> None:
+    spec = {"resources": {"requests": {"storage": "10Gi"}}, **more}
+    claim = {"metadata": {"name": "a-0", "uid": "u"}, "spec": spec, "status": {"phase": phase}}
+
+    assert _observed_claim(claim).is_unprovided is expected
 
 
 def test_a_set_of_somebody_else_is_left_alone() -> None:

@@ -1,4 +1,4 @@
-"""Measures what a storage process takes of its processor, and the size of its disk.
+"""Measures what a storage process takes of its processor, and of its disk.
 
 Out: a member of the node's report, by which the operator sizes a pool. The figures are of the last
 whole window, so a report changes by them only once in that time.
@@ -6,14 +6,21 @@ whole window, so a report changes by them only once in that time.
 
 from __future__ import annotations
 
+import hashlib
 import os
+import socket
 import time
 from collections.abc import Callable
+from contextlib import suppress
 from pathlib import Path
 
 from stator_node.interfaces import Clock
 
 WINDOW_SECONDS = 10.0
+FOLDER_SECONDS = 60.0  # Measuring the folder takes a system call for each of its files.
+BLOCK_BYTES = 512  # the unit of st_blocks
+# Containers on one Linux kernel read the same id here, even those that act as Kubernetes nodes.
+BOOT_ID = Path("/proc/sys/kernel/random/boot_id")
 
 
 class ResourceUse:
@@ -25,9 +32,11 @@ class ResourceUse:
         self._folder = folder
         self._clock = clock
         self._processor_seconds = processor_seconds
+        self._disk_id = _disk_id(folder)
+        self._folder_bytes, self._folder_due = 0, clock.monotonic()
         self._begin_window(0.0)
 
-    def report(self) -> dict[str, float]:
+    def report(self) -> dict[str, float | str]:
         passed = self._clock.monotonic() - self._began
         if passed >= WINDOW_SECONDS:
             self._begin_window((self._processor_seconds() - self._taken) / passed)
@@ -36,4 +45,30 @@ class ResourceUse:
     def _begin_window(self, cores: float) -> None:
         self._began, self._taken = self._clock.monotonic(), self._processor_seconds()
         disk = os.statvfs(self._folder)  # A volume may grow under its pod.
-        self._figures = {"cores": round(cores, 3), "disk_bytes": disk.f_blocks * disk.f_frsize}
+        if self._began >= self._folder_due:
+            self._folder_bytes = _bytes_in(self._folder)
+            self._folder_due = self._began + FOLDER_SECONDS
+        self._figures: dict[str, float | str] = {
+            "cores": round(cores, 3),
+            "disk_bytes": disk.f_blocks * disk.f_frsize,
+            "disk_id": self._disk_id,
+            "folder_bytes": self._folder_bytes,
+        }
+
+
+def _disk_id(folder: Path) -> str:
+    """Equal for folders on the same file system of the same machine."""
+    try:
+        machine = BOOT_ID.read_text()
+    except OSError:
+        machine = socket.gethostname()
+    return hashlib.sha256(f"{machine} {folder.stat().st_dev}".encode()).hexdigest()[:16]
+
+
+def _bytes_in(folder: Path) -> int:
+    total = 0
+    for parent, _, names in os.walk(folder):
+        for name in names:
+            with suppress(OSError):  # RocksDB may have removed the file meanwhile.
+                total += os.lstat(os.path.join(parent, name)).st_blocks * BLOCK_BYTES
+    return total
