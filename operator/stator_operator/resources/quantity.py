@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import re
 from fractions import Fraction
+from functools import lru_cache
 from typing import Final
 
 _FORM = re.compile(r"([+-]?(?:\d+\.?\d*|\.\d+))(?:[eE]([+-]?\d+)|([a-zA-Z]*))")
@@ -18,6 +19,7 @@ _UNITS: Final = {
 }
 
 
+@lru_cache(maxsize=256)  # A plan compares the same few sizes for every claim.
 def amount(text: str) -> Fraction:
     """The number. Raises ValueError for what is no quantity."""
     form = _FORM.fullmatch(text)

@@ -71,7 +71,8 @@ class Problems:
             self._note(work, "InternalError", error)
         else:
             self.present.pop(work, None)
-            if not attempt.was_idle and self._logged.pop(work, None):
+            if not attempt.was_idle and work in self._logged:
+                del self._logged[work]
                 logger.info("%s goes on", work)
 
     def forget(self, work: str) -> None:
