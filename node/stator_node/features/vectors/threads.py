@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import importlib
+import logging
 import os
 import sys
 from collections.abc import Callable
@@ -16,6 +17,8 @@ from contextlib import suppress
 from typing import Final, TypeVar
 
 from stator_core.errors import ThrottlingException
+
+logger = logging.getLogger(__name__)
 
 T = TypeVar("T")
 
@@ -37,6 +40,10 @@ class Threads:
         """Before anything of `arrays/` is imported: that would hold the event loop for long."""
         if not self._has_libraries:
             await self.run(lambda: importlib.import_module(f"{__package__}.arrays.merging"))
+            from stator_node.features.vectors.arrays.graph import HAS_FAISS
+
+            if not HAS_FAISS and not self._has_libraries:
+                logger.warning("faiss-cpu is not installed, so a search scores every vector")
             self._has_libraries = True
 
     async def search(self, work: Callable[[], T]) -> T:

@@ -23,6 +23,10 @@ PROTOCOL_HEADER: Final = b"smithy-protocol: %b\r\n" % PROTOCOL
 TIME_TAG: Final = 1
 DEPTH_MAX: Final = 32
 EMPTY: Final = b"\xa0"  # a map without members
+# Of RFC 8949, section 3: the major types, and how many bytes of an argument follow a first byte.
+_STRINGS, _TAG = (2, 3), 6
+_ARGUMENT_IN_HEAD_MAX: Final = 23
+_ARGUMENT_BYTES: Final = {24: 1, 25: 2, 26: 4, 27: 8}
 
 
 class CborDialect:
@@ -37,13 +41,16 @@ class CborDialect:
         import cbor2
 
         try:
-            members = cbor2.loads(
-                body or EMPTY,
-                semantic_decoders=_Tags(),
-                max_depth=DEPTH_MAX,
-                strict_hashable_types=True,
-            )
-        except cbor2.CBORDecodeError:
+            if hasattr(cbor2, "SemanticDecoderCallback"):
+                members = cbor2.loads(
+                    body or EMPTY,
+                    semantic_decoders=_Tags(),
+                    max_depth=DEPTH_MAX,
+                    strict_hashable_types=True,
+                )
+            else:
+                members = cbor2.loads(without_tags(body or EMPTY), max_depth=DEPTH_MAX)
+        except (cbor2.CBORDecodeError, ValueError):
             raise SerializationException("The body is no CBOR of this protocol") from None
         return text(path.removeprefix(self._prefix)), members
 
@@ -76,6 +83,31 @@ class _Tags(Mapping[int, Any]):
 
 def _refuse(*_: Any) -> None:
     raise ValueError("a tag that no shape has")
+
+
+def without_tags(body: bytes) -> bytes:
+    """The body with each time as its seconds. Raises ValueError for any other tag.
+
+    It does the work of `_Tags` for version 5 of cbor2, which Intel Macs have and which takes no
+    decoders of ours. Whatever else is wrong with the body is left for cbor2 to find.
+    """
+    pieces, start, at = [], 0, 0
+    while at < len(body):
+        head, kind, argument = at, body[at] >> 5, body[at] & 31
+        at += 1
+        if argument in _ARGUMENT_BYTES:
+            at += _ARGUMENT_BYTES[argument]
+            argument = int.from_bytes(body[head + 1 : at], "big")
+        elif argument > _ARGUMENT_IN_HEAD_MAX:
+            argument = 0  # A value without a length. Its parts have heads of their own.
+        if kind in _STRINGS:
+            at += argument
+        elif kind == _TAG:
+            if argument != TIME_TAG:
+                raise ValueError("a tag that no shape has")
+            pieces.append(body[start:head])
+            start = at
+    return b"".join([*pieces, body[start:]])
 
 
 def _typed(name: str, value: Any, shapes: Shapes, tag: Any) -> Any:

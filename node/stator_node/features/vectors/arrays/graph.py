@@ -13,9 +13,9 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from dataclasses import replace
 from functools import lru_cache, partial
+from importlib.util import find_spec
 from typing import Any, Final
 
-import faiss
 import numpy as np
 from numpy.typing import NDArray
 
@@ -23,8 +23,17 @@ from stator_core.model.tables.table import VectorDefinition
 from stator_node.features.vectors.arrays.links import WIDTH, Links
 from stator_node.features.vectors.arrays.scores import Numbers, Vectors, of_length_one
 
+# Some platforms have no wheel of FAISS. No graph is made there, and every search is exact.
+HAS_FAISS: Final = find_spec("faiss") is not None
+if HAS_FAISS:
+    import faiss
+
 BUILD_BREADTH: Final = 100  # HNSW's efConstruction
 ADDED_AT_ONCE: Final = 64
+# The FAISS of an older macOS may search for ever once a distance overflows. Where an element is
+# large enough for that, its graph gives no candidates, and so all rows are scored.
+HANGS_ON_OVERFLOW: Final = HAS_FAISS and [*map(int, faiss.__version__.split(".")[:2])] < [1, 16]
+SAFE_ELEMENT_MAX: Final = 1e15
 
 # Runs one step of a build, in any thread. It may raise, which ends the build.
 RunStep = Callable[[Callable[[], None]], None]
@@ -44,6 +53,7 @@ class Graph:
         self._definition = definition
         self._index = index
         self._copies = self._originals = np.arange(0)  # pairs of nodes, ordered by the originals
+        self._may_hang = False
         self.lost = lost
 
     @staticmethod
@@ -83,6 +93,7 @@ class Graph:
         graph = Graph(self._definition, nodes, self.lost)
         graph._index.storage.add(self.vectors())
         graph._index.hnsw, graph._index.ntotal = self._index.hnsw, self._index.ntotal
+        graph._may_hang = self._may_hang
         return graph
 
     def add(self, vectors: Vectors, rows: Numbers, run_step: RunStep) -> None:
@@ -116,6 +127,8 @@ class Graph:
 
         `breadth` is efSearch.
         """
+        if self._may_hang or _may_hang(query):
+            return np.arange(0)
         copies, originals, wanted = self._copies, self._originals, selected
         if selected is not None and len(copies):
             is_selected, wanted = selected[copies], selected.copy()
@@ -149,7 +162,14 @@ class Graph:
         return found
 
     def _as_held(self, vectors: Vectors) -> Vectors:
-        return of_length_one(vectors) if self._definition.distance == "COSINE" else vectors
+        if self._definition.distance == "COSINE":
+            return of_length_one(vectors)
+        self._may_hang |= _may_hang(vectors)
+        return vectors
+
+
+def _may_hang(vectors: Vectors) -> bool:
+    return HANGS_ON_OVERFLOW and bool(np.abs(vectors).max(initial=0) > SAFE_ELEMENT_MAX)
 
 
 @lru_cache

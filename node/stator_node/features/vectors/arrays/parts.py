@@ -5,6 +5,7 @@ A write makes its old row dead and adds one in a new part. `merging.py` keeps th
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Final, NamedTuple
@@ -16,7 +17,7 @@ from stator_core.model.tables.table import VectorDefinition
 from stator_core.model.values.vector import ELEMENT_BYTES
 from stator_core.requests.vectors.condition import ANY_ENTRY, Condition
 from stator_node.features.vectors.arrays.filters import meeting
-from stator_node.features.vectors.arrays.graph import Graph
+from stator_node.features.vectors.arrays.graph import HAS_FAISS, Graph
 from stator_node.features.vectors.arrays.scores import (
     Numbers,
     Vectors,
@@ -98,6 +99,8 @@ class Part:
 
 
 def exact_rows(definition: VectorDefinition) -> int:
+    if not HAS_FAISS:
+        return sys.maxsize
     return max(EXACT_ROWS, EXACT_BYTES // (ELEMENT_BYTES * definition.dimensions))
 
 
