@@ -7,7 +7,7 @@ import runpy
 
 import pytest
 
-from docs.pages import ROOT
+from docs.pages import ROOT, table_rows
 
 # By its path: the benchmarks' module names would hide folders of tests.
 WRITER = runpy.run_path(str(ROOT / "benchmarks" / "performance_page.py"))
@@ -80,3 +80,32 @@ def test_make_bench_runs_every_benchmark():
     (listed,) = re.findall(r"^BENCHMARKS := (.*)", makefile, re.MULTILINE)
 
     assert listed.split() == [name for name in targets if not name.endswith("quick")]
+
+
+def test_the_readme_has_the_headline_figures():
+    """After `make bench-headline`, copy the new figures into the README."""
+    readme = (ROOT / "README.md").read_text(encoding="utf-8")
+    page = WRITER["PAGE"].read_text(encoding="utf-8")
+    cases = {row[0]: row[1:] for row in table_rows(page, "case")}
+
+    def rates(servers):
+        rows = [
+            cases[f"{servers}, production beside bare: {it}"]
+            for it in ("PutItem", "strong GetItem")
+        ]
+        return [servers, *(row[side].removesuffix("/s") for side in (3, 2) for row in rows)]
+
+    assert table_rows(readme, "a second") == [rates("one process"), rates("three zones")]
+    beside_etcd = lambda case: f"{float(cases[f'three zones, {case}, beside etcd'][0]):.1f}"
+    low, high = sorted(beside_etcd(f"strong GetItem, {count} clients") for count in (16, 64))
+    writes = beside_etcd("puts over 100 partitions")
+    assert f"{low} to {high} times the linearizable reads, and {writes} times the writes" in readme
+
+
+def test_the_page_on_encryption_has_its_measured_cost():
+    section = WRITER["PAGE"].read_text(encoding="utf-8").partition("## Encryption")[2]
+    costs = [round(100 - 100 * float(it)) for it in re.findall(r"\| x ([\d.]+) \|", section)[:3]]
+    page = (ROOT / "docs" / "encryption" / "encrypt-at-rest.md").read_text(encoding="utf-8")
+
+    said = "{}% fewer GetItems, {}% fewer PutItems and {}% fewer Queries".format(*costs)
+    assert said in " ".join(page.split())

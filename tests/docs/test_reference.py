@@ -123,7 +123,7 @@ def test_a_limit_is_enforced_here_exactly_where_the_page_says_so() -> None:
     named = {name for name in stated_limits() if re.search(rf"\b{name}\b", text)}
     page = rows("limits.md", "limit")
 
-    assert {cells[2] for cells in page.values()} == {"yes", "not yet"}
+    assert {cells[2] for cells in page.values()} == {"yes", "by others"}
     assert {name for name, cells in page.items() if cells[2] == "yes"} == named
 
 
