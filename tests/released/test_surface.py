@@ -9,6 +9,7 @@ from released.narrowings import narrowings
 from released.releases import HERE, RELEASES
 from stator_operator.resources.backup_resources import RESTORE
 from stator_operator.resources.scaling_schema import has_fitting_units
+from stator_operator.resources.storage_pool_resource import never_shrinks
 from stator_operator.resources.table_resource import TABLE
 from stator_operator.resources.table_settings_schema import CAPS_RULES
 
@@ -93,6 +94,12 @@ HARMLESS |= {
     f"{RESOURCE} Table.spec: rules {rule}": "`in` says what `exists` said, and costs less"
     for rule in _OF_TABLES
     if "in self.attributeDefinitions.map" in rule
+}
+HARMLESS |= {
+    f"{RESOURCE} {kind}: rules {never_shrinks(part).expression}": (
+        "it replaces a rule on volume.size, which refused every smaller size"
+    )
+    for kind, part in (("StoragePool", "spec"), ("Table", "spec.storage"))
 }
 HARMLESS["command stator archive restore word 1: nargs"] = "only --all goes without it"
 HARMLESS["chart values.operator: default"] = "a second operator waits for the Lease"
