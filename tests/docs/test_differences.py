@@ -1,7 +1,7 @@
 """Every row of behaviour in docs/differences.md is so.
 
-Each has a test here by the name that the page gives; a test that fails may be good news, and then
-the row goes.
+Each has a test here or in test_differences_of_services.py, by the name that the page gives; a test
+that fails may be good news, and then the row goes.
 """
 
 from __future__ import annotations
@@ -10,7 +10,6 @@ import asyncio
 import hashlib
 import re
 import time
-from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 
@@ -21,18 +20,12 @@ from stator_core.errors import (
     IdempotentParameterMismatchException,
     TransactionCanceledException,
     UnrecognizedClientException,
-    ValidationException,
 )
-from stator_core.features.cache.dax.attribute_lists import OWNER_MAX
 from stator_core.services import ServiceError
-from stator_node.engine.storage.records import Records
-from stator_node.features.cache.attribute_lists import StoredLists
-from stator_node.memory import ManualClock, MemoryItemStore
 from support import blackbox, kinesis_destination, virtual_time, web_identity
 from support.access_policies import deny, document
 from support.blackbox import Connection, Start
 from support.bulk_putting import with_boats
-from support.caching import CachedCluster, in_virtual_time, song
 from support.file_rows import BOATS
 from support.past_minutes import alarm
 from support.scaling import WRITES, minutes, music
@@ -42,7 +35,6 @@ from support.tagged_requests import needs_allow_of_tags
 from support.transaction_bodies import ABSENT, ALL_OLD
 from support.transferring import in_a_harbour
 from support.triggering import in_one_process, poisoned
-from support.two_regions import HERE, Client, endpoint, is_denied
 from support.two_tables import AWAY, BOTH, HOME, add, on_two_tables, put
 from support.vectors import search, vector, vector_index
 from support.virtual_regions import in_regions, linked, refusal, strongly_linked, together
@@ -55,6 +47,7 @@ def test_every_row_of_behaviour_names_a_test_of_this_file() -> None:
     named = [row[2].strip("`") for row in table_rows(PAGE, BEHAVIOUR)]
     source = Path(__file__).read_text(encoding="utf-8")
     below = source.rpartition("behaviour, row by row")[2]
+    below += Path(__file__).with_stem("test_differences_of_services").read_text(encoding="utf-8")
     written = re.findall(r"^(?:async )?def (test_\w+)", below, re.MULTILINE)
 
     assert sorted(named) == sorted(written)
@@ -597,57 +590,3 @@ async def test_create_global_table_makes_one_of_todays_kind(west, east):
 
     await together(west, east)
     assert (await east.shown())["GlobalTableVersion"] == "2019.11.21"
-
-
-def test_the_metrics_of_index_builds_and_kinesis_are_missing():
-    (row,) = (each for each in table_rows(PAGE, BEHAVIOUR) if "OnlineIndex" in each[0])
-    files = [*ROOT.glob("core/**/*.py"), *ROOT.glob("node/**/*.py")]
-    source = "".join(each.read_text(encoding="utf-8") for each in files)
-
-    assert '"TimeToLiveDeletedItemCount"' in source
-    assert [name for name in re.findall(r"`(\w+)`", row[0]) if name in source] == []
-
-
-@in_virtual_time
-async def test_the_cache_sees_a_write_that_goes_past_it():
-    async with CachedCluster() as cluster:
-        (cache,) = cluster.caches
-        assert [await cache.get() for _ in range(2)] == [(None, False), (None, True)]
-        await cluster.put()
-        assert await cache.get() == (song(), False)
-
-
-@pytest.fixture(scope="module")
-def cached(tmp_path_factory):
-    with endpoint(tmp_path_factory.mktemp("cached"), "--cache-port=0", "--dax-port=0") as made:
-        yield made
-
-
-def test_the_cache_judges_by_the_callers_own_policies(cached):
-    admin, asked = cached.admin[HERE], {"TableName": "Things", "Key": {"pk": {"S": "a"}}}
-    admin.create("Things")
-    made = admin.surely("iam:CreateAccessKey", UserName="ann")["AccessKey"]
-    key = made["AccessKeyId"], made["SecretAccessKey"]
-    with ExitStack() as stack:
-        ann = Client(cached.server.cache_url, HERE, key, stack)
-        cached.grant()
-        ann.surely("GetItem", **asked)
-        cached.grant(deny("dynamodb:GetItem"))
-        assert is_denied(ann("GetItem", **asked))
-
-
-def test_a_dax_clusters_role_is_only_shown(cached):
-    role = "arn:aws:iam::111122223333:role/absent"
-    asked = {"NodeType": "dax.t3.small", "ReplicationFactor": 1, "IamRoleArn": role}
-
-    made = client_of("dax", cached.server.url).create_cluster(ClusterName="things", **asked)
-
-    assert made["Cluster"]["IamRoleArn"] == role
-
-
-def test_daxs_lists_of_attribute_names_are_limited():
-    lists = StoredLists(Records(MemoryItemStore(), "lists", print), ManualClock())
-    names = [[str(number)] for number in range(OWNER_MAX.lists + 1)]
-
-    with pytest.raises(ValidationException, match="keeps every list of top-level attribute names"):
-        lists.define({"ids": [], "names": names, "owner": "ann"}, None)

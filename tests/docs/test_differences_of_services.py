@@ -1,0 +1,78 @@
+"""The rows of docs/differences.md on CloudWatch's metrics and on DAX. See test_differences.py."""
+
+from __future__ import annotations
+
+import re
+from contextlib import ExitStack
+
+import pytest
+
+from docs.pages import ROOT, table_rows
+from stator_core.errors import (
+    ValidationException,
+)
+from stator_core.features.cache.dax.attribute_lists import OWNER_MAX
+from stator_node.engine.storage.records import Records
+from stator_node.features.cache.attribute_lists import StoredLists
+from stator_node.memory import ManualClock, MemoryItemStore
+from support.access_policies import deny
+from support.caching import CachedCluster, in_virtual_time, song
+from support.service_clients import client_of
+from support.two_regions import HERE, Client, endpoint, is_denied
+
+PAGE = (ROOT / "docs" / "differences.md").read_text(encoding="utf-8")
+BEHAVIOUR = "here"
+
+
+def test_the_metrics_of_index_builds_and_kinesis_are_missing():
+    (row,) = (each for each in table_rows(PAGE, BEHAVIOUR) if "OnlineIndex" in each[0])
+    files = [*ROOT.glob("core/**/*.py"), *ROOT.glob("node/**/*.py")]
+    source = "".join(each.read_text(encoding="utf-8") for each in files)
+
+    assert '"TimeToLiveDeletedItemCount"' in source
+    assert [name for name in re.findall(r"`(\w+)`", row[0]) if name in source] == []
+
+
+@in_virtual_time
+async def test_the_cache_sees_a_write_that_goes_past_it():
+    async with CachedCluster() as cluster:
+        (cache,) = cluster.caches
+        assert [await cache.get() for _ in range(2)] == [(None, False), (None, True)]
+        await cluster.put()
+        assert await cache.get() == (song(), False)
+
+
+@pytest.fixture(scope="module")
+def cached(tmp_path_factory):
+    with endpoint(tmp_path_factory.mktemp("cached"), "--cache-port=0", "--dax-port=0") as made:
+        yield made
+
+
+def test_the_cache_judges_by_the_callers_own_policies(cached):
+    admin, asked = cached.admin[HERE], {"TableName": "Things", "Key": {"pk": {"S": "a"}}}
+    admin.create("Things")
+    made = admin.surely("iam:CreateAccessKey", UserName="ann")["AccessKey"]
+    key = made["AccessKeyId"], made["SecretAccessKey"]
+    with ExitStack() as stack:
+        ann = Client(cached.server.cache_url, HERE, key, stack)
+        cached.grant()
+        ann.surely("GetItem", **asked)
+        cached.grant(deny("dynamodb:GetItem"))
+        assert is_denied(ann("GetItem", **asked))
+
+
+def test_a_dax_clusters_role_is_only_shown(cached):
+    role = "arn:aws:iam::111122223333:role/absent"
+    asked = {"NodeType": "dax.t3.small", "ReplicationFactor": 1, "IamRoleArn": role}
+
+    made = client_of("dax", cached.server.url).create_cluster(ClusterName="things", **asked)
+
+    assert made["Cluster"]["IamRoleArn"] == role
+
+
+def test_daxs_lists_of_attribute_names_are_limited():
+    lists = StoredLists(Records(MemoryItemStore(), "lists", print), ManualClock())
+    names = [[str(number)] for number in range(OWNER_MAX.lists + 1)]
+
+    with pytest.raises(ValidationException, match="keeps every list of top-level attribute names"):
+        lists.define({"ids": [], "names": names, "owner": "ann"}, None)
