@@ -25,7 +25,7 @@ _MERGE: Final = "<<"
 # Byte-order marks, also of files that were joined, and what comes along from a web page.
 _INVISIBLE: Final = "\ufeff\u200b"
 _JSON_TOKEN: Final = re.compile(r'"[^"\\]*(?:\\.[^"\\]*)*"|[\[\]{}\n]|[^\s"\[\]{},:]+')
-_BLANKS: Final = re.compile("^[ \xa0]+|\xa0*:\xa0+|\xa0+:", re.MULTILINE)
+_BLANKS: Final = re.compile("^[ \xa0]+|:\xa0+|(?<!\xa0)\xa0+:\xa0*", re.MULTILINE)
 
 
 class Place(NamedTuple):

@@ -65,3 +65,10 @@ def test_what_is_not_understood_is_refused_with_its_line_and_no_value(text, word
         documents(text.encode(), "f")
 
     assert "hush" not in str(refused.value)
+
+
+def test_a_long_run_of_no_break_spaces_is_passed_once():
+    """A pattern that began anew at each of them would take an hour, and end at the timeout."""
+    text = "x" + "\xa0" * 900_000 + "y"
+
+    assert documents(f"a: {text}\n".encode(), "f") == [{"a": text}]
