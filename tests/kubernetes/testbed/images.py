@@ -33,7 +33,7 @@ BUILDER = "localhost/python-with-pip:{digest}"
 STATOR = "localhost/stator:test"
 RELEASED = "localhost/stator:{}"
 COMMAND_SECONDS = 900.0
-ARCHIVES_KEPT = 4
+ARCHIVES_KEPT = 6  # each release's, today's, and some of the last commits
 # By the version of Python: the Debian that has it.
 SUITES = {"3.13": "trixie"}
 # What the base has besides the smallest Debian, and what it can do without.
