@@ -35,7 +35,8 @@ def clean_run(tmp_path_factory: pytest.TempPathFactory, worker_id: str):
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
     """A test that asks for `cluster_seed` gets the seeds of its module's parity.
 
-    `transaction_seed` gives the first half, `region_seed` a quarter, the others an eighth.
+    `migration_seed` gives all seeds, `transaction_seed` the first half, `region_seed` a quarter,
+    and the others an eighth.
     """
     only = metafunc.config.getoption("--seed", default=None)
     count = metafunc.config.getoption("--seeds", default=SEEDS)
@@ -53,6 +54,8 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
         _give(metafunc, "control_seed", range(count // 8) if only is None else [only], quick=0)
     if "strong_seed" in metafunc.fixturenames:
         _give(metafunc, "strong_seed", range(count // 8) if only is None else [only], quick=0)
+    if "migration_seed" in metafunc.fixturenames:
+        _give(metafunc, "migration_seed", range(count) if only is None else [only])
     if "cluster_seed" not in metafunc.fixturenames:
         return
     begin = metafunc.module.FIRST_SEED

@@ -35,12 +35,17 @@ class Suspect(NamedTuple):
 
     digest: int
     seen_at: float
+    finding: Finding
     is_repaired: bool = False
+    awaited_until: int = 0  # the step up to which the stream may still bring the item
 
 
 @dataclass(slots=True)
 class Tally:
-    """`changed`: items that differed, and were written at the source before the second look."""
+    """`changed`: items that differed, and were written at the source before the second look.
+
+    `awaited`: items that still differed then, and that the stream is given more time to bring.
+    """
 
     items: int = 0
     changed: int = 0
@@ -48,10 +53,23 @@ class Tally:
     differences: int = 0
     examples: list[str] = field(default_factory=list)
     is_complete: bool = False
+    awaited: int = 0
 
     @property
     def is_equal(self) -> bool:
         return self.is_complete and not self.differences
+
+    @property
+    def is_proof(self) -> bool:
+        """Whether every item was seen to be equal, with none repaired and none left unjudged."""
+        return self.is_equal and not self.changed and not self.repaired
+
+    def so_far(self) -> str:
+        awaited = (
+            f", of which {self.awaited:,} differ: the stream is late, "
+            "or something else writes to the target"
+        )
+        return f"{self.items:,} items{awaited if self.awaited else ''}"
 
     def add(self, key: Key, finding: Finding) -> None:
         self.differences += 1
@@ -61,7 +79,7 @@ class Tally:
     def __str__(self) -> str:
         result = f"{self.differences:,} differ" if self.differences else "equal"
         repaired = f", {self.repaired:,} repaired" if self.repaired else ""
-        changed = f", {self.changed:,} changed meanwhile" if self.changed else ""
+        changed = f", but {self.changed:,} changed and were not judged" if self.changed else ""
         return f"{self.items:,} items compared: {result}{repaired}{changed}"
 
 

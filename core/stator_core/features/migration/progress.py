@@ -1,4 +1,4 @@
-"""How far the migration of one table has come: its stored form, its state, and when to switch.
+"""How far the migration of one table has come: its stored form, and its state.
 
 Invariant: what is stored is never ahead of the target, and any older version is safe to go on from.
 """
@@ -6,7 +6,7 @@ Invariant: what is stored is never ahead of the target, and any older version is
 from __future__ import annotations
 
 import zlib
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, fields, replace
 from enum import StrEnum
 from typing import Any, Final
 
@@ -15,9 +15,10 @@ import orjson
 from stator_core.features.migration import shards
 from stator_core.features.migration.comparison import Tally
 from stator_core.features.migration.failure import BEGIN_AGAIN, NeedsDecision
+from stator_core.features.migration.lineage import ENDED_MAX
 from stator_core.features.migration.shards import Shard
 
-VERSION: Final = 1
+VERSION: Final = 2
 SCAN: Final = "a Scan"
 BACK: Final = "the way back"
 
@@ -51,16 +52,20 @@ class Progress:
     since: float  # The copy has every change before this.
     parts: list[Part]
     items_expected: int = 0
-    shards: dict[str, Shard] = field(default_factory=dict)
+    shards: dict[str, Shard] = field(default_factory=dict)  # the current ones: see `lineage.py`
+    ended: list[str] = field(default_factory=list)  # the last shards that were read to their end
+    passed_over: dict[str, float] = field(default_factory=dict)  # unlisted parents, and since when
     changes: int = 0
     last_write_at: float = 0.0  # when a client's record was last read
     comparison: Tally | None = None
+    last_comparison: Tally | None = None  # that of `finish`, while nobody writes
+    source_ahead: float = 0.0  # by how many seconds its clock is ahead of the target's
     notes: list[str] = field(default_factory=list)  # what the target lacks
     finished_at: float | None = None
 
     @property
     def read_until(self) -> float:
-        return shards.read_until(dict(self.shards), self.since)
+        return shards.read_until(self.shards, self.since)
 
     @property
     def state(self) -> State:
@@ -74,10 +79,10 @@ class Progress:
             return State.COMPARING
         return State.READY if self.comparison.is_equal else State.DIFFERENT
 
-    def is_safe(self, asked_at: float, quiet_seconds: float) -> bool:
-        """Whether both are equal, and the stream has been without writes since the user asked."""
-        quiet_since = max(asked_at, self.last_write_at)
-        return self.state is State.READY and self.read_until >= quiet_since + quiet_seconds
+    @property
+    def is_scanning_for_finish(self) -> bool:
+        tally = self.last_comparison
+        return tally is not None and not tally.is_complete and not tally.awaited
 
     def line(self, now: float) -> str:
         copied = sum(each.items for each in self.parts)
@@ -87,10 +92,12 @@ class Progress:
         if self.state is State.COPYING:
             expected = f" of about {self.items_expected:,}" if self.items_expected > copied else ""
             facts.insert(0, f"{copied:,}{expected} items")
+        elif self.state is State.READY and self.last_comparison is not None:
+            facts.insert(0, f"the last comparison has {self.last_comparison.so_far()}")
         elif self.state is State.READY and self.last_write_at:
             facts.append(f"last write {max(now - self.last_write_at, 0):.0f} s ago")
         elif self.comparison is not None and self.state is not State.READY:
-            facts.insert(0, f"{self.comparison.items:,} items")
+            facts.insert(0, self.comparison.so_far())
         return f"{self.state}: {', '.join(facts)}"
 
     def check_is_of(self, source: str, target: str, origin: str) -> None:
@@ -108,24 +115,64 @@ class Progress:
 
 
 def encode(progress: Progress) -> bytes:
-    """A byte of the version, then JSON in zlib's format, which has a checksum."""
-    return bytes([VERSION]) + zlib.compress(orjson.dumps(progress))
+    """A byte of the version, then JSON in zlib's format, which has a checksum.
+
+    Other threads go on meanwhile. `ended` is copied before `shards`, so it is never the newer one.
+    """
+    ended, current = list(progress.ended), dict(progress.shards)
+    members = {each.name: getattr(progress, each.name) for each in fields(progress)}
+    members |= {"ended": ended, "shards": {name: _row(each) for name, each in current.items()}}
+    return bytes([VERSION]) + zlib.compress(orjson.dumps(members))
 
 
 def decode(stored: bytes) -> Progress:
-    """Raises NeedsDecision."""
+    """Reads every version. Raises NeedsDecision."""
     if stored and stored[0] > VERSION:
         raise NeedsDecision(
             f"the progress has version {stored[0]}, and this Stator reads {VERSION}: "
             "it is damaged, or a later Stator wrote it. Go on with that one"
         )
     try:
-        if stored[:1] != bytes([VERSION]):
+        if not stored or not stored[0]:
             raise ValueError("it has no version")
         members = orjson.loads(zlib.decompress(stored[1:]))
         members["parts"] = [Part(**each) for each in members["parts"]]
-        members["shards"] = {name: Shard(**each) for name, each in members["shards"].items()}
-        members["comparison"] = members["comparison"] and Tally(**members["comparison"])
+        if stored[0] == 1:
+            members["shards"], members["ended"] = _shards_of_version_1(members["shards"])
+        else:
+            members["shards"] = {name: Shard(*row) for name, row in members["shards"].items()}
+            members["last_comparison"] = _tally(members["last_comparison"])
+        members["comparison"] = _tally(members["comparison"])
         return Progress(**members)
     except (zlib.error, ValueError, TypeError, KeyError, AttributeError) as error:
         raise NeedsDecision(f"the progress is damaged ({error}). {BEGIN_AGAIN}") from None
+
+
+def _row(shard: Shard) -> tuple[Any, ...]:
+    """The fields in their order. Further digits of the time would be a fifth of the progress."""
+    until = int(shard.read_until * 10) / 10
+    flags = shard.is_old, shard.is_skipping, shard.has_ended
+    return until, *flags, shard.sequence, shard.sequence_time
+
+
+def _tally(members: dict[str, Any] | None) -> Tally | None:
+    return None if members is None else Tally(**members)
+
+
+def _shards_of_version_1(stored: dict[str, dict[str, Any]]) -> tuple[dict[str, Shard], list[str]]:
+    """Version 1 has every shard that was listed, with its parent, in the order of their finding."""
+    parents = {name: each.pop("parent") for name, each in stored.items()}
+    known = {name: Shard(**each) for name, each in stored.items()}
+    with_children = set(parents.values())
+    current, ended = {}, []
+    for name, shard in known.items():
+        parent = known.get(parents[name])
+        if shard.has_ended and name in with_children:
+            ended.append(name)
+        elif parent is None:
+            current[name] = shard
+        elif parent.has_ended:
+            until = max(shard.read_until, parent.read_until)
+            is_skipping = shard.is_skipping and parent.is_skipping
+            current[name] = replace(shard, read_until=until, is_skipping=is_skipping)
+    return current, ended[-ENDED_MAX:]

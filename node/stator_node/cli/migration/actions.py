@@ -23,7 +23,7 @@ from stator_node.features.migration.comparing import Comparison
 from stator_node.features.migration.endpoint import POLL_SECONDS, Endpoint, Stop, Stopped
 from stator_node.features.migration.items import Reader
 from stator_node.features.migration.progress_table import Entry, ProgressItem
-from stator_node.features.migration.settings import MigrateSettings, Names
+from stator_node.features.migration.settings import WAIT_SECONDS, MigrateSettings, Names
 from stator_node.features.migration.table_migration import source_reader
 from stator_node.printing import announce, printable
 
@@ -31,6 +31,10 @@ FAILED: Final = 1
 NEEDS_DECISION: Final = 3
 INTERRUPTED: Final = 4
 SAFE: Final = "It is safe to switch: point the writers at the target."
+EARLIER_RUN: Final = (
+    "the run is of an earlier release, which cannot prove that a switch is safe: "
+    "interrupt it, and start it again with this release"
+)
 
 _printing = threading.Lock()
 
@@ -41,6 +45,11 @@ def run(settings: MigrateSettings) -> int:
     for number in (signal.SIGINT, signal.SIGTERM):
         # In a thread: the handler may run while the event's lock is held.
         signal.signal(number, lambda *_: threading.Thread(target=stop.set).start())
+    return perform(settings, stop)
+
+
+def perform(settings: MigrateSettings, stop: Stop) -> int:
+    """Does the action until it ends or `stop` is set, and returns the exit code."""
     actions = {
         "run": _run,
         "status": _status,
@@ -78,7 +87,7 @@ def _status(settings: MigrateSettings, stop: Stop) -> None:
             "state": progress.state if progress else "preparing",
             "running": entry.is_running(target.now()),
             "report": _report(entry, target),
-            "lag_seconds": progress and round(max(target.now() - progress.read_until, 0), 1),
+            "lag_seconds": progress and _lag(progress, target),
             "items_copied": sum(each.items for each in progress.parts) if progress else 0,
             "changes_applied": progress.changes if progress else 0,
             "warnings": progress.notes if progress else [],
@@ -97,12 +106,21 @@ def _finish(settings: MigrateSettings, stop: Stop) -> None:
     for name, item in items.items():
         if item.read().progress() is None:
             raise MigrationFailed(f"{name}: the target knows no migration into it")
+    for item in items.values():
+        item.count_finish()
     earlier = [name for name, item in items.items() if _is_finished(item.read())]
-    began = reported_at = time.monotonic()
+    looked_at = reported_at = time.monotonic()
+    seconds_left = settings.wait_seconds or WAIT_SECONDS
     with suppress(Stopped):
-        while (left := _unfinished(items)) and time.monotonic() - began < settings.wait_seconds:
-            for name in left:
-                items[name].ask_to_finish(True)
+        while left := _unfinished(items):
+            passed, looked_at = time.monotonic() - looked_at, time.monotonic()
+            if settings.wait_seconds or not any(_is_scanning(e, target) for e in left.values()):
+                seconds_left -= passed
+            if seconds_left <= 0:
+                break
+            for name, entry in left.items():
+                if not entry.is_of_earlier_release:
+                    items[name].ask_to_finish(True)
             if time.monotonic() - reported_at >= settings.report_seconds:
                 reported_at = time.monotonic()
                 for name, entry in left.items():
@@ -162,12 +180,21 @@ def _is_equal(source: Endpoint, target: Endpoint, names: Names, settings: Migrat
 
 
 def _endpoint(side: str, settings: MigrateSettings, stop: Stop) -> Endpoint:
-    connections = (2 * settings.workers + 2) * len(settings.tables)
+    connections = (2 * settings.workers + settings.stream_readers + 2) * len(settings.tables)
     return Endpoint(side, getattr(settings, side), connections, stop)
 
 
 def _is_finished(entry: Entry) -> bool:
     return (progress := entry.progress()) is not None and progress.state is State.FINISHED
+
+
+def _is_scanning(entry: Entry, target: Endpoint) -> bool:
+    progress = entry.progress()
+    return bool(progress and progress.is_scanning_for_finish and entry.is_running(target.now()))
+
+
+def _lag(progress: Progress, target: Endpoint) -> float:
+    return round(max(target.now() + progress.source_ahead - progress.read_until, 0), 1)
 
 
 def _unfinished(items: dict[str, ProgressItem]) -> dict[str, Entry]:
@@ -179,7 +206,7 @@ def _report(entry: Entry, target: Endpoint) -> str:
     if _is_finished(entry) and (progress := entry.progress()):
         return progress.line(target.now())
     if entry.is_running(target.now()):
-        return entry.report
+        return f"{entry.report}; {EARLIER_RUN}" if entry.is_of_earlier_release else entry.report
     ago = max(target.now() - entry.saved_at, 0)
     return f"no run is at work; the last said {ago:.0f} s ago: {entry.report}"
 

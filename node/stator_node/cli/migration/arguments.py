@@ -10,13 +10,19 @@ from typing import Any, Final
 
 from stator_core.requests.members.constraints import is_table_name
 from stator_node.cli.options import endpoint_of
-from stator_node.features.migration.settings import PROGRESS_TABLE, Address, MigrateSettings, Names
+from stator_node.features.migration.settings import (
+    PROGRESS_TABLE,
+    WAIT_SECONDS,
+    Address,
+    MigrateSettings,
+    Names,
+)
 
 WORKERS_MAX: Final = 256
 _ACTIONS: Final = {
     "run": "copy, follow the stream and compare; goes on where an earlier run ended",
     "status": "show state and lag",
-    "finish": "when the writers have stopped: wait until it is safe to switch, and end the run",
+    "finish": "when the writers have stopped: compare all items again, and end the run if equal",
     "compare": "compare all items of both sides, and change nothing",
     "forget": "delete the progress, so that the next run begins anew",
 }
@@ -39,7 +45,12 @@ def add(parser: argparse.ArgumentParser) -> None:
             _add_reading(action)
         _add_address(action, "target")
     _add_run(actions.choices["run"])
-    _add_number(actions.choices["finish"], "wait-seconds", "give up after so long")
+    actions.choices["finish"].add_argument(
+        "--wait-seconds",
+        type=_number,
+        metavar="N",
+        help=f"give up after so long ({WAIT_SECONDS:g}, and the time that comparing takes)",
+    )
     actions.choices["status"].add_argument(
         "--output", choices=("table", "json"), help="how to print it (table)"
     )

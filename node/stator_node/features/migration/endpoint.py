@@ -34,6 +34,7 @@ PATIENCE_SECONDS: Final = 300.0  # for a side that has answered before
 FIRST_TRIES: Final = 4
 POLL_SECONDS: Final = 0.25  # as often as Lambda polls a shard
 PAUSE_SECONDS_MAX: Final = 5.0
+DESCRIBE_STREAM_SECONDS: Final = 0.2  # AWS allows ten a second. Half are left to other readers.
 TROUBLE_SHOWN_SECONDS: Final = 15.0
 CLOCK_STEP_SECONDS: Final = 3.0  # A `Date` has whole seconds, and may be one late.
 _STREAMS: Final = ("DescribeStream", "GetShardIterator", "GetRecords")
@@ -73,6 +74,23 @@ class Stop(threading.Event):
             raise Stopped
 
 
+class Pace:
+    """Keeps the beginnings of calls `seconds` apart. Threads may share it."""
+
+    def __init__(self, stop: Stop, seconds: float) -> None:
+        self._stop, self._seconds = stop, seconds
+        self._lock = threading.Lock()
+        self._next_at = 0.0
+
+    def wait(self) -> None:
+        """Raises Stopped."""
+        with self._lock:
+            now = time.monotonic()
+            turn = max(now, self._next_at)
+            self._next_at = turn + self._seconds
+        self._stop.sleep(turn - now)
+
+
 class Refused(MigrationFailed):
     """An error that another try would not mend. `code` is AWS's."""
 
@@ -95,6 +113,14 @@ class Endpoint:
     def __init__(self, side: str, address: Address, connections: int, stop: Stop) -> None:
         self.side = side
         self.stop = stop
+        self._connect(address, connections)
+        self._date = ""
+        self._offset = SystemClock.now() - SystemClock.monotonic()
+        self._has_answered = False
+        self._trouble = "", 0.0
+        self._describing = Pace(stop, DESCRIBE_STREAM_SECONDS)
+
+    def _connect(self, address: Address, connections: int) -> None:
         self._config = Config(
             retries={"mode": "standard", "total_max_attempts": 1},
             max_pool_connections=connections,
@@ -110,10 +136,6 @@ class Endpoint:
                 JsonClient(self._session, self.client(*each), connections)
                 for each in (("dynamodb", address.endpoint_url), ("dynamodbstreams", streams_url))
             )
-        self._date = ""
-        self._offset = SystemClock.now() - SystemClock.monotonic()
-        self._has_answered = False
-        self._trouble = "", 0.0
 
     def now(self) -> float:
         """By this side's clock, to a few seconds."""
@@ -146,6 +168,8 @@ class Endpoint:
 
         def send() -> dict[str, Any]:
             check()
+            if operation == "DescribeStream":
+                self._describing.wait()
             sent_at = SystemClock.monotonic()
             answer, date = client.send(operation, text)
             if date and date != self._date:

@@ -40,6 +40,12 @@ class Entry(NamedTuple):
     saved_at: float = 0.0
     report: str = ""
     finish_until: float = 0.0
+    finishes: int = 0  # how many `finish` commands have begun
+
+    @property
+    def is_of_earlier_release(self) -> bool:
+        """A run that writes version 1 would finish without comparing."""
+        return self.stored is not None and self.stored[:1] == b"\x01"
 
     def progress(self) -> Progress | None:
         return None if self.stored is None else progress_format.decode(self.stored)
@@ -75,6 +81,10 @@ class ProgressItem:
                 return Entry()
             raise
         return _entry(answer.get("Item", {}))
+
+    def count_finish(self) -> None:
+        """Writers may have worked since an earlier `finish`, so what that one proved is void."""
+        self.update("ADD finishes :one", "attribute_exists(progress)", {":one": 1})
 
     def ask_to_finish(self, is_asked: bool) -> None:
         """It must be asked again and again, so a `finish` that is killed finishes nothing later."""
@@ -140,10 +150,17 @@ class Lease:
             raise MigrationFailed("another run has taken over, or the progress was deleted")
         return entry
 
-    def save_if_finish_is_asked(self, progress: Progress) -> bool:
-        """`finish` may have given up, and told its user to go on writing to the source."""
-        values = {":progress": progress_format.encode(progress)}
-        condition = "holder = :me AND finish_until > :now"
+    def save_if_finish_is_asked(self, progress: Progress, finishes: int) -> bool:
+        """`finish` may have given up, and told its user to go on writing to the source.
+
+        If the answer to a try is lost, `finish` may have seen its effect and stopped asking. So
+        the save also passes where this very progress is stored already.
+        """
+        values = {":progress": progress_format.encode(progress), ":finishes": finishes}
+        is_asked = (
+            "finish_until > :now AND (attribute_not_exists(finishes) OR finishes = :finishes)"
+        )
+        condition = f"holder = :me AND (progress = :progress OR {is_asked})"
         return self._renew(", progress = :progress", condition, values) is not None
 
     def release(self) -> None:
@@ -191,6 +208,7 @@ def _entry(item: dict[str, Any]) -> Entry:
             float(member("saved_at", "N", 0)),
             member("report", "S", ""),
             float(member("finish_until", "N", 0)),
+            int(member("finishes", "N", 0)),
         )
     except (KeyError, ValueError):
         raise NeedsDecision(f"its item in {NAME} is damaged. {BEGIN_AGAIN}") from None

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from typing import Final, NamedTuple
 
 PROGRESS_TABLE: Final = "stator-migrations"
+WAIT_SECONDS: Final = 300.0  # of `finish`, besides the time of its comparison
 
 
 class Address(NamedTuple):
@@ -34,7 +35,7 @@ class MigrateSettings:
     quiet_seconds: float = 10.0
     lease_seconds: float = 30.0
     report_seconds: float = 10.0
-    wait_seconds: float = 300.0
+    wait_seconds: float | None = None
     enable_stream: bool = False
     overwrite: bool = False
     back: bool = False
@@ -42,3 +43,8 @@ class MigrateSettings:
     export: str | None = None
     export_endpoint_url: str | None = None
     output: str = "table"
+
+    @property
+    def stream_readers(self) -> int:
+        """Most calls of a large stream only wait for an empty page, so it gets more threads."""
+        return min(4 * self.workers, 256)

@@ -4,6 +4,10 @@ Copying and following take turns. So no record is applied between the reading of
 writing, and whatever is newer than a page is still to come in the stream. That is why the end is
 equal, and why a Scan may take longer than the stream's 24 hours. An export is older than any
 record, so all of it goes first.
+
+No answer of a stream proves that an open shard has no further record. So a switch is safe only
+after a comparison of all items that began after the user asked to finish, and found nothing. A
+client's write, or another `finish`, makes that comparison void.
 """
 
 from __future__ import annotations
@@ -12,15 +16,15 @@ import threading
 import time
 from collections.abc import Callable
 from concurrent.futures import Executor, ThreadPoolExecutor
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import partial
-from typing import Final
+from typing import Final, NamedTuple
 
 from stator_core.features.migration import definition
 from stator_core.features.migration.changes import Key
 from stator_core.features.migration.definition import Description
 from stator_core.features.migration.failure import BEGIN_AGAIN, NeedsDecision
-from stator_core.features.migration.progress import Progress, State
+from stator_core.features.migration.progress import SCAN, Progress, State
 from stator_node.features.migration import preparing, tables
 from stator_node.features.migration.comparing import Comparison
 from stator_node.features.migration.endpoint import POLL_SECONDS, Endpoint
@@ -31,6 +35,32 @@ from stator_node.features.migration.progress_table import Lease, ProgressItem
 from stator_node.features.migration.settings import MigrateSettings, Names
 
 TURN_SECONDS: Final = 10.0
+# A difference counts when every shard has given as many more pages as fit into so many times
+# `--quiet-seconds`. That only decides when the user is asked, and never that a switch is safe.
+PATIENCE: Final = 30
+
+
+class _Request(NamedTuple):
+    """A user's word that the writers have stopped."""
+
+    number: int  # `Entry.finishes`
+    seen_at: float  # by the source's clock
+
+
+@dataclass(slots=True)
+class _Proof:
+    """A comparison that shows a switch to be safe, as long as request and last write stay."""
+
+    request: _Request
+    last_write_at: float
+    ended_at: float | None = None
+
+
+class _Sides(NamedTuple):
+    source: Reader
+    target: Reader
+    writer: Writer
+    pool: Executor
 
 
 def source_reader(source: Endpoint, table: Description, settings: MigrateSettings) -> Reader:
@@ -60,8 +90,10 @@ class TableMigration:
         self._are_all_safe = are_all_safe
         self._lease = Lease(ProgressItem(target, names.target), settings.lease_seconds)
         self._saving = threading.Lock()
-        self._asked_at: float | None = None  # the source's time when `finish` was first seen
+        self._request: _Request | None = None
         self._comparison: Comparison | None = None
+        self._compared_from = 0.0
+        self._proof: _Proof | None = None
 
     def report(self) -> str:
         line = self.progress.line(self._source.now()) if self.progress else "preparing"
@@ -72,11 +104,13 @@ class TableMigration:
     def save(self, failure: str | None = None) -> None:
         with self._saving:
             if self._lease.is_held:
+                if self.progress is not None:
+                    self.progress.source_ahead = round(self._source.now() - self._target.now(), 1)
                 entry = self._lease.save(self.progress, failure or self.report())
                 if entry.finish_until < self._target.now() and not self._settings.finish:
-                    self._asked_at = None
-                elif self._asked_at is None:
-                    self._asked_at = self._source.now()
+                    self._request = None
+                elif self._request is None or self._request.number != entry.finishes:
+                    self._request = _Request(entry.finishes, self._source.now())
 
     def release(self, failure: str | None) -> None:
         """When no thread writes any more."""
@@ -92,6 +126,7 @@ class TableMigration:
             files = ExportFiles(settings.export, self._source, settings.export_endpoint_url)
         export = files.export if files else None
         progress = self._lease.take(self.say).progress()
+        is_new = progress is None
         if progress is None:
             progress = preparing.prepare(
                 self._source, self._target, names, settings, export, self.say
@@ -108,11 +143,13 @@ class TableMigration:
         progress.check_is_of(definition.identity(table), definition.identity(copy), origin)
         if progress.state in (State.COMPARING, State.DIFFERENT):
             progress.comparison = None
+        progress.last_comparison = None
         self.progress = progress
         self.save()
         with (
             ThreadPoolExecutor(settings.workers) as writing,
             ThreadPoolExecutor(settings.workers) as reading,
+            ThreadPoolExecutor(settings.stream_readers) as following,
         ):
             try:
                 writer = Writer(self._target, copy, writing, self._lease.check)
@@ -120,41 +157,78 @@ class TableMigration:
                 if files is not None:
                     each_file = partial(files.copy, progress.parts, table, writer)
                     list(reading.map(each_file, range(len(progress.parts))))
-                self._take_turns(progress, reader, Reader(self._target, copy), writer, reading)
+                if progress.state is not State.FINISHED:
+                    follower = Follower(progress, reader, writer, following, self._on_written)
+                    follower.begin(is_before_copy=is_new and origin == SCAN)
+                    self.save()  # Which shards may be left out is decided before any item is read.
+                    sides = _Sides(reader, Reader(self._target, copy), writer, reading)
+                    self._take_turns(progress, follower, sides)
             except BaseException:
                 self._source.stop.set()  # The pools wait for their threads.
                 raise
         self.is_safe = True
 
-    def _take_turns(
-        self, progress: Progress, source: Reader, target: Reader, writer: Writer, pool: Executor
-    ) -> None:
-        follower = Follower(progress, source, writer, pool, self._on_written)
-        settings, has_settings = self._settings, False
+    def _take_turns(self, progress: Progress, follower: Follower, sides: _Sides) -> None:
+        copied_at, has_settings = self._source.now(), False
         while progress.state is not State.FINISHED:
-            began = self._source.now()
-            follower.follow(TURN_SECONDS)
-            is_busy = False
+            follower.follow(TURN_SECONDS, keep_equal=self._proof is not None)
+            request, is_busy = self._request, True
+            self._drop_void_proof(progress, request)
             if progress.state is State.COPYING:
-                copy = partial(_copy, progress, source, writer, time.monotonic() + TURN_SECONDS)
-                list(pool.map(copy, range(len(progress.parts))))
-                is_busy = True
-            elif progress.state is State.CATCHING_UP and progress.read_until >= began:
-                repairer = writer if settings.overwrite else None
-                self._comparison = Comparison(source, target, pool, settings.workers, repairer)
-                progress.comparison, is_busy = self._comparison.tally, True
+                copy = partial(_copy, progress, sides, time.monotonic() + TURN_SECONDS)
+                list(sides.pool.map(copy, range(len(progress.parts))))
+                copied_at = self._source.now()
+            elif progress.state is State.CATCHING_UP and progress.read_until >= copied_at:
+                self._begin_comparison(progress, sides, request)
             elif self._comparison is not None:
                 is_busy = self._compare(progress, self._comparison)
-            elif progress.state is not State.READY or self._asked_at is None:
-                has_settings = self.is_safe = False
+            elif progress.state is not State.READY or request is None:
+                has_settings = is_busy = False
             elif not has_settings:
+                names = sides.source.name, sides.target.name
                 progress.notes = tables.copy_settings(
-                    self._source, source.name, self._target, target.name
+                    self._source, names[0], self._target, names[1]
                 )
-                has_settings = is_busy = True
+                has_settings = True
+            elif self._proof is not None:
+                self._finish_if_safe(progress, follower, self._proof)
+                is_busy = False
+            elif progress.read_until >= self._quiet_at(progress, request):
+                self._begin_comparison(progress, sides, request)
             else:
-                self._finish_if_safe(progress, follower)
+                is_busy = False
             self._source.stop.sleep(0 if is_busy else POLL_SECONDS)
+
+    def _quiet_at(self, progress: Progress, request: _Request) -> float:
+        return max(request.seen_at, progress.last_write_at) + self._settings.quiet_seconds
+
+    def _drop_void_proof(self, progress: Progress, request: _Request | None) -> None:
+        proof = self._proof
+        if proof and (proof.request, proof.last_write_at) != (request, progress.last_write_at):
+            self._proof, self.is_safe, progress.last_comparison = None, False, None
+            if progress.state is State.READY:  # The first comparison goes on under writes.
+                self._comparison = None
+
+    def _begin_comparison(
+        self, progress: Progress, sides: _Sides, request: _Request | None
+    ) -> None:
+        """The first one is also the proof, if the user has asked to finish already."""
+        settings, is_first = self._settings, progress.comparison is None
+        self._comparison = Comparison(
+            sides.source,
+            sides.target,
+            sides.pool,
+            settings.workers,
+            sides.writer if settings.overwrite or not is_first else None,
+            only_adds=not settings.overwrite,
+            patience=round(PATIENCE * settings.quiet_seconds / POLL_SECONDS),
+        )
+        self._compared_from = time.monotonic()
+        if is_first:
+            progress.comparison = self._comparison.tally
+        if request is not None:
+            self._proof = _Proof(request, progress.last_write_at)
+            progress.last_comparison = self._comparison.tally
 
     def _compare(self, progress: Progress, comparison: Comparison) -> bool:
         """Returns whether there is more to do at once."""
@@ -164,27 +238,36 @@ class TableMigration:
             return not comparison.is_waiting
         self._comparison = None
         if not tally.is_equal:
-            advice = "Does something else write to the target? --overwrite makes it equal"
+            progress.comparison = tally
+            advice = (
+                "Does something else write to the target? --overwrite makes it equal. "
+                "If the source's stream is only very late, raise --quiet-seconds"
+            )
             raise NeedsDecision("\n".join((f"{tally}. {advice}", *tally.examples)))
         self.say(str(tally))
-        if not self._settings.finish:
+        if self._proof is not None and tally.is_proof:
+            self._proof.ended_at = self._source.now()
+        elif self._proof is not None:  # A writer may be at work that the stream has not shown.
+            progress.last_write_at = self._source.now()
+        elif not self._settings.finish:
+            seconds = time.monotonic() - self._compared_from
+            self.say(f"`finish` compares again while the writers wait; this took {seconds:,.0f} s")
             self.say("ready: stop the writers, then run `stator migrate finish`")
         return True
 
-    def _finish_if_safe(self, progress: Progress, follower: Follower) -> None:
-        asked_at, quiet = self._asked_at, self._settings.quiet_seconds
-        if asked_at is None or not progress.is_safe(asked_at, quiet):
-            self.is_safe = False
-            return
-        follower.list_shards()  # A stream that is off is quiet too, and a shard may be new.
-        self.is_safe = progress.is_safe(asked_at, quiet) and not follower.has_closed_shard_to_read
+    def _finish_if_safe(self, progress: Progress, follower: Follower, proof: _Proof) -> None:
+        """The stream gets a last chance to show a write that was made during the comparison."""
+        assert proof.ended_at is not None, "a comparison that proved nothing is void"
+        self.is_safe = follower.has_read(
+            max(proof.ended_at, self._quiet_at(progress, proof.request))
+        )
         if not self._are_all_safe():
             return
         if self._settings.finish:
             self._lease.item.ask_to_finish(True)
         finished = replace(progress, finished_at=self._target.now())
         with self._saving:
-            if self._lease.save_if_finish_is_asked(finished):
+            if self._lease.save_if_finish_is_asked(finished, proof.request.number):
                 progress.finished_at = finished.finished_at
 
     def _on_written(self, keys: list[Key]) -> None:
@@ -192,11 +275,9 @@ class TableMigration:
             self._comparison.clear(keys)
 
 
-def _copy(
-    progress: Progress, source: Reader, writer: Writer, deadline: float, segment: int
-) -> None:
+def _copy(progress: Progress, sides: _Sides, deadline: float, segment: int) -> None:
     parts = progress.parts
     while not parts[segment].is_done and time.monotonic() < deadline:
-        items, after = source.page(parts[segment], segment, len(parts))
-        writer.put(items)
+        items, after = sides.source.page(parts[segment], segment, len(parts))
+        sides.writer.put(items)
         parts[segment] = after

@@ -53,6 +53,14 @@ def test_keys_of_both_sides_cancel_out_and_few_others_are_marked():
     assert keys[-1] in marked and len(marked) < 15 and not sums.are_equal()
 
 
+@pytest.mark.parametrize(
+    "doubt", [{"is_complete": False}, {"changed": 1}, {"repaired": 1}, {"differences": 1}]
+)
+def test_only_a_comparison_that_saw_every_item_equal_is_a_proof(doubt):
+    assert Tally(9, is_complete=True).is_proof
+    assert not Tally(9, **{"is_complete": True} | doubt).is_proof
+
+
 def test_a_tally_counts_all_and_keeps_ten():
     tally = Tally(items=2000, is_complete=True)
     for each in range(1500):
