@@ -8,14 +8,18 @@
 ARG BASE=python:3.13-slim
 ARG BUILD_BASE=${BASE}
 
+# A stage of its own, so that other changes of pyproject.toml do not install the dependencies again.
+FROM ${BUILD_BASE} AS listing
+COPY pyproject.toml /
+RUN python3 -c 'import tomllib; project = tomllib.load(open("/pyproject.toml", "rb"))["project"]; print(*project["dependencies"], *project["optional-dependencies"]["operator"], *project["optional-dependencies"]["migrate"], sep="\n")' > /dependencies.txt
+
 FROM ${BUILD_BASE} AS build
 RUN python3 -m venv --without-pip /opt/stator
 WORKDIR /src
 # The dependencies first: they change less often than the source, and this layer is kept.
-COPY pyproject.toml .
-RUN python3 -c 'import tomllib; project = tomllib.load(open("pyproject.toml", "rb"))["project"]; print(*project["dependencies"], *project["optional-dependencies"]["operator"], *project["optional-dependencies"]["migrate"], sep="\n")' > dependencies.txt \
-    && python3 -m pip --python /opt/stator/bin/python3 install --no-cache-dir -r dependencies.txt
-COPY README.md LICENSE ./
+COPY --from=listing /dependencies.txt .
+RUN python3 -m pip --python /opt/stator/bin/python3 install --no-cache-dir -r dependencies.txt
+COPY pyproject.toml README.md LICENSE ./
 COPY core core
 COPY node node
 COPY operator operator
