@@ -51,13 +51,6 @@ CALLER = Caller("key", ACCOUNT, "us-east-1")
 LOST_SECONDS = 30.0
 
 
-class NamedSeeds(Seeds):
-    """In the simulated world a name is an address."""
-
-    async def _resolved(self, seed):
-        return [seed]
-
-
 @dataclass
 class Leading:
     """The control role of one epoch."""
@@ -254,7 +247,7 @@ class ControlWorld(ClusterWorld):
 
     def _seeds(self, names, links: Links, met) -> Seeds:
         seeds = [(name, PORT) for name in names]
-        return NamedSeeds(seeds, links.hello, met, links.is_up, lambda: None)
+        return Seeds(seeds, links.hello, met, links.is_up, lambda: None)
 
     def do(self, name: str, work, seconds: float = 30.0) -> Any:
         """Run `work(gateway)` at a gateway to its end."""

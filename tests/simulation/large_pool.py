@@ -17,7 +17,7 @@ from pathlib import Path
 
 from simulation.clocks import NANOSECONDS
 from simulation.cluster_world import CLUSTER_ID, PORT, Gateway
-from simulation.control_world import ACCOUNT, NamedSeeds
+from simulation.control_world import ACCOUNT
 from simulation.promise import PromiseBroken
 from simulation.virtual_loop import NodeLoop
 from simulation.workloads import HASH, RANGE, execute_until_done, make_table
@@ -40,6 +40,7 @@ from stator_node.engine.system.epochs import SupervisorLinks
 from stator_node.engine.tables.reading import TableReading
 from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import Links
+from stator_node.engine.transport.seeds import Seeds
 from stator_node.engine.usage.deltas import Sources
 from stator_node.processes.control import cluster_control
 from stator_node.processes.features import Features
@@ -236,9 +237,9 @@ class LargePool:
         except Exception as error:  # noqa: BLE001  # Whatever it is, it is the run's end.
             self.world.fail(node.name, "the process ends", error)
 
-    def _look_for(self, names, links: Links, met) -> NamedSeeds:
+    def _look_for(self, names, links: Links, met) -> Seeds:
         seeds = [(name, PORT) for name in names]
-        return NamedSeeds(seeds, links.hello, met, links.is_up, lambda: None)
+        return Seeds(seeds, links.hello, met, links.is_up, lambda: None)
 
     def _boot_pod(self, node):
         hello, chance = self._hello(node, "node"), self.world.random

@@ -210,6 +210,10 @@ class NodeLoop(asyncio.AbstractEventLoop):
         self._tasks.append(task)
         return task
 
+    async def getaddrinfo(self, host, port, **_):
+        """In the simulated world a name is an address."""
+        return [(None, None, None, "", (host, port))]
+
     def run_in_executor(  # type: ignore[override]
         self, executor: Any, func: Callable[..., Any], *args: Any
     ) -> asyncio.Future[Any]:
