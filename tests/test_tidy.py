@@ -56,7 +56,6 @@ ENTRANCES: dict[str, str] = {
 
 # Modules that need no test file of their own name, and why; a folder stands for all in it.
 TESTED_ELSEWHERE: dict[str, str] = {
-    "core/engine/partitions/archive_coverage.py": "against random histories: test_reader",
     "core/engine/throttling/bill.py": "by what clients get: node/throttling/test_meters",
     "core/engine/throttling/meter.py": "by what clients get: node/throttling/test_meters",
     "core/engine/transactions/evaluation.py": "the first half of every step: test_steps",

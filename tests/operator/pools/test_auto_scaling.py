@@ -11,9 +11,10 @@ import pytest
 
 from pool_data import COPIES
 from pool_world import PoolWorld
-from sample_pool import a_pool, observed, reasons, with_pod
+from sample_pool import a_pool, observed, reasons, with_claim, with_node, with_pod
 from scaling_world import BEGIN, DAY, HOUR, MINUTE, ScalingWorld, scaling
 from stator_operator.pools.auto_scaling import Memory, scale
+from stator_operator.pools.observation import ObservedPool
 from stator_operator.pools.plan import plan
 from stator_operator.pools.scaling_record import ScalingRecord, record_of
 
@@ -228,6 +229,52 @@ def test_no_pod_leaves_while_another_is_not_well(changes: dict[str, bool], text:
 
     assert scaled.record == record
     assert scaled.condition.message.startswith(f"a pod is to leave zone zone-3: {text}")
+
+
+def shrinking(seen: ObservedPool) -> tuple[bool, str]:
+    """Whether a pool above its maximum lets a pod go, and what it says."""
+    pool = a_pool(autoScaling=scaling(1, 1))
+    record = record_of(pool, seen, {})
+    scaled = scale(pool, seen, record, Memory(), BEGIN)
+    return scaled.record.pods != record.pods, scaled.condition.message
+
+
+WELL = observed(a_pool(), pods=2)
+
+
+@pytest.mark.parametrize(
+    "seen, text",
+    [
+        (replace(WELL, lacking=2), "2 partitions lack a replica"),
+        (replace(WELL, lacking=None), "nobody knows whether all partitions have their replicas"),
+        (replace(WELL, whole_seconds=0.0), "all partitions must have had their replicas for"),
+        (with_node(WELL, "default-zone-1-0", is_draining=True), "is being drained"),
+        (with_claim(WELL, "default-zone-1-0", is_ending=True), "is being deleted"),
+        (with_pod(WELL, 0, is_in_maintenance=True), "is in maintenance"),
+        (with_pod(WELL, 0, is_to_be_replaced=True), "is to be restarted or replaced"),
+    ],
+    ids=lambda each: each if isinstance(each, str) else "",
+)
+def test_no_pod_leaves_while_replicas_are_lacking_or_soon_will_be(
+    seen: ObservedPool, text: str
+) -> None:
+    assert shrinking(WELL)[0]
+
+    leaves, message = shrinking(seen)
+
+    assert not leaves
+    assert text in message
+
+
+def test_no_pod_leaves_before_the_last_one_has_gone() -> None:
+    pool = a_pool(autoScaling=scaling(1, 1))
+    record = record_of(pool, WELL, {})
+    record = replace(record, pods=record.pods | {"zone-3": 1})
+
+    scaled = scale(pool, WELL, record, Memory(), BEGIN)
+
+    assert scaled.record.pods == record.pods
+    assert "pod default-zone-3-1 leaves first" in scaled.condition.message
 
 
 def test_a_pool_begins_with_the_pods_that_it_has_and_a_new_zone_with_as_many() -> None:

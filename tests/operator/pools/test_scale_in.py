@@ -14,6 +14,7 @@ from sample_pool import (
     with_claim,
     with_node,
 )
+from scaling_world import scaling
 from stator_operator.pools.actions import (
     Action,
     Apply,
@@ -202,6 +203,29 @@ def test_a_pod_that_never_served_holds_nothing() -> None:
 
     assert doings(ONE, never) == [MarkClaim(CLAIM, CLAIM_UID, Departure.EMPTY)]
     assert doings(ONE, replace(never, lacking=1)) == []
+    assert doings(ONE, replace(never, lacking=None)) == []
+
+
+SIZING_ITSELF = replace(a_pool(autoScaling=scaling()), pods_by_zone=dict.fromkeys(ONE.zones, 1))
+
+
+@pytest.mark.parametrize(
+    "node",
+    [
+        pytest.param({"is_heard": False}, id="it is silent and holds replicas"),
+        pytest.param({"is_heard": False, "pod": ""}, id="a node of no known pod holds replicas"),
+        pytest.param({"replicas": 0, "pod": ""}, id="a node of no known pod may be given some"),
+    ],
+)
+def test_while_replicas_are_lacking_a_pod_that_may_hold_some_is_not_called_empty(
+    node: dict[str, object],
+) -> None:
+    lacking = replace(world(Departure.LEAVING), lacking=1)
+    nodes = tuple(replace(each, **node) if each.pod == POD else each for each in lacking.nodes)
+    unused = replace(lacking, nodes=tuple(each for each in lacking.nodes if each.pod != POD))
+    assert doings(SIZING_ITSELF, unused) == [MarkClaim(CLAIM, CLAIM_UID, Departure.EMPTY)]
+
+    assert doings(SIZING_ITSELF, replace(lacking, nodes=nodes)) == []
 
 
 def test_zones_get_smaller_side_by_side() -> None:

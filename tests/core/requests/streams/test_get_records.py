@@ -10,7 +10,7 @@ import pytest
 from stator_core.clock import stamp_at
 from stator_core.errors import ValidationException
 from stator_core.model.feeds.stream import ShardIterator, read_iterator
-from stator_core.model.formats.change_format import Change
+from stator_core.model.formats.change_format import Change, ChangeFlag
 from stator_core.requests.streams.get_records import PAGE_RECORDS, FeedPage, RecordsAnswer, parse
 from support.small_stream import NOW, STREAM_ARN, change, music_stream
 
@@ -65,6 +65,18 @@ def test_a_page_that_is_cut_goes_on_where_it_was_cut() -> None:
     assert answer(changes(3), more=True) == (3, following(FIRST + 3, skips=False))
     assert answer(changes(3), more=True, ended=True)[1] is not None
     assert answer(changes(3), ended=True, Limit=2)[1] is not None
+
+
+def test_an_answer_without_records_does_not_end_a_closed_shard_that_has_more() -> None:
+    """A long run of changes that no stream shows gives such answers."""
+    silent = [each._replace(flags=each.flags | ChangeFlag.SILENT) for each in changes(PAGE_RECORDS)]
+    growing = RecordsAnswer(parse({"ShardIterator": ITERATOR.encode()}), STREAM, SHARD, FIRST)
+
+    growing.take(FeedPage(FIRST, silent, more=True, ended=True))
+
+    given = growing.answer(NOW + 5)
+    assert (growing.complete, given["Records"]) == (True, [])
+    assert read_iterator(given["NextShardIterator"]) == following(FIRST + PAGE_RECORDS, skips=False)
 
 
 def test_of_a_closed_shard_nothing_follows_its_last_record() -> None:

@@ -6,6 +6,7 @@ import asyncio
 import itertools
 from typing import Any
 
+import orjson
 import pytest
 
 from stator_core.errors import (
@@ -171,6 +172,27 @@ def test_writes_on_their_way_to_the_disk_are_read_from_a_shard_that_closed_meanw
         node.clock.advance(-0.0)
         assert await records(node, arn) == ["0", "1", "2"]
         assert start != fresh
+
+    run(story())
+
+
+def test_a_closed_shard_does_not_end_while_a_write_to_it_waits_for_its_sync() -> None:
+    async def story() -> None:
+        node = Node(SlowDisk())
+        await node.create({**table_body(), **STREAM})
+        arn = await arn_of(node)
+        (shard,) = await shards(node, arn)
+        node.clock.advance(5 * HOUR)
+        start = await iterator(node, arn, shard["ShardId"])
+        write = node.send("PutItem", {"TableName": "Music", "Item": item("0", n=0)})
+        node.streams.keep()
+
+        first = orjson.loads(node.send("GetRecords", {"ShardIterator": start}))
+
+        await wait(write)
+        last = await node.call("GetRecords", ShardIterator=first["NextShardIterator"])
+        assert (first["Records"], len(last["Records"])) == ([], 1)
+        assert "NextShardIterator" not in last
 
     run(story())
 

@@ -163,7 +163,9 @@ def test_a_supervisor_of_an_earlier_epoch_is_not_asked() -> None:
         tables.joined(SUPERVISOR, ADDRESS)  # Of a release.
         assert set(links.connected) == {"second"}
 
+        assert tables.has_supervisor()
         known[0] = 3
+        assert not tables.has_supervisor()
         with pytest.raises(ServiceUnavailable):
             await tables.answer("DeleteTable", {"TableName": "Music"}, CALLER)
         assert not links.asked

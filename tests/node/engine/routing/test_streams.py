@@ -261,6 +261,28 @@ def test_a_gateway_that_has_not_heard_of_a_partition_shows_no_shards() -> None:
     virtual_hosts.run(run())
 
 
+def test_a_closed_shard_does_not_end_before_the_gateway_knows_all_its_children() -> None:
+    """A reader that is told of the end lists the shards once, and would miss a child for ever."""
+
+    async def run() -> None:
+        async with SmallCluster() as cluster:
+            arn = await streaming(cluster)
+            described = await cluster.execute("DescribeStream", StreamArn=arn)
+            (shard,) = described["StreamDescription"]["Shards"]
+            start = {"ShardId": shard["ShardId"], "ShardIteratorType": "TRIM_HORIZON"}
+            iterator = await cluster.execute("GetShardIterator", StreamArn=arn, **start)
+            await split(cluster, 1, 2)
+            await cluster.until(lambda: {1, 2} <= cluster.view.feeds.keys())
+            assert await cluster.execute("GetRecords", **iterator) == {"Records": []}
+
+            cluster.supervising.cancel()  # Its polls would tell the gateway again.
+            del cluster.view.feeds[2]
+
+            assert "NextShardIterator" in await cluster.execute("GetRecords", **iterator)
+
+    virtual_hosts.run(run())
+
+
 def test_a_table_without_stream_has_none() -> None:
     async def run() -> None:
         async with SmallCluster() as cluster:

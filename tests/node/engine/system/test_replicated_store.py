@@ -26,7 +26,7 @@ from stator_node.engine.supervisor.old_record import RecordRefused
 from stator_node.engine.system.client import StoreAway
 from stator_node.engine.system.confirmed_objects import ConfirmedStore
 from stator_node.engine.system.epochs import SupervisorLinks
-from stator_node.engine.system.leadership import Unconfirmed
+from stator_node.engine.system.leadership import LOOK_SECONDS, Unconfirmed
 from stator_node.engine.system.replicated_store import WRITE_BYTES_MAX
 from stator_node.engine.transport.frame_format import Hello, Status
 from stator_node.engine.transport.links import Address
@@ -285,5 +285,110 @@ def test_a_cache_cluster_that_was_answered_survives_the_zone_of_its_supervisor()
 
         assert b"shop" in shown and new.answer("DescribeClusters", {}, CALLER) == shown
         assert [it.spec["nodes"] for it in new.follow({}, {}, frozenset())] == [3]
+
+    story(tell)
+
+
+async def replaced_while_frozen(nodes):
+    """A supervisor that has not noticed its successor yet, and that successor."""
+    old = await nodes.lead()
+    await old.confirm()
+    old._tasks.cancel()
+    await asyncio.sleep(0)
+    old.store._has_ended = False
+    new = await nodes.lead()
+    old.ended.clear()
+    return old, new
+
+
+def test_a_replaced_supervisor_that_only_reads_is_not_confirmed_and_ends():
+    """Nobody has written since, so only the epoch shows that it is replaced."""
+
+    async def tell(nodes):
+        old, _ = await replaced_while_frozen(nodes)
+
+        old.start()
+
+        with pytest.raises(StoreAway, match="another supervisor leads"):
+            await wait(as_pending(setting(old)({}, CALLER)))
+        await asyncio.sleep(0)
+        assert old.ended.is_set()
+
+    story(tell)
+
+
+def test_a_replaced_supervisor_ends_when_a_node_reports_a_later_epoch():
+    """The system partition does not answer, so the reports are all that it has."""
+
+    async def tell(nodes):
+        old, _ = await replaced_while_frozen(nodes)
+        await wait(nodes.links[1].request("n0", 0, OperationCode.CLAIM_UNITS, 0, b"true", 1.0))
+        nodes.stall()
+        await asyncio.sleep(0.5)
+        old.start()
+        await asyncio.sleep(LOOK_SECONDS)
+        assert not old.ended.is_set()
+
+        await old._client.view.poll()
+        await asyncio.sleep(2 * LOOK_SECONDS)
+
+        assert old.ended.is_set()
+        nodes.go_on()
+
+    story(tell)
+
+
+def test_a_node_that_has_seen_a_later_epoch_refuses_the_replaced_supervisors_commands():
+    async def tell(nodes):
+        await replaced_while_frozen(nodes)
+        old, new = nodes.links
+        asked = "n0", 0, OperationCode.CLAIM_UNITS, 0, b"true", 1.0
+
+        statuses = [(await wait(each.request(*asked))).status for each in (old, new, old)]
+
+        assert statuses == [Status.RESULT, Status.RESULT, Status.UNAVAILABLE]
+
+    story(tell)
+
+
+def test_a_replaced_supervisor_neither_releases_nor_renews_its_successors_lease():
+    async def tell(nodes):
+        old, new = await replaced_while_frozen(nodes)
+        new._tasks.cancel()
+        before = await old._client.lease()
+
+        await old._client.lease(old.epoch)
+        after = await old._client.lease(old.epoch, releases=True)
+
+        assert (after.is_free, after.renewals) == (False, before.renewals)
+
+    story(tell)
+
+
+def test_a_replaced_supervisor_copies_no_records_in_or_out():
+    async def tell(nodes):
+        old, new = await replaced_while_frozen(nodes)
+        put(
+            new, b"job/new"
+        )  # So the revision is the one that the old supervisor's write would get.
+        await new.confirm()
+
+        with pytest.raises(StoreAway, match="another supervisor leads"):
+            await old._copy.load_minutes()
+        with pytest.raises(StoreAway, match="another supervisor leads"):
+            await old._copy._write([], is_whole=True)
+
+    story(tell)
+
+
+def test_a_supervisor_ends_when_the_head_has_writes_that_it_has_not_sent():
+    async def tell(nodes):
+        leadership = await nodes.lead()
+        await leadership.confirm()
+        head = (await leadership._client.lease()).head
+        await leadership._client.write(head.epoch, head.revision + 1, [])
+
+        with pytest.raises(StoreAway):
+            await leadership.confirm()
 
     story(tell)

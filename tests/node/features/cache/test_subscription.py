@@ -4,8 +4,10 @@ import asyncio
 
 import pytest
 
+from stator_core.engine.partitions.changes import split_body
 from stator_core.errors import DynamoDBError
-from stator_core.features.cache.leases import BEHIND_SECONDS_MAX
+from stator_core.features.cache.leases import BEHIND_SECONDS_MAX, LEASE_SECONDS
+from stator_core.model.formats.entry_format import EntryKind
 from stator_node.features.cache import subscribers
 from stator_node.features.cache.subscribers import LISTED_SECONDS, TELL_SECONDS
 from support.caching import CachedCluster, in_virtual_time, song
@@ -99,3 +101,37 @@ async def test_the_nodes_of_a_cache_know_each_other_until_one_leaves_or_falls_si
         silent.view.links.close()
         await asyncio.sleep(LISTED_SECONDS + 2)
         assert others() == []
+
+
+@in_virtual_time
+async def test_a_lease_is_counted_from_its_request_however_late_the_answer_is(monkeypatch):
+    async with CachedCluster() as cluster:
+        (cache,) = cluster.caches
+        links, ask, loop = cache.view.links, cache.view.links.ask, asyncio.get_running_loop()
+
+        def ask_slowly(*given):
+            ask(*given[:-1], lambda *answer: loop.call_later(0.2, given[-1], *answer))
+
+        monkeypatch.setattr(links, "ask", ask_slowly)
+        asked_at = cluster.clock.monotonic()
+        await cache.get()
+
+        held = cache.node._freshness.held
+        assert held.is_running(1, asked_at + LEASE_SECONDS - 0.1)
+        assert not held.is_running(1, asked_at + LEASE_SECONDS + 0.1)
+
+
+@in_virtual_time
+async def test_what_was_kept_before_a_split_is_not_served_after_a_write_to_either_half():
+    async with CachedCluster() as cluster:
+        (cache,) = cluster.caches
+        for key in "abcdef":
+            await cache.get(key)
+
+        cluster.leader().partitions[1].propose_change(EntryKind.SPLIT, split_body(2**63, 9))
+        await asyncio.sleep(0.05)
+        assert not cache.node._freshness.held.is_running(1, cluster.clock.monotonic())
+        for key in "abcdef":
+            await cluster.put(key)
+
+        assert [(await cache.get(key))[0] for key in "abcdef"] == [*map(song, "abcdef")]

@@ -4,10 +4,17 @@ import asyncio
 
 import pytest
 
+from stator_core.engine.partitions.changes import split_body
+from stator_core.model.formats.entry_format import EntryKind
+from stator_node.engine.object_store.bucket import StoreFailed
+from stator_node.features.backups.archive.archiver import Archiver
 from stator_node.features.backups.archive.reader import Reader
+from support import virtual_hosts
 from support.archived_node import copy_of, hours_pass, music
 from support.archived_pool import ArchivedPool, in_virtual_time
+from support.archived_table import ArchivedTable
 from support.memory_store import requests_to
+from support.small_cluster import SmallCluster
 
 
 @in_virtual_time
@@ -81,6 +88,81 @@ async def test_a_reader_misses_nothing_that_is_compacted_under_its_hands():
         await it.put("e", str(it.now()))
         await it.check_history()
         assert compacting
+
+
+def test_a_timeline_is_not_settled_while_one_of_its_partitions_has_not_answered(monkeypatch):
+    """The changes of that partition are only in the bundles, which the compaction deletes."""
+    settled_cover = Archiver.settled_cover
+
+    async def only_the_lower_half_answers(archiver):
+        return None if archiver.feed.held()[0] else await settled_cover(archiver)
+
+    async def story():
+        async with SmallCluster() as cluster:
+            await cluster.create_table()
+            cluster.leader().partitions[1].propose_change(EntryKind.SPLIT, split_body(2**63, 9))
+            await cluster.until(lambda: cluster.has_leader(9))
+            it = ArchivedTable(cluster)
+            await it.archive_manager.set_recovery(it.table, 35)
+            await it.backup("segments have all before this")
+            await it.put("abcdefgh", "only in bundles")
+            moment, items = it.history[-1]
+            await cluster.until(lambda: it.window.latest >= moment.stamp)
+            bundles = it.names("bundles/")
+
+            monkeypatch.setattr(Archiver, "settled_cover", only_the_lower_half_answers)
+            assert await it.archive_manager.compaction.compact()
+
+            assert bundles and not set(bundles) & set(it.names("bundles/"))
+            assert await it.restored(moment) == items
+
+    virtual_hosts.run(story())
+
+
+@in_virtual_time
+async def test_bundles_stay_until_the_store_has_taken_the_segment():
+    async def take_no_segment(verb, name):
+        if verb == "create" and "/changes/" in name:
+            await asyncio.sleep(1)
+            raise StoreFailed("the store does not answer")
+
+    it = await music()
+    await asyncio.sleep(5)
+    await it.put("ab", "only in bundles")
+    await it.check_history()
+    bundles, it.archive.before = it.names("bundles/"), take_no_segment
+
+    with pytest.raises(StoreFailed):
+        await it.archive_manager.compaction.compact()
+
+    assert bundles and set(bundles) <= set(it.names("bundles/"))
+
+
+@in_virtual_time
+async def test_bundles_stay_once_a_copy_of_the_pool_is_known():
+    """Whether the compaction finds the copy itself, or had begun before that was found."""
+    it = await music()
+    await asyncio.sleep(5)
+    await it.put("ab", "only in bundles")
+    await it.check_history()
+    shared, compaction = it.archive_manager.shared, it.archive_manager.compaction
+    bundles = it.names("bundles/")
+
+    async def delete_nothing(verb, _name):
+        if verb == "delete":
+            raise StoreFailed("the store does not answer")
+
+    shared.claims.is_alone = lambda: asyncio.sleep(0, False)
+    assert not await compaction.compact()
+    del shared.claims.is_alone
+    it.archive.before = delete_nothing
+    with pytest.raises(StoreFailed):
+        await compaction.compact()
+    it.store_is_away(False)
+    shared.record.wary_seconds = 60.0
+    assert not await compaction.compact()
+
+    assert bundles and set(bundles) <= set(it.names("bundles/"))
 
 
 @pytest.mark.long

@@ -1,0 +1,78 @@
+"""A group goes quiet only when nothing is left to do, because a quiet replica sets no timer."""
+
+from __future__ import annotations
+
+import pytest
+from interaction import Environment
+
+from stator_core.raft.messages import Quiesce
+from stator_core.raft.quiescence import may_quiesce
+
+TERM, COMMITTED = 2, 2  # after the election
+
+
+def led_by_one(*commands):
+    environment = Environment()
+    begin = "add-nodes 3 voters=(1,2,3) quiesce_after=300", "campaign 1", "stabilize"
+    environment.run_block([*begin, *commands])
+    return environment
+
+
+JOINT = ("propose-change 1 explicit learner:2 learner:3", "stabilize")
+APPENDED = ("propose 1 x", "process-ready 1", "deliver-messages 2", "process-ready 2")
+
+
+@pytest.mark.parametrize(
+    "commands, commit",
+    [
+        pytest.param(APPENDED, COMMITTED, id="longer"),
+        pytest.param(("hold-writes 2", *APPENDED), COMMITTED, id="longer, and not on disk"),
+        pytest.param(("hold-writes 2", *APPENDED), COMMITTED + 1, id="as long, and not on disk"),
+        pytest.param((), COMMITTED + 1, id="shorter"),
+    ],
+)
+def test_a_follower_stays_awake_unless_its_durable_log_ends_where_the_leaders_does(
+    commands, commit
+):
+    """A later entry may overtake a Quiesce. If the leader then died, nobody would campaign."""
+    environment = led_by_one(*commands)
+    follower = environment.nodes[2].running
+
+    follower.step(environment.now, Quiesce(1, 2, TERM, commit))
+
+    assert not follower.quiesced
+    assert follower._state.log.commit == COMMITTED
+
+
+def test_a_follower_whose_log_ends_there_commits_it_and_goes_quiet():
+    environment = led_by_one(*APPENDED)
+    follower = environment.nodes[2].running
+
+    follower.step(environment.now, Quiesce(1, 2, TERM, COMMITTED + 1))
+
+    assert follower.quiesced
+    assert follower._state.log.commit == COMMITTED + 1
+
+
+def may_rest(environment):
+    """Whether the leader would go quiet if nothing more happened for a while."""
+    state = environment.nodes[1].running._state
+    state.now += 300
+    return may_quiesce(state)
+
+
+@pytest.mark.parametrize(
+    "commands",
+    [
+        pytest.param(("partition (1,2) (3)", "propose 1 x", "stabilize"), id="a follower lags"),
+        pytest.param(("hold-writes 1", "propose 1 x", "stabilize"), id="its own disk lags"),
+        pytest.param(("hold-applies 1", "propose 1 x", "stabilize"), id="an entry is not applied"),
+        pytest.param(("read-index 1 read",), id="a read waits"),
+        pytest.param(JOINT, id="its members are changing"),
+        pytest.param(("transfer 1 2",), id="it hands over"),
+        pytest.param(("disconnected 1 2", "disconnected 1 3"), id="it has no links to a quorum"),
+    ],
+)
+def test_a_leader_stays_awake_while_something_is_left_to_do(commands):
+    assert may_rest(led_by_one("propose 1 x", "stabilize"))
+    assert not may_rest(led_by_one(*commands))

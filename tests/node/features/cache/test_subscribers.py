@@ -1,0 +1,212 @@
+"""A storage node grants a lease only as a confirmed leader, and only of the range that it holds."""
+
+import asyncio
+from contextlib import asynccontextmanager
+from types import SimpleNamespace
+
+import pytest
+
+from stator_core.engine.partitions.changes import split_body
+from stator_core.features.cache import messages
+from stator_core.features.cache.messages import Member, Watch
+from stator_core.features.cache.rules import CacheNode
+from stator_core.model.formats.entry_format import EntryKind
+from stator_core.raft.settings import Settings
+from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.features.cache.subscriber import HELD_SECONDS
+from stator_node.pending import Pending
+from support.caching import in_virtual_time
+from support.small_cluster import SmallCluster
+
+# A leader that hears nobody still leads for a second, which is longer than it waits for a quorum.
+PATIENT = Settings(election_timeout=1000, heartbeat_interval=100, quiesce_after=100)
+MEMBER = Member("shop", CacheNode(1, "z0", "host", 8111))
+HALF, UPPER = 2**63, 9  # The hash at which the table is split, and the partition above it.
+
+
+class Watcher(SmallCluster):
+    """A cluster with one table, and a cache node that asks the first leader of its partition."""
+
+    session = ""
+
+    async def watch(self, *partitions, pod=None, is_leaving=False):
+        body = messages.watch_bytes(Watch(MEMBER, self.session, 0, partitions, is_leaving))
+        answer = await self.ask((pod or self.pod).node_id, 0, OperationCode.CACHE_WATCH, body)
+        if not is_leaving:
+            self.session = (news := messages.news_of(answer.body)).session
+            return news
+        return None
+
+    async def granted(self, *partitions, pod=None):
+        return list((await self.watch(*partitions or [1], pod=pod)).granted)
+
+    async def let_its_raft_lease_end(self):
+        await self.until(lambda: self.pod.partitions[1].raft.quiesced)
+        await asyncio.sleep(PATIENT.election_timeout / 1000)
+
+    def deafen_the_leader(self):
+        self.pod.node.server.inbound.raft_received = lambda *_: None
+
+    def propose_split(self):
+        self.pod.partitions[1].propose_change(EntryKind.SPLIT, split_body(HALF, UPPER))
+
+    async def split(self):
+        self.propose_split()
+        await self.until(lambda: UPPER in self.pod.partitions)
+
+    def tell_of_no_change(self):
+        """Then only a renewal or the sweep can find that a grant no longer holds."""
+        self.pod.node.host.on_changed = lambda _: None
+
+
+@asynccontextmanager
+async def watched():
+    async with Watcher(settings=PATIENT) as cluster:
+        await cluster.create_table()
+        cluster.supervising.cancel()  # It would move leaders and ask them questions.
+        cluster.pod = cluster.leader()
+        yield cluster
+
+
+@in_virtual_time
+async def test_a_leader_grants_and_renews_only_after_a_quorum_has_confirmed_it():
+    async with watched() as cluster:
+        await cluster.let_its_raft_lease_end()
+        assert len(await cluster.granted()) == 1
+        await cluster.let_its_raft_lease_end()
+
+        cluster.deafen_the_leader()
+
+        assert await cluster.granted() == []
+        assert cluster.pod.partitions[1].may_propose, "it still believes that it leads"
+
+
+@in_virtual_time
+async def test_a_follower_and_a_leader_whose_confirmation_fails_grant_nothing(monkeypatch):
+    async with watched() as cluster:
+        follower = next(each for each in cluster.pods if each is not cluster.pod)
+        assert await cluster.granted(pod=follower) == []
+
+        (failed := Pending()).fail(RuntimeError("too many reads wait"))
+        monkeypatch.setattr(HostedPartition, "confirm_lead", lambda _: failed)
+        assert await cluster.granted() == []
+
+
+@pytest.mark.parametrize("meanwhile", ["the cache leaves", "another replica leads"])
+@in_virtual_time
+async def test_what_happens_during_the_confirmation_is_not_overlooked(meanwhile, monkeypatch):
+    async with watched() as cluster:
+        confirmation = Pending()
+        monkeypatch.setattr(HostedPartition, "confirm_lead", lambda _: confirmation)
+        asking = asyncio.create_task(cluster.granted())
+        await asyncio.sleep(0.01)
+
+        if meanwhile == "the cache leaves":
+            await cluster.watch(is_leaving=True)
+        else:
+            cluster.pod.node.host.transfer_all()
+            await cluster.until(lambda: not cluster.pod.partitions[1].may_propose)
+        assert not asking.done()
+        confirmation.resolve(None)
+
+        assert await asking == []
+
+
+@in_virtual_time
+async def test_nothing_is_granted_while_the_others_may_have_applied_a_split():
+    async with watched() as cluster:
+        assert await cluster.granted()
+
+        cluster.deafen_the_leader()
+        cluster.propose_split()
+
+        assert await cluster.granted() == []
+
+
+@in_virtual_time
+async def test_a_split_revokes_the_grant_at_once():
+    async with watched() as cluster:
+        (whole,) = await cluster.granted()
+        waiting = asyncio.create_task(cluster.watch())
+
+        await cluster.split()
+        await asyncio.sleep(0.05)
+
+        assert waiting.done() and list(waiting.result().revoked) == [whole]
+
+
+@in_virtual_time
+async def test_after_a_split_a_renewal_gives_another_grant_of_the_smaller_range():
+    async with watched() as cluster:
+        (whole,) = await cluster.granted()
+        assert await cluster.granted() == [whole]
+        cluster.tell_of_no_change()
+        await cluster.split()
+
+        news = await cluster.watch(1)
+
+        (lower,) = news.granted
+        assert (lower.start, lower.end, list(news.revoked)) == (0, HALF, [whole])
+        assert lower.number != whole.number
+
+
+@in_virtual_time
+async def test_the_sweep_revokes_a_grant_that_has_outlived_a_split():
+    async with watched() as cluster:
+        (whole,) = await cluster.granted()
+        cluster.tell_of_no_change()
+        await cluster.split()
+
+        await asyncio.sleep(HELD_SECONDS)
+
+        assert list((await cluster.watch()).revoked) == [whole]
+
+
+@in_virtual_time
+async def test_a_leader_that_leads_again_gives_another_grant():
+    """The writes of the leader in between were sent to nobody."""
+    async with watched() as cluster:
+        (first,), hosted = await cluster.granted(), cluster.pod.partitions[1]
+        cluster.tell_of_no_change()
+        cluster.pod.node.host.transfer_all()
+        await cluster.until(lambda: cluster.has_leader() and not hosted.may_propose)
+        other = cluster.leader()
+        other.partitions[1].raft.transfer_leadership(other.node.host.now(), hosted.replica_id)
+        other.node.host.process_soon(other.partitions[1])
+        await cluster.until(lambda: hosted.may_propose)
+
+        (second,) = await cluster.granted()
+
+        assert second.number != first.number
+
+
+@in_virtual_time
+async def test_a_partition_that_is_frozen_for_a_merge_grants_nothing():
+    async with watched() as cluster:
+        await cluster.split()
+        await cluster.until(lambda: cluster.has_leader(UPPER))
+        pod = cluster.leader(UPPER)
+        (upper,) = await cluster.granted(UPPER, pod=pod)
+        left = [1, cluster.pod.partitions[1].state.descriptor.range_epoch]
+
+        await cluster.ask(pod.node_id, UPPER, OperationCode.FREEZE, {"left": left})
+        await cluster.until(lambda: pod.partitions[UPPER].state.frozen_for)
+
+        news = await cluster.watch(UPPER, pod=pod)
+        assert (list(news.granted), list(news.revoked)) == ([], [upper])
+
+
+@pytest.mark.parametrize("why", ["its key is away", "it has stopped"])
+@in_virtual_time
+async def test_a_leader_that_may_not_serve_grants_nothing(why, monkeypatch):
+    async with watched() as cluster:
+        assert await cluster.granted()
+
+        with monkeypatch.context() as patch:
+            if why == "its key is away":
+                patch.setattr(cluster.pod.node.host, "keys", SimpleNamespace(refusal=lambda _: why))
+            else:
+                patch.setattr(cluster.pod.partitions[1], "stopped", why)
+
+            assert await cluster.granted() == []
