@@ -20,6 +20,12 @@ from support.blackbox import Connection, ServerFailed, Stator
 from support.s3_server import BUCKET, REGION, S3Server
 
 KEY, NEWER_KEY, WRONG_KEY = (secrets.token_hex(32) for _ in range(3))
+# Python runs this at its start.
+COMPACTING_AT_ONCE = """
+from stator_node.features.backups.archive import compaction
+compaction.COMPACTION_SECONDS = 0
+"""
+PUTS_OF_RECORDS = {("PUT records", "before"), ("PUT records", "after")}
 ZSTD_MAGIC = b"\x28\xb5\x2f\xfd"
 
 
@@ -60,7 +66,7 @@ class Site:
         """Without the pool's records, and claims, which stay for an hour after the last line."""
         found = self.s3.client.list_objects_v2(Bucket=BUCKET, Prefix=self.prefix)
         names = (each["Key"].removeprefix(self.prefix) for each in found.get("Contents", ()))
-        others = "^(claims|records|watermarks)/|/$"
+        others = "^(claims|records)/|/$"
         return [name for name in names if part in name and not re.search(others, name)]
 
     def get(self, name):
@@ -110,8 +116,7 @@ class Mortal(Archived):
         deaths = {
             (kind, "after" if request.status else "before")
             for kind in kinds_of(request)
-            # Those have their tests in virtual time, in tests/node/features/backups/archive.
-            if not kind.endswith(("claims", "records", "watermarks"))
+            if not kind.endswith("claims")  # archive/test_crashes.py has those, in virtual time.
         }
         with self._dying:
             process = self.server.process
@@ -164,16 +169,59 @@ def test_killed_at_every_kind_of_request_it_restores_exactly_and_leaves_nothing(
     for time, items in moments.values():
         assert stator.restored("--table", TABLE, "--time", time) == items
 
+    assert_killed_at_its_watermark_it_restores_exactly(stator)
+
     stator.call("DeleteBackup", BackupArn=backup)
     stator.doom()
     stator.recover(is_on=False)
     stator.until(lambda: stator.tables() and not site.names(), "an empty bucket")
+    assert_killed_at_its_records_the_pool_comes_back(stator, site)
     assert stator.deaths >= {
         (f"{verb} {part}", side)
         for verb in ("PUT", "DELETE")
-        for part in ("bundles", "changes", "slices", "bases", "lines", "pins")
+        for part in ("bundles", "changes", "slices", "bases", "lines", "pins", "watermarks")
         for side in ("before", "after")
-    } | {(f"GET {part}", "before") for part in ("changes", "slices", "bases")}
+    } | {(f"GET {part}", "before") for part in ("changes", "slices", "bases", "watermarks")}
+    assert stator.deaths >= {("LIST records", "before"), *PUTS_OF_RECORDS}
+
+
+def assert_killed_at_its_watermark_it_restores_exactly(stator):
+    """Only a compaction writes the watermark, so this one comes without its quarter of an hour."""
+    stator.write()
+    time, items = stator.moment()
+    (site := stator.server.folder / "site").mkdir()
+    (site / "sitecustomize.py").write_text(COMPACTING_AT_ONCE)
+    stator.server.environment = {"PYTHONPATH": str(site)}
+    stator.server.kill()
+    stator.doom()
+    has_died = lambda: stator.tables() and ("PUT watermarks", "after") in stator.deaths
+    stator.until(has_died, "a death after the watermark")
+    stator.server.environment = {}
+    stator.proxy.before = stator.proxy.after = let_pass
+    stator.server.kill()
+    stator.write()  # Its bundle stays, to be deleted in the end.
+    written, _ = stator.moment()
+    window = lambda: stator.call("StatorDescribeArchive")["Tables"][0]
+    stator.until(lambda: window()["LatestRestorableDateTime"] >= written, "the last write")
+    assert stator.restored("--table", TABLE, "--time", time) == items
+
+
+def assert_killed_at_its_records_the_pool_comes_back(stator, site):
+    """With the last change of its table, though it died before and after the record of that."""
+    arn = stator.call("DescribeTable", TableName=TABLE)["Table"]["TableArn"]
+    tags = [{"Key": "changed", "Value": "last"}]
+    stator.proxy.before = stator.proxy.after = let_pass
+    stator.call("TagResource", ResourceArn=arn, Tags=tags)
+    stator.server.kill()
+    stator.deaths -= PUTS_OF_RECORDS
+    stator.doom()
+    stator.until(lambda: stator.tables() and stator.deaths >= PUTS_OF_RECORDS, "both deaths")
+    stator.server.kill()
+
+    heir = site.start("heir")
+    said = heir.command("archive", "restore", "--all")
+    assert said.code == 0, said
+    assert heir.call("ListTagsOfResource", ResourceArn=arn)["Tags"] == tags
 
 
 def test_a_flipped_byte_is_named_and_spares_the_times_before_it(site):
