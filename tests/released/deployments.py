@@ -12,7 +12,6 @@ import shutil
 import signal
 import socket
 import struct
-import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
 
@@ -21,6 +20,7 @@ from cluster.separate import Pods
 from cluster.zones import HEAL_SECONDS, ZONES, Zones
 from released import releases, stores
 from stator_node.cli.cluster import NotDone
+from support import forked
 from support.blackbox import STATOR, Stator, wait_for
 
 QUICK_SWEEP = "--ttl-round-seconds=0.1"
@@ -90,10 +90,9 @@ class Deployment:
         """Today's `stator verify` finds every store sound. Its last line, by folder."""
         said = {}
         for store in stores.under(self.data):
-            words = [STATOR, "verify", store, *options]
-            done = subprocess.run(words, capture_output=True, text=True, check=False)
-            assert done.returncode == 0, done.stdout + done.stderr
-            said[store] = done.stdout.splitlines()[-1]
+            words, log = [STATOR, "verify", store, *options], self.folder / "verified"
+            assert forked.start(words, self.folder, os.environ, log).wait() == 0, log.read_text()
+            said[store] = log.read_text().splitlines()[-1]
         return said
 
 

@@ -82,7 +82,9 @@ def _imported_from(path: str) -> str:
 
 def start_as(release, pod):
     """Start a process of `cluster/zoned_pool.py` as one of a release (None: today's)."""
-    pod.environment = {**pod.environment, **environment(release)}
+    # Without a path of its own, today's code starts by a fork, which saves its imports.
+    others = {name: text for name, text in pod.environment.items() if name != "PYTHONPATH"}
+    pod.environment = others | (environment(release) if release else {})
     pod.start()
 
 

@@ -65,8 +65,9 @@ def of(release):
     """The surface of a release; of today's tree for None."""
     tree = releases.source(release) if release else ROOT
     variables = releases.environment(release, ROOT / "tests") | VARIABLES | {"KUBECTL": "false"}
-    words = [sys.executable, "-m", "released.surface", tree]
-    return json.loads(subprocess.check_output(words, env=os.environ | variables))
+    words = [sys.executable, "-m", "released.surface", tree, *(["with servers"] if release else [])]
+    found = json.loads(subprocess.check_output(words, env=os.environ | variables))
+    return found if release else found | _of_servers()  # Here they start by a fork.
 
 
 def of_parser(name, parser):
@@ -316,14 +317,19 @@ def _operations(scratch):
         server.kill()
 
 
-def main(tree):
+def _of_servers():
+    with tempfile.TemporaryDirectory() as folder:
+        return dict([*_operations(Path(folder)), *_pod_metrics(Path(folder))])
+
+
+def main(tree, *, with_servers):
     with tempfile.TemporaryDirectory() as folder, contextlib.redirect_stdout(sys.stderr):
         scratch = Path(folder)
-        things = [*_operations(scratch), *_pod_metrics(scratch), *_operator_metrics()]
+        things = [*(_of_servers().items() if with_servers else ()), *_operator_metrics()]
         things += [*_commands(tree, scratch), *_modules(), *_contract()]
         things += [*_resources(tree), *_chart(tree), *_documented_metrics(tree)]
     json.dump(dict(things), sys.stdout, sort_keys=True)
 
 
 if __name__ == "__main__":
-    main(Path(sys.argv[1]))
+    main(Path(sys.argv[1]), with_servers="with servers" in sys.argv)

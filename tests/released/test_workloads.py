@@ -186,7 +186,7 @@ def test_a_bulk_put_goes_on_and_counts_each_record_once(opened):
     assert not list(folder.glob("output/*/*")), "a record has failed its condition on its own item"
 
 
-def test_a_table_is_restored_to_a_moment_that_only_bundles_had(opened):
+def test_a_table_is_restored_to_a_moment_that_no_segment_had_yet(opened):
     moment, items = opened.expected["moments"][0]
     tables = {"SourceTableName": "Recovered", "TargetTableName": "Restored"}
 
