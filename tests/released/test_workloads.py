@@ -197,11 +197,16 @@ def test_a_table_is_restored_to_a_moment_that_no_segment_had_yet(opened):
 
 
 def test_the_metrics_keep_their_types_and_labels(opened):
-    now = dict(surface.of_metrics(workloads.metrics_page(opened.metrics_url)))
-    # A figure without a series is not on the page.
-    then = {name: each for name, each in opened.expected["metrics"].items() if name in now}
+    delivered(opened, RETRYING, "waiting")
+    page = workloads.metrics_page(opened.metrics_url)
+    # Only a metric that has a series shows its labels.
+    series = {
+        f"metric {each}" for each in re.findall(r"^(\w+?)(?:_bucket)?[{ ]", page, re.MULTILINE)
+    }
+    then = {name: each for name, each in opened.expected["metrics"].items() if name in series}
 
-    assert then and narrowings(then, now) == {}
+    assert any(name.startswith("metric stator_trigger_") for name in then)
+    assert narrowings(then, dict(surface.of_metrics(page))) == {}
 
 
 @pytest.mark.parametrize(
