@@ -15,8 +15,7 @@ from stator_node.cli.migration import actions
 
 VIEWS = ("NEW_AND_OLD_IMAGES", "NEW_IMAGE", "OLD_IMAGE", "KEYS_ONLY")
 OPEN_SHARDS_MAX = 5
-# Iterators expire in 1,000 s, and in nearly a day the last record that was read may be trimmed.
-PAUSES = (1, 1, 1, 100, 1000, 1000, 5 * HOUR, DAY - 1200, DAY - 1200, DAY + HOUR)
+PAUSES = (1, 1, 1, 100, 1000, 1000, 5 * HOUR, 20 * HOUR, DAY + HOUR)  # Iterators last 900 s.
 
 
 def run(seed):
@@ -84,8 +83,10 @@ class _Story:
             world.source.liberties.long_runs.append(chance.randint(100, 160))
         self._run = world.start("run", **self._flags)
         self._work(chance.uniform(2, 10))
-        for _ in range(chance.choice((0, 1, 1, 2))):
-            self._interrupt()
+        if chance.random() < 0.1:
+            self._pause_until_positions_are_trimmed()
+        for seconds in chance.choices(PAUSES, k=chance.choice((0, 1, 1, 2))):
+            self._interrupt(seconds)
             self._work(chance.uniform(1, 25))
         world.wait_for(lambda: self._keep_running() or world.progress, "the first progress")
         if chance.random() < 0.2:  # The user gives up, and starts the writers again.
@@ -112,9 +113,8 @@ class _Story:
         world.wait_for(lambda: self._run.code is not None, "the end of the run")
         assert self._run.code == 0
 
-    def _interrupt(self):
+    def _interrupt(self, seconds):
         chance = self._chance
-        seconds = chance.choice(PAUSES)
         self._paused += seconds
         if chance.random() < 0.5:
             self._run.process.frozen_until = self._world.threads.now + seconds
@@ -124,13 +124,26 @@ class _Story:
             self._pass(seconds)
             self._run = self._world.start("run", **self._flags)
 
+    def _pause_until_positions_are_trimmed(self):
+        """The last records that were read become a day old, but none that is still unread does."""
+        world = self._world
+        has_caught_up = lambda: (
+            world.progress and world.source.now() - world.progress.read_until < 60
+        )
+        self._run.process.frozen_until = world.threads.now + HOUR
+        world.sleep(HOUR)
+        world.wait_for(lambda: self._keep_running() or has_caught_up(), "a small lag")
+        self._interrupt(DAY - 1200)
+        self._work(5)
+
     def _keep_running(self):
         """Does what a Job does, and what the command advises when the stream was trimmed."""
         world = self._world
         if self._run.code == actions.NEEDS_DECISION:
             lost = "trimmed before", "older than the 24 hours", "does not reach back"
             assert any(map(world.has_said, lost)), "the run needs a decision"
-            assert self._paused > DAY - 1000, "it gave up, though nothing was trimmed"
+            unread = world.source.now() - world.progress.read_until if world.progress else DAY
+            assert min(self._paused, unread) > DAY - 1000, "it gave up, though nothing was trimmed"
             self._counts["new beginnings"] += 1
             world.said.clear()
             forget = lambda: world.perform("forget") == 0 or not world.progress

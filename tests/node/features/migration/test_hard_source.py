@@ -237,6 +237,23 @@ def test_a_source_without_timestamps_is_read_from_its_open_shards_on(world, time
     assert world.source.stream.counts["TRIM_HORIZON"] == 2
 
 
+@in_virtual_time
+def test_an_idle_shard_is_read_on_when_its_last_record_was_trimmed(world):
+    run, stream = ready(world), world.source.stream
+    stream.close(stream.shard_of(0))
+    world.put(0)
+    world.sleep(15)
+    run.process.frozen_until = world.threads.now + HOUR
+    world.sleep(HOUR + 15)
+    run.kill()
+    world.put(0)
+    world.sleep(DAY - HOUR / 2)
+
+    assert world.perform("run", finish=True) == 0
+
+    assert stream.counts["TrimmedDataAccessException"] == 1
+
+
 def as_version_1(world, shards):
     progress = world.progress
     names = "source", "target", "stream", "origin", "since", "changes", "last_write_at"
