@@ -79,7 +79,7 @@ class Stream:
     def __init__(self, now, chance, liberties, partitions, view):
         self._now, self._chance, self.liberties, self.view = now, chance, liberties, view
         self.created, self.counts, self.faults = now(), Counter(), []
-        self.shards, self.open = {}, []
+        self.shards, self.open, self._unread = {}, [], set()
         self._names, self._rolls, self._closed, self._calls = [], [], deque(), {}
         self._sequence = 10**20
         for n in range(partitions):
@@ -107,7 +107,11 @@ class Stream:
             record["userIdentity"] = {"Type": "Service", "PrincipalId": "dynamodb.amazonaws.com"}
         readable_at = now + self._chance.uniform(0, self.liberties.record_seconds)
         shard.entries.append(Entry(now, readable_at, self._sequence, self._empty_pages(), record))
+        self._unread.add(shard.entries[-1])
         return shard.entries[-1]
+
+    def has_trimmed_unread(self, since):
+        return any(since <= each.at < self._now() - DAY for each in self._unread)
 
     def close(self, shard, children=1, at=None):
         """A roll, or with two children a split."""
@@ -177,6 +181,7 @@ class Stream:
             if entry.readable_at > now or entry.empty_pages > given:
                 break
             page.append(entry.record)
+            self._unread.discard(entry)
             index, given, may_skip = index + 1, 0, False
         self.counts["records"] += len(page)
         is_ending = index == len(shard.entries) and shard.closed_at <= now

@@ -1,7 +1,7 @@
 """One seed of a migration: a hard source, writers, kills and long pauses, and then the switch.
 
 The run must end with "safe", and `World` checks each time that it is said. The only failure that a
-seed may meet is the trimming of a stream that nobody has read for a day.
+seed may meet is the trimming of records that it has not read for a day.
 """
 
 from __future__ import annotations
@@ -139,7 +139,12 @@ class _Story:
     def _keep_running(self):
         """Does what a Job does, and what the command advises when the stream was trimmed."""
         world = self._world
-        if self._run.code == actions.NEEDS_DECISION:
+        if self._run.code == actions.NEEDS_DECISION and world.has_said("--overwrite makes it"):
+            # Empty pages hid a record until a pause, and it was trimmed without an error.
+            assert world.source.stream.has_trimmed_unread(world.progress.since), "a change is lost"
+            world.said.clear()
+            self._flags["overwrite"] = True
+        elif self._run.code == actions.NEEDS_DECISION:
             lost = "trimmed before", "older than the 24 hours", "does not reach back"
             assert any(map(world.has_said, lost)), "the run needs a decision"
             unread = world.source.now() - world.progress.read_until if world.progress else DAY

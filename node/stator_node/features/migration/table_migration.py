@@ -240,8 +240,9 @@ class TableMigration:
         if not tally.is_equal:
             progress.comparison = tally
             advice = (
-                "Does something else write to the target? --overwrite makes it equal. "
-                "If the source's stream is only very late, raise --quiet-seconds"
+                "Does something else write to the target, or did no run read the stream for nearly "
+                "a day? --overwrite makes it equal. If the source's stream is only very late, "
+                "raise --quiet-seconds"
             )
             raise NeedsDecision("\n".join((f"{tally}. {advice}", *tally.examples)))
         self.say(str(tally))
