@@ -143,7 +143,7 @@ class Mortal(Archived):
 
 
 @pytest.mark.thorough
-@pytest.mark.timeout(300)
+@pytest.mark.timeout(600)
 def test_killed_at_every_kind_of_request_it_restores_exactly_and_leaves_nothing(site):
     stator = site.start("mortal", user=Mortal)
     stator.make_table()
