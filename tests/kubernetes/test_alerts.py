@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import re
 import subprocess
 from pathlib import Path
@@ -255,6 +256,7 @@ CASES: dict[str, tuple[dict[str, str], dict[str, str]]] = {
 }
 
 
+@functools.cache
 def alerts() -> dict[str, Any]:
     (group,) = yaml.safe_load(RULES.read_text())["groups"]
     return {each["alert"]: each for each in group["rules"]}
@@ -281,8 +283,10 @@ def test_an_alert_fires_when_it_should(
         "alertname": alert,
         "exp_alerts": [],
     }
+    rules = tmp_path / "rules.yaml"  # The other rules would take most of the time.
+    rules.write_text(yaml.safe_dump({"groups": [{"name": "one", "rules": [alerts()[alert]]}]}))
     test = {
-        "rule_files": [str(RULES)],
+        "rule_files": [str(rules)],
         "evaluation_interval": "1h" if alert == "StatorTableCostDoubled" else "1m",
         "tests": [
             {

@@ -98,7 +98,7 @@ def refusal(kubectl, namespace):
     return None
 
 
-@pytest.mark.parametrize("release", ["Helm 3", "Helm 4"], indirect=True)
+@pytest.mark.parametrize("release", thorough_but("Helm 4", ["Helm 3", "Helm 4"]), indirect=True)
 def test_a_pool_that_kubectl_has_changed_stops_no_upgrade(release, older):
     release.put("install", older, "1Gi")
     changes = {"podsPerZone": 2, "zones": [*ZONES, "zone-4"]}
