@@ -18,8 +18,8 @@ from pathlib import Path
 
 STATOR = Path(sys.executable).parent / "stator"
 FORK_SERVER = Path(__file__).with_name("fork_server.py")
-# Variables that Python and the loader read only when a program starts.
-READ_AT_START = ("PYTHON", "LD_", "LANG", "LC_", "TZ")
+# Variables that are read once: by the loader, by Python, or by a library when it is imported.
+READ_AT_START = ("PYTHON", "LD_", "LANG", "LC_", "TZ", "SSL_", "GRPC_")
 LOOK_SECONDS = 0.005
 
 _asking = threading.RLock()
