@@ -27,7 +27,7 @@ TARGET = {
     "ResourceId": "table/Idle",
     "ScalableDimension": "dynamodb:table:ReadCapacityUnits",
 }
-REFUSING = "handler = lambda *_: {'errorType': 'E', 'errorMessage': ''}"  # with no traceback
+REFUSING = "handler = lambda *_: object()"  # No JSON holds it, so it fails with no traceback.
 
 
 def policy(**statement):
