@@ -60,17 +60,10 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     for item in items:
         if not item.path.is_relative_to(Path(__file__).parent):
             continue
-        item.add_marker(pytest.mark.xdist_group(lanes.lane_of(item.path.name, item.name)))
+        item.add_marker(pytest.mark.xdist_group(lanes.lane_of(item.path.name)))
         if item.get_closest_marker("timeout") is None:
             item.add_marker(pytest.mark.timeout(TEST_SECONDS, func_only=True))
-    # A lane's cluster uses the processors until the lane ends, so it starts as late as it can.
-    with_nodes = {
-        item.path
-        for item in items
-        if "running_cluster" in item.fixturenames
-        and lanes.lane_of(item.path.name, item.name) == lanes.REST
-    }
-    items.sort(key=lambda item: item.path in with_nodes)
+    items.sort(key=lambda item: item.path.name in lanes.LAST or item.name in lanes.LAST)
 
 
 def refuse(reason: Missing) -> NoReturn:

@@ -2,7 +2,7 @@
 
 A lane is a worker of pytest-xdist with a cluster of its own, and runs each file's tests in
 order. `--durations` shows which lane has room for a new file. A cluster takes processor time even
-at rest, so only `life` and `chart` have one in every run: a new test of pods belongs in those.
+at rest, so only `life` and `chart` have one: a new test of pods belongs in those.
 """
 
 from __future__ import annotations
@@ -10,7 +10,6 @@ from __future__ import annotations
 import os
 from pathlib import Path
 
-# Files, and single tests that leave their file's lane.
 LANES = {
     "life": (
         "test_failures_in_a_cluster.py",
@@ -22,6 +21,7 @@ LANES = {
         "test_backups_in_a_cluster.py",
         "test_cert_manager.py",
         "test_chart_in_a_cluster.py",
+        "test_cluster.py",
         "test_image.py",
         "test_install_page.py",
         "test_upgrade_in_a_cluster.py",
@@ -37,15 +37,19 @@ LANES = {
     ),
 }
 REST = "rest"
+# These take nodes or the API server away from their lane's cluster, so nothing runs after them.
+LAST = (
+    "test_cluster.py",
+    "test_a_machine_is_lost_for_good_and_its_pod_gets_a_volume_on_another",
+)
 # What the clusters of all lanes need together.
 MEMORY_BYTES_MIN = 15 << 30
 INOTIFY_INSTANCES_MIN = 256
 INOTIFY_INSTANCES = Path("/proc/sys/fs/inotify/max_user_instances")
 
 
-def lane_of(file: str, test: str) -> str:
-    lanes = {name: lane for lane, names in LANES.items() for name in names}
-    return lanes.get(test) or lanes.get(file, REST)
+def lane_of(file: str) -> str:
+    return next((lane for lane, files in LANES.items() if file in files), REST)
 
 
 def workers() -> int:
