@@ -45,6 +45,7 @@ from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import Links
 from stator_node.engine.usage.meters import Meters
 from stator_node.interfaces import Clock, ItemStore, Operation, StorageFailed, StorageLocked
+from stator_node.problems import Problems
 
 logger = logging.getLogger(__name__)
 
@@ -88,6 +89,7 @@ class PartitionHost:
         self.settings = settings
         self.random_below = random_below
         self.stamps = HybridClock()
+        self.problems = Problems()
         self.meters = Meters(clock)
         self.node_id = links.hello.sender_id
         self.partitions: dict[int, HostedPartition] = {}

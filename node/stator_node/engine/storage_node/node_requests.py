@@ -17,6 +17,7 @@ from typing import Any
 
 import orjson
 
+from stator_core import problems
 from stator_core.raft.refusals import NotLeader, Refusal
 from stator_node.engine.cluster.members import ClusterMembers
 from stator_node.engine.cluster.operation_codes import OperationCode
@@ -152,6 +153,7 @@ class NodeRequests:
             "zone": self._host.links.hello.zone,
             "pod": socket.gethostname(),
             "ending": self._host.is_ending,
+            "problems": problems.to_json(self._host.problems),
             "free_bytes": self._loads.free_bytes(),
             "life": self._host.now(),
             "rebuilding": [hosted.partition_id for hosted in empty],
