@@ -5,13 +5,14 @@ or 503, and the phase as the reason.
 
     GET  /started   200 once the pod has begun to serve
     GET  /alive     200 as long as its loop turns
-    GET  /ready     200 while it serves, has caught up with its peers, and is not asked to go
+    GET  /ready     200 while it serves, has caught up with its peers, and is not asked to go;
+                    503 and the problem while a storage pod's clock is wrong or its disk hangs
     GET  /metrics   its metrics, as Prometheus reads them, once it serves
     POST /drain     from the pod itself only: 200 when everything has been handed over
 
 Wired by `storage.py`. Invariants: a probe costs next to nothing, and nothing here changes
 anything, but for draining; a pod that drains serves again only after it was fenced, if it does not
-end; a storage pod that has caught up is ready until then, however far it lags meanwhile.
+end; a storage pod that has caught up is ready however far it lags later.
 """
 
 from __future__ import annotations
@@ -25,7 +26,9 @@ from functools import partial
 from ipaddress import IPv6Address, ip_address
 from typing import Any
 
+from stator_core.problems import Cause
 from stator_node.listening import EVERY_ADDRESS, Listener
+from stator_node.problems import Problems
 from stator_node.telemetry.metrics import Collect, Metrics
 
 logger = logging.getLogger(__name__)
@@ -49,8 +52,10 @@ class Phase(Enum):
 class Health:
     """The phase of a pod, and what draining it means."""
 
-    def __init__(self, metrics: Metrics | None = None) -> None:
+    def __init__(self, metrics: Metrics | None = None, problems: Problems | None = None) -> None:
         self.metrics = metrics or Metrics()
+        self.problems = problems or Problems()  # of the process
+        self.unready_with: frozenset[Cause] = frozenset()
         self.phase = Phase.STARTING
         self._hand_over: Callable[[], Coroutine[Any, Any, None]] | None = None
         self._draining: asyncio.Future[None] | None = None
@@ -112,6 +117,8 @@ class Health:
 
     def answer(self, path: str) -> tuple[int, str]:
         """Status and text for a probe."""
+        if path == "/ready" and (why := self._why_unready()):
+            return 503, why
         is_so = {
             "/started": self.phase is not Phase.STARTING,
             "/alive": True,
@@ -120,6 +127,13 @@ class Health:
         if path not in is_so:
             return 404, "not found"
         return (200 if is_so[path] else 503), self.phase.value
+
+    def _why_unready(self) -> str:
+        return "; ".join(
+            f"{each.cause.value}: {each.detail}"
+            for each in self.problems
+            if each.cause in self.unready_with
+        )
 
 
 class HealthServer:

@@ -8,6 +8,7 @@ from collections.abc import Awaitable, Callable
 import pytest
 
 from stator_core.exposition import Family, one
+from stator_core.problems import Cause
 from stator_node.health import REQUEST_BYTES_MAX, Health, HealthServer, Phase, _is_own
 from support import virtual_hosts
 from support.small_cluster import SmallCluster
@@ -64,6 +65,23 @@ def test_a_fenced_pod_has_started_and_serves_again_when_the_fence_is_down() -> N
         health.fences()
         health.serves(nothing_to_hand_over)
         assert await ask(port, "GET /ready HTTP/1.1") == (200, "serving")
+
+    with_endpoint(body)
+
+
+def test_a_pod_whose_disk_hangs_is_not_ready_says_why_and_can_be_drained() -> None:
+    async def body(health: Health, port: int) -> None:
+        health.unready_with = frozenset({Cause.DISK_HANGING})
+        health.serves(nothing_to_hand_over)
+        health.problems.set(Cause.DISK_FULL, "3 MB are left")
+        assert await get(port, *PATHS) == [200, 200, 200]
+        health.problems.set(Cause.DISK_HANGING, "a sync takes 9 s")
+        assert await get(port, *PATHS) == [200, 200, 503]
+        assert await ask(port, "GET /ready HTTP/1.1") == (503, "DiskHanging: a sync takes 9 s")
+        health.problems.clear(Cause.DISK_HANGING)
+        assert await get(port, "/ready") == [200]
+        health.problems.set(Cause.DISK_HANGING, "a sync takes 9 s")
+        assert await ask(port, "POST /drain HTTP/1.1") == (200, "drained")
 
     with_endpoint(body)
 

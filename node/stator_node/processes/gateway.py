@@ -51,14 +51,16 @@ async def _serve(settings: GatewaySettings) -> int:
     name = process.process_name("gateway" if settings.cache is None else "cache")
     hello = Hello(settings.cluster_id, name, "gateway", settings.zone)
     links = Links(hello, clock, chance.random, tls=tls)
-    view = ClusterView(links, clock, settings.zone)
+    view = ClusterView(links, clock, settings.zone, health.problems)
     reading = TableReading(view.all_tables, view.statistics, clock, settings.account)
     remote = RemoteTables(links, view.poll, reading, lambda: view.epoch)
     partition_calls = trace_partition_calls(
         settings.telemetry, PartitionCalls(view, clock, chance.random)
     )
     control, operations = ControlLink(remote.operation, remote), remote.operations(features.names())
-    role = GatewayRole(settings, view, control, operations, partition_calls, Sources(), clock)
+    role = GatewayRole(
+        settings, view, control, operations, partition_calls, Sources(), clock, view.problems
+    )
 
     def router(of_control: Mapping[str, StreamOperation]) -> Executor:
         streams = StreamOperations(ClusterStreams(view, partition_calls, view), clock)

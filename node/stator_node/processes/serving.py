@@ -85,8 +85,9 @@ async def serve_locally(
         partition_calls,
         control.sources,
         SystemClock(),
+        control.problems,
     )
-    health = Health(Metrics(settings.telemetry))
+    health = Health(Metrics(settings.telemetry), control.problems)
     if control.view is not None:
         health.metrics.of_others = partial(metrics.fetch, control.view)
     async with AsyncExitStack() as stack:

@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import Any
 
 from stator_core.model.formats.log_format import LogDamaged
+from stator_core.problems import Cause
 from stator_core.raft.settings import Settings
 from stator_node.clock import SystemClock
 from stator_node.engine.cluster import metrics
@@ -52,6 +53,8 @@ from stator_node.roles.storage import StorageRole
 logger = logging.getLogger(__name__)
 
 LEFTOVER_SECONDS = 0.1
+# Peers and gateways find a storage pod also while it is not ready, so this takes no service away.
+UNREADY_WITH = frozenset((Cause.CLOCK_WRONG, Cause.DISK_HANGING))
 
 
 def run(settings: NodeSettings) -> int:
@@ -192,6 +195,7 @@ async def _serve_until(
     node.background.append(loop.create_task(peers.run()))
     process.settle()
     role.add_metrics(lambda: storage_families(node.requests.report()))
+    health.problems, health.unready_with = node.host.problems, UNREADY_WITH
     health.catches_up(node.hand_over, role.families)
     told = health.metrics.figures or tuple
     node.requests.register({OperationCode.FIGURES: partial(metrics.answer, told)})

@@ -115,7 +115,7 @@ class _Supervising:
         name = f"{process.process_name('supervisor')}-{secrets.token_hex(2)}{of_folder}"
         hello = Hello(settings.cluster_id, name, "gateway", "")
         links = SupervisorLinks(hello, clock, chance.random, tls=for_connecting(settings.tls))
-        view = ClusterView(links, clock, "")
+        view = ClusterView(links, clock, "", self._health.problems)
         pods = Seeds(settings.seeds, hello, view.met, links.is_up, lambda: links.tls)
         around = Surroundings(
             Configuration().dead_node_seconds,

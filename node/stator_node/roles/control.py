@@ -68,7 +68,7 @@ class ControlRole(Role):
         data: LocalData | ClusterData,
         clock: Clock,
     ) -> None:
-        super().__init__()
+        super().__init__(data.view.problems if isinstance(data, ClusterData) else None)
         self.settings = settings
         self.store = store
         self.catalog = catalog

@@ -14,6 +14,7 @@ from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.routing.remote_tables import RemoteTables
 from stator_node.engine.usage.deltas import Sources
 from stator_node.interfaces import Clock, Executor, RefusalCallback, ignore_refusal
+from stator_node.problems import Problems
 from stator_node.roles.role import Role
 from stator_node.roles.settings import GatewaySettings, LocalSettings
 
@@ -79,9 +80,10 @@ class GatewayRole(Role):
         partition_calls: PartitionCalls | None,
         sources: Sources,
         clock: Clock,
+        problems: Problems | None = None,
     ) -> None:
         """`operations` are the control role's. A feature may wrap them."""
-        super().__init__()
+        super().__init__(problems)
         self.settings = settings
         self.known = known
         self.control = control

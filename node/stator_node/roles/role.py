@@ -9,6 +9,7 @@ from typing import Any, Final
 
 from stator_core.exposition import Family
 from stator_node.printing import host_and_port
+from stator_node.problems import Problems
 
 CANCEL_SECONDS: Final = 5.0  # for cancelled work to end
 
@@ -35,7 +36,8 @@ def cannot_listen(host: str, port: int, flag: str) -> Iterator[None]:
 class Role:
     """It runs once. To start again, a process makes a new one over the same store."""
 
-    def __init__(self) -> None:
+    def __init__(self, problems: Problems | None = None) -> None:
+        self.problems = problems or Problems()  # The roles of a process share them.
         self._opens: list[Callable[[], Awaitable[object]]] = []
         self._work: list[Work] = []
         self._tasks: list[asyncio.Task[Any]] | None = None

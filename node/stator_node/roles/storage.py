@@ -23,7 +23,7 @@ class StorageRole(Role):
         regions: RegionSettings | None = None,
         folder: Path | None = None,
     ) -> None:
-        super().__init__()
+        super().__init__(node.host.problems)
         self.node = node
         self.objects = objects
         self.archive = objects.archive if objects else None

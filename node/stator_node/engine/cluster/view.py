@@ -19,6 +19,7 @@ from typing import Any
 
 import orjson
 
+from stator_core import problems as reported_problems
 from stator_core.engine.partitions import descriptor as partition_descriptor
 from stator_core.engine.partitions import map as partition_map
 from stator_core.engine.partitions.descriptor import PartitionDescriptor, Role
@@ -29,12 +30,14 @@ from stator_core.model.feeds.stream_shards import Shards
 from stator_core.model.tables.description import IndexStatistics, TableStatistics
 from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Table
+from stator_core.problems import Problem
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.cluster.reports import ReportedReplica, parse_replica, replicas_in
 from stator_node.engine.transport.frame_format import Hello, Status
 from stator_node.engine.transport.links import Address, Answer, Links
 from stator_node.interfaces import Clock
 from stator_node.pending import Pending, wait
+from stator_node.problems import Problems
 
 logger = logging.getLogger(__name__)
 
@@ -84,13 +87,24 @@ class NodeView:
     members: dict[str, dict[str, Any]] = field(default_factory=dict)
     holds_report: bool = False  # it was asked for one, and answers when it has news
 
+    @property
+    def problems(self) -> list[Problem]:
+        """What was wrong with it when it last reported. A pod of a release tells none."""
+        return reported_problems.from_json(self.report.get("problems", ()))
+
 
 class ClusterView:
     """The latest known state of tables, partitions and nodes."""
 
-    def __init__(self, links: Links, clock: Clock, zone: str) -> None:
-        """`zone` is the gateway's own: eventual reads go there first."""
+    def __init__(
+        self, links: Links, clock: Clock, zone: str, problems: Problems | None = None
+    ) -> None:
+        """`zone` is the gateway's own: eventual reads go there first.
+
+        `problems` are those of this process.
+        """
         self.links = links
+        self.problems = problems or Problems()
         self.nodes: dict[str, NodeView] = {}
         self.tables: dict[str, Table] = {}
         self.with_policies: set[str] = set()  # the names of tables that have resource policies

@@ -150,7 +150,7 @@ def build(
     host = PartitionHost(store, sync, links, clock, loop, settings, chance.randrange)
     host.on_storage_failed = disk_failed
     loads = PartitionLoads(store, clock, folder)
-    view = ClusterView(links, clock, hello.zone)
+    view = ClusterView(links, clock, hello.zone, host.problems)
     partition_calls = PartitionCalls(view, clock, chance.random)
     feeder, lock_resolver = (
         IndexFeeder(host, view, partition_calls, clock),
