@@ -33,6 +33,11 @@ class Problem:
     detail: str
 
 
+def forbid_leading(problems: Iterable[Problem]) -> bool:
+    """Whether a storage node with these problems should lead nothing that a well one could."""
+    return any(each.cause in (Cause.CLOCK_WRONG, Cause.DISK_HANGING) for each in problems)
+
+
 def to_json(problems: Iterable[Problem]) -> list[dict[str, str]]:
     return [{"cause": each.cause.value, "detail": each.detail} for each in problems]
 

@@ -194,5 +194,8 @@ def handle_timeout_now(state: ReplicaState, message: TimeoutNow) -> None:
     if state.leader != message.sender:
         state.ignore("TimeoutNow of a replica that is not the leader")
         return
+    if state.is_reluctant:
+        state.ignore("TimeoutNow for a replica that should not lead")
+        return
     # If a change that is known to be committed has yet to take effect: right after it.
     state.campaign_due = not campaign(state, transfer=True)

@@ -177,6 +177,13 @@ class Raft:
         state = self._state
         return state.quiesced and state.lease_until - now < state.settings.heartbeat_interval
 
+    def is_keeping_up(self, replica: int) -> bool:
+        """Whether this leader's entries stream to a peer, which needs no probe and no snapshot."""
+        peer = self._state.progress.get(replica)
+        if peer is None:
+            return False
+        return peer.state is REPLICATE or peer.match == self._state.log.last_index
+
     def deadline(self) -> int | None:
         """When `tick` should be called, if nothing happens before; None: not at all."""
         state = self._state
@@ -290,6 +297,13 @@ class Raft:
         state = self._set_time(now)
         wake(state)
         return campaign_now(state)
+
+    def set_reluctant(self, is_reluctant: bool) -> None:
+        """A reluctant replica accepts no transfer, and campaigns only long after the others would.
+
+        It still votes, and it does lead in the end if no other replica can.
+        """
+        self._state.is_reluctant = is_reluctant
 
     def wake(self, now: int) -> None:
         """Start the timers of a quiet group: its leader's node was lost."""

@@ -148,6 +148,6 @@ def transfer(state: ReplicaState, target: int) -> None:
 
 def campaign_now(state: ReplicaState) -> bool:
     """The shell wants this replica to lead, if nobody does and it does not stand already."""
-    if state.role is not FOLLOWER or state.now < state.promise_until:
+    if state.role is not FOLLOWER or state.now < state.promise_until or state.is_reluctant:
         return False
     return campaign(state)

@@ -28,6 +28,7 @@ from stator_core.raft.read_index import ReadQueue
 from stator_core.raft.settings import Settings
 
 LONG_AGO: Final = -(2**62)
+RELUCTANT_TIMEOUTS: Final = 3  # enough for the other replicas to campaign twice
 
 
 class ReplicaState:
@@ -46,6 +47,7 @@ class ReplicaState:
         "heartbeat_at",
         "ignored",
         "incoming",
+        "is_reluctant",
         "last_number",
         "leader",
         "lease_surrendered",
@@ -106,6 +108,7 @@ class ReplicaState:
         self.votes: dict[int, bool] = {}
         self.quiesced = False
         self.campaign_due = False  # the leader asked for it, a change has to take effect first
+        self.is_reluctant = False  # it leads only if nobody else does: see `Raft.set_reluctant`
 
         # What only a leader has; reset by `become_follower`.
         self.progress: dict[int, Progress] = {}
@@ -181,6 +184,8 @@ class ReplicaState:
         spread = self.election_timeout - shortest
         if self.leader != NO_REPLICA:
             spread //= 4
+        if self.is_reluctant:
+            spread += RELUCTANT_TIMEOUTS * shortest
         return self.election_timer_start + shortest + spread
 
     def promise(self) -> None:

@@ -4,7 +4,7 @@ In: the view and the ledger. Out: TransferLeader. A transfer costs the partition
 so it needs a reason: a drain, a removal, or a node that leads at least two partitions more than the
 one that takes over: in all, or of the halves of a hot split.
 
-Invariant: only a voter that has caught up, on a node that is ALIVE, is asked to lead.
+Invariant: only a voter that has caught up, on a node that is ALIVE and fit, is asked to lead.
 """
 
 from __future__ import annotations
@@ -23,6 +23,7 @@ def successors(partition: Partition, view: ClusterView, ledger: Ledger) -> list[
         for voter in view.good_voters(partition)
         if voter.node_id != partition.leader.node_id
         and view.state_of(voter.node_id) is NodeState.ALIVE
+        and not view.nodes[voter.node_id].is_unfit
     ]
     return sorted(able, key=lambda voter: (ledger.leader_count[voter.node_id], voter.replica_id))
 

@@ -292,6 +292,7 @@ class ReplicaRules:
             node
             for node in self.view.nodes.values()
             if node.state is NodeState.ALIVE
+            and not node.is_unfit
             and (self.view.is_settled(node) or not of_choice)
             and partition.descriptor.replica_on(node.node_id) is None
             and node.node_id not in self.ledger.leaving

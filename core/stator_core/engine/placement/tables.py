@@ -139,11 +139,13 @@ class TableRules:
             if not fitting:
                 break
             count = self.ledger.replica_count
-            best = min(fitting, key=lambda n: (zones[n.zone], count[n.node_id], n.node_id))
+            best = min(
+                fitting, key=lambda n: (zones[n.zone], n.is_unfit, count[n.node_id], n.node_id)
+            )
             chosen.append(best)
             zones[best.zone] += 1
         leaders = self.ledger.leader_count
-        return sorted(chosen, key=lambda node: (leaders[node.node_id], node.node_id))
+        return sorted(chosen, key=lambda node: (node.is_unfit, leaders[node.node_id], node.node_id))
 
     # ------------------------------------------------------------------------------------- delete
 

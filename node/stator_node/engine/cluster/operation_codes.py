@@ -91,6 +91,7 @@ class OperationCode(IntEnum):
     SEARCH_VECTORS = 112  # its body: `stator_core.requests.vectors.search`
     TURN_ASK = 116  # these two: `turns/cluster_keeper.py`
     TURN_TELL = 117
+    NODE_HEALTH = 124  # `peer_health.py`
 
 
 NAMES: dict[int, str] = {

@@ -62,6 +62,7 @@ class ReplicaContext(Protocol[Hosted_contra]):
     stamps: HybridClock
     settings: Settings
     random_below: Callable[[int], int]
+    is_unfit: bool  # whether the pod should lead only what no other can
 
     @property
     def lives(self) -> Lineage:

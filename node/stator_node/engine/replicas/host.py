@@ -22,6 +22,7 @@ from stator_core.engine.partitions.state import PartitionState
 from stator_core.model.formats import raft_message_format
 from stator_core.model.formats.entry_format import EntryKind, EntryRefused
 from stator_core.model.tables.table import Table
+from stator_core.problems import forbid_leading
 from stator_core.raft.messages import (
     AppendEntries,
     Heartbeat,
@@ -111,6 +112,9 @@ class PartitionHost:
         self._state_asking = SnapshotRequests(links, self._peer_nodes)
         self._stopped = False
         self.is_ending = False  # what is led here is handed over, and nothing is to be led again
+        self.is_unfit = False  # it has a problem with which it should not lead
+        self.may_lead: Callable[[str], bool] = links.is_up  # whether a peer may be given a lead
+        self.problems.listen(self._problems_changed)
         self.lives: ReplicaLifecycle = ReplicaLifecycle(self)
         self.snapshots: Snapshots = Snapshots(self, self.lives)
         self.appliers: dict[EntryKind, Applier[HostedPartition]] = {}
@@ -151,8 +155,13 @@ class PartitionHost:
         """Ask Raft to hand over what is led here. False: nothing is, or nobody can take it."""
         if self._stopped:
             return False
-        asked = [hosted.hand_over(self.links.is_up) for hosted in tuple(self.partitions.values())]
+        asked = [hosted.hand_over(self.may_lead) for hosted in tuple(self.partitions.values())]
         return any(asked)
+
+    def _problems_changed(self) -> None:
+        self.is_unfit = forbid_leading(self.problems)
+        for hosted in self.partitions.values():
+            hosted.raft.set_reluctant(self.is_unfit)
 
     # Running replicas.
 

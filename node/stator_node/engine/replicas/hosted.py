@@ -362,4 +362,6 @@ class HostedPartition:
         around.stamps.observe(self.log.newest_timestamp)
         self.log.configuration = lambda: self.configuration
         start = Start(self.replica_id, self.log.applied, self.configuration, around.now())
-        return Raft(start, self.log, around.settings, around.random_below)
+        raft = Raft(start, self.log, around.settings, around.random_below)
+        raft.set_reluctant(around.is_unfit)
+        return raft

@@ -17,6 +17,7 @@ import logging
 from collections.abc import Callable, Sequence
 
 from stator_node.engine.commit.sync_thread import SyncThread
+from stator_node.engine.replicas.sync_times import SyncTimes
 from stator_node.interfaces import ItemStore, Operation, StorageFailed
 
 logger = logging.getLogger(__name__)
@@ -43,6 +44,7 @@ class SyncLoop:
         self._syncing: list[Done] | None = None
         self._scheduled = False
         self._broken = False
+        self.times = SyncTimes()
         self._thread = thread(self._sync, loop, self._synced)
 
     def append(self, operations: Sequence[Operation], done: Done) -> None:
@@ -56,6 +58,10 @@ class SyncLoop:
             # Two turns on: uvloop writes to sockets at the end of a turn, and what was sent in this
             # one or by a flush in the next must reach the peers first: their disks work meanwhile.
             self._loop.call_soon(self._loop.call_soon, self._commit)
+
+    def probe(self, done: Done) -> None:
+        """Call `done` once the disk has made a small write durable."""
+        self.append([("meta", b"probe", b"")], done)
 
     def close(self) -> None:
         """End the sync thread."""
@@ -72,6 +78,8 @@ class SyncLoop:
         waiting = self._write()
         if waiting:
             self._syncing = waiting
+            self.times.is_syncing = True
+            self.times.begun += 1
             self._thread.begin()
 
     def _sync(self) -> None:
@@ -91,6 +99,7 @@ class SyncLoop:
     def _synced(self, error: BaseException | None) -> None:
         waiting, self._syncing = self._syncing, None
         assert waiting is not None
+        self.times.is_syncing = False
         if error is not None:
             self._break(error)
             return

@@ -16,6 +16,7 @@ from pathlib import Path
 
 from stator_core.raft.settings import Settings
 from stator_node.engine.cluster.members import ClusterMembers
+from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.cluster.partition_call import PartitionCalls
 from stator_node.engine.cluster.view import ClusterView
 from stator_node.engine.commit.sync_thread import SyncThread
@@ -30,6 +31,7 @@ from stator_node.engine.storage_node import (
     member_requests,
     range_requests,
     replica_requests,
+    sync_watch,
     system_requests,
     transaction_requests,
 )
@@ -38,6 +40,8 @@ from stator_node.engine.storage_node.item_requests import ItemRequests
 from stator_node.engine.storage_node.node_requests import NodeRequests
 from stator_node.engine.storage_node.partition_load import PartitionLoads
 from stator_node.engine.storage_node.partition_requests import PartitionRequests
+from stator_node.engine.storage_node.peer_health import PeerHealth
+from stator_node.engine.storage_node.unfit_leader import UnfitLeader
 from stator_node.engine.transactions.lock_resolver import LockResolver
 from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import Links
@@ -75,6 +79,7 @@ class Node:
     background: list[asyncio.Task[None]]
     ended: asyncio.Event  # the pod must end: its disk refuses
     free_bytes: Callable[[], int]  # of its volume
+    peers: PeerHealth
     sources: Sources = field(default_factory=Sources)  # what it counts
     failed: bool = False
 
@@ -105,7 +110,8 @@ class Node:
     async def _lead_nothing(self) -> None:
         """For as long as this pod runs."""
         while True:
-            self.host.transfer_all()
+            if self.host.transfer_all():
+                self.peers.ask()  # A peer that should not lead does not take over.
             await asyncio.sleep(LEADERSHIP_SECONDS)
 
     async def _leaders_gone(self) -> None:
@@ -165,6 +171,9 @@ def build(
     requests.register(replica_requests.handlers(host))
     requests.register(member_requests.handlers(host))
     requests.register(range_requests.handlers(host))
+    peers = PeerHealth(host, view)
+    host.may_lead = peers.may_lead
+    requests.register({OperationCode.NODE_HEALTH: peers.answer})
     items.register(system_requests.kinds(clock))
     host.meters = Meters(clock, enforces=enforce_capacity, nodes=max(ZONES, len(view.nodes)))
     links.own = requests.own
@@ -175,6 +184,8 @@ def build(
         loop.create_task(tombstone_sweep.run(host.partitions, clock)),
         loop.create_task(FeedMaintenance(host.partitions, clock).run()),
         loop.create_task(expiries.run()),
+        loop.create_task(sync_watch.run(host, peers)),
+        loop.create_task(UnfitLeader(host, peers).run()),
         *transaction_requests.register(host, items, requests, lock_resolver),
     ]
     server = FrameServer(hello, requests, tls=for_listening(tls))
@@ -184,5 +195,7 @@ def build(
     ended = asyncio.Event()
     parts = host, feeder, server, links, requests, items, members
     looking = PartitionCalls(view, clock, chance.random, lock_resolver.look)
-    node = Node(*parts, partition_calls, looking, catching_up, background, ended, loads.free_bytes)
+    node = Node(
+        *parts, partition_calls, looking, catching_up, background, ended, loads.free_bytes, peers
+    )
     return node

@@ -62,10 +62,12 @@ class ClusterActions:
     async def delete(self, action: DeletePartition, table: Table) -> bool:
         """Every node throws its replica away, unless that is of another table than this."""
         body = orjson.dumps({"replica_id": ANY_REPLICA, "table_id": table.table_id})
-        taken = [
-            await self.ask(node_id, action.partition_id, OperationCode.DESTROY_REPLICA, body)
-            for node_id in action.node_ids
-        ]
+        taken = await asyncio.gather(
+            *(
+                self.ask(node_id, action.partition_id, OperationCode.DESTROY_REPLICA, body)
+                for node_id in action.node_ids
+            )
+        )
         return all(taken)
 
     async def execute(

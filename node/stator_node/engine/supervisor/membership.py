@@ -12,6 +12,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
+from stator_core import problems
 from stator_core.engine.placement.types import Node, NodeState
 from stator_node.engine.cluster.view import ClusterView, NodeView
 from stator_node.engine.supervisor.actions import ClusterActions
@@ -93,7 +94,10 @@ class Membership:
         used = sum(each.said["size_bytes"] for each in node.replicas.values())
         free = node.report.get("free_bytes", 0)
         replaced = node.node_id in self.replaced
-        return Node(node.node_id, node.zone, state, before[1], free + used, free, replaced)
+        unfit = problems.forbid_leading(problems.from_json(node.report.get("problems", ())))
+        if unfit and state is NodeState.ALIVE:  # When it is well again, it must settle first.
+            self._node_since[node.node_id] = state, now
+        return Node(node.node_id, node.zone, state, before[1], free + used, free, replaced, unfit)
 
     def _state_of(self, node: NodeView) -> NodeState:
         if node.node_id in self.replaced:

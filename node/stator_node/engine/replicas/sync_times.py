@@ -1,0 +1,34 @@
+"""Measures how long a node's syncs take, in the time that the process was really running.
+
+A process that was starved or stopped finds, when it runs again, that its last sync began long ago.
+That says nothing about its disk. So a sync's time grows only with each `look`, and by little.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+
+LOOK_SECONDS = 0.25
+REMEMBERED_LOOKS = 20  # five seconds
+
+
+class SyncTimes:
+    """Call `look` every LOOK_SECONDS. A sync that no look has met twice counts as instant."""
+
+    def __init__(self) -> None:
+        self.is_syncing = False
+        self.begun = 0  # how many syncs have begun
+        self.waited_seconds = 0.0  # for the sync under way, as of the last look
+        self._seen = 0  # `begun` at the last look
+        self._recent: deque[float] = deque([0.0], REMEMBERED_LOOKS)
+
+    @property
+    def slowest_seconds(self) -> float:
+        """The longest wait for one sync in the last seconds."""
+        return max(self._recent)
+
+    def look(self) -> None:
+        is_same_sync = self.is_syncing and self.begun == self._seen
+        self.waited_seconds = self.waited_seconds + LOOK_SECONDS if is_same_sync else 0.0
+        self._seen = self.begun
+        self._recent.append(self.waited_seconds)

@@ -1,0 +1,101 @@
+"""Asks the other nodes how they are, and answers that question for this one.
+
+A node asks only while it needs to know: when it must hand over what it leads, or when one of its
+syncs is late. A node answers only after it has synced a small write, so an answer also proves that
+its disk works now.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from functools import partial
+
+import orjson
+
+from stator_core import problems
+from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.replicas.host import PartitionHost
+from stator_node.engine.transport.frame_format import Status
+from stator_node.engine.transport.server import Request
+
+ASK_SECONDS = 0.2  # between a peer's answer and the next question
+ANSWER_SECONDS_MAX = 10.0
+BELIEVED_SECONDS = 1.0  # An older answer says nothing about a disk.
+
+
+@dataclass(frozen=True, slots=True)
+class _Answer:
+    received_at: float
+    may_lead: bool
+    sync_seconds: float
+
+
+class PeerHealth:
+    """The latest answers of the peers."""
+
+    def __init__(self, host: PartitionHost, view: ClusterView) -> None:
+        self._host = host
+        self._view = view
+        self._answers: dict[str, _Answer] = {}
+        self._asked: set[str] = set()
+
+    def in_reach(self) -> list[str]:
+        own, links = self._host.node_id, self._host.links
+        return [each for each in self._view.nodes if each != own and links.is_up(each)]
+
+    def ask(self) -> None:
+        """Ask each peer that has no question open and has not answered a moment ago."""
+        links = self._host.links
+        for node_id in self.in_reach():
+            if node_id not in self._asked and self._answer_of(node_id, ASK_SECONDS) is None:
+                self._asked.add(node_id)
+                answered = partial(self._answered, node_id)
+                links.ask(
+                    node_id, 0, OperationCode.NODE_HEALTH, 0, b"", ANSWER_SECONDS_MAX, answered
+                )
+
+    def has_synced(self, node_id: str) -> bool:
+        """Whether the peer has just answered, and so could store a vote."""
+        return self._answer_of(node_id) is not None
+
+    def may_lead(self, node_id: str) -> bool:
+        """Whether the peer can be reached, and has not just said that it should not lead."""
+        answer = self._answer_of(node_id)
+        return self._host.links.is_up(node_id) and (answer is None or answer.may_lead)
+
+    def sync_seconds(self) -> tuple[float, ...]:
+        """The slowest recent sync of each peer that has just answered."""
+        answers = map(self._answer_of, self._view.nodes)
+        return tuple(each.sync_seconds for each in answers if each is not None)
+
+    def answer(self, request: Request) -> None:
+        """Handle a peer's question."""
+        host = self._host
+
+        def synced() -> None:
+            said = {
+                "problems": problems.to_json(host.problems),
+                "ending": host.is_ending,
+                "sync_seconds": host.sync.times.slowest_seconds,
+            }
+            request.answer(Status.RESULT, orjson.dumps(said))
+
+        host.sync.probe(synced)
+
+    def _answer_of(self, node_id: str, seconds: float = BELIEVED_SECONDS) -> _Answer | None:
+        answer = self._answers.get(node_id)
+        is_recent = answer and self._host.clock.monotonic() - answer.received_at < seconds
+        return answer if is_recent else None
+
+    def _answered(self, node_id: str, status: Status, body: bytes) -> None:
+        self._asked.discard(node_id)
+        now = self._host.clock.monotonic()
+        if status is Status.RESULT:
+            said = orjson.loads(body)
+            is_unfit = problems.forbid_leading(problems.from_json(said["problems"]))
+            may_lead = not (is_unfit or said["ending"])
+            self._answers[node_id] = _Answer(now, may_lead, said["sync_seconds"])
+        elif status is Status.UNAVAILABLE and self._host.links.is_up(node_id):
+            # An earlier release does not know the question. It is taken to be well.
+            self._answers[node_id] = _Answer(now, may_lead=True, sync_seconds=0.0)

@@ -1,0 +1,25 @@
+"""A sync's time is counted in looks, so a process that stood still does not blame its disk."""
+
+from __future__ import annotations
+
+from stator_node.engine.replicas.sync_times import LOOK_SECONDS, REMEMBERED_LOOKS, SyncTimes
+
+
+def test_only_a_sync_that_several_looks_meet_takes_time_and_it_is_forgotten_later():
+    times = SyncTimes()
+    times.is_syncing = True
+    for _ in range(5):
+        times.begun += 1
+        times.look()
+    assert times.slowest_seconds == 0
+
+    for _ in range(4):
+        times.look()
+    assert times.waited_seconds == 4 * LOOK_SECONDS
+
+    times.is_syncing = False
+    times.look()
+    assert (times.waited_seconds, times.slowest_seconds) == (0, 4 * LOOK_SECONDS)
+    for _ in range(REMEMBERED_LOOKS):
+        times.look()
+    assert times.slowest_seconds == 0

@@ -1,0 +1,104 @@
+"""What a hanging disk costs a cluster, and that slow disks cost nobody their place."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import suppress
+
+from stator_core.errors import InternalServerError
+from stator_core.problems import Cause
+from stator_core.raft.settings import Settings
+from support import virtual_hosts
+from support.slow_syncs import SlowSyncs
+from support.small_cluster import SmallCluster
+
+ITEM = {"pk": {"S": "a"}}
+
+
+def hanging(cluster):
+    return [pod for pod in cluster.pods if Cause.DISK_HANGING in pod.node.host.problems]
+
+
+async def put(cluster):
+    """Write as an SDK does, which repeats a request whose outcome is unknown."""
+    while True:
+        with suppress(InternalServerError):
+            return await cluster.execute("PutItem", TableName="Music", Item=ITEM)
+
+
+def test_a_leader_whose_disk_hangs_costs_less_than_five_seconds_and_recovers():
+    async def run():
+        async with SmallCluster(settings=Settings()) as cluster:
+            await cluster.create_table()
+            pod = cluster.leader()
+            syncs = SlowSyncs(pod)
+
+            async with asyncio.timeout(5):
+                await put(cluster)
+                await put(cluster)
+            assert hanging(cluster) == [pod]
+            async with asyncio.timeout(5):
+                await cluster.create_table("Other")
+            async with asyncio.timeout(5):
+                await cluster.execute("DeleteTable", TableName="Other")
+                await cluster.until(lambda: "Other" not in cluster.catalog.tables)
+
+            syncs.seconds = 0
+            await cluster.until(lambda: not hanging(cluster))
+
+    virtual_hosts.run(run())
+
+
+def test_when_all_disks_are_slow_nobody_hangs_and_the_leader_stays():
+    async def run():
+        async with SmallCluster(settings=Settings()) as cluster:
+            await cluster.create_table()
+            leader, changes = cluster.leader(), []
+            for pod, seconds in zip(cluster.pods, (2.5, 3, 3.5), strict=True):
+                SlowSyncs(pod, seconds)
+                pod.node.host.problems.listen(lambda: changes.append(hanging(cluster)))
+
+            for _ in range(2):
+                await put(cluster)
+
+            assert (changes, cluster.leader()) == ([], leader)
+
+    virtual_hosts.run(run())
+
+
+def test_when_two_disks_hang_the_leader_stays_because_no_other_could_be_elected():
+    async def run():
+        async with SmallCluster(settings=Settings()) as cluster:
+            await cluster.create_table()
+            leader = cluster.leader()
+            follower = next(each for each in cluster.pods if each is not leader)
+            for pod in (leader, follower):
+                SlowSyncs(pod)
+                pod.node.host.sync.probe(lambda: None)
+
+            await asyncio.sleep(4)
+
+            assert {each.node_id for each in hanging(cluster)} == {leader.node_id, follower.node_id}
+            await cluster.execute("GetItem", TableName="Music", Key=ITEM, ConsistentRead=True)
+            assert cluster.leader() is leader
+
+    virtual_hosts.run(run())
+
+
+def test_a_node_whose_disk_hangs_can_be_drained():
+    async def run():
+        async with SmallCluster(nodes=4) as cluster:
+            await cluster.create_table()
+            pod, spare = cluster.pods[0], cluster.pods[3]
+            assert (list(pod.partitions), spare.partitions) == ([1], {})
+            SlowSyncs(pod)
+            await put(cluster)
+            await cluster.until(lambda: hanging(cluster))
+
+            cluster.supervisor.membership.drain(pod.node_id)
+
+            await cluster.until(lambda: not pod.partitions)
+            assert list(spare.partitions) == [1]
+            await put(cluster)
+
+    virtual_hosts.run(run())
