@@ -72,7 +72,7 @@ def handle_quiesce(state: ReplicaState, message: Quiesce) -> None:
     state.hear_leader(message.sender)
     if state.log.last_index == message.commit == state.log.persisted:
         state.log.commit_to(message.commit)
-        state.quiesced = True
+        state.quiesced = state.in_step = True
     else:
         state.ignore("quiesce of a group whose log goes on here")
 

@@ -31,6 +31,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 
+from stator_core.raft.currency import current_at, doubt
 from stator_core.raft.dispatch import handle
 from stator_core.raft.election import campaign, count_own_vote
 from stator_core.raft.lease import end_transfer, in_touch, renew_lease, step_down
@@ -184,6 +185,10 @@ class Raft:
             return False
         return peer.state is REPLICATE or peer.match == self._state.log.last_index
 
+    def current_at(self, now: int) -> int:
+        """When all that the group had committed was last applied here for sure. See `currency`."""
+        return current_at(self._set_time(now))
+
     def deadline(self) -> int | None:
         """When `tick` should be called, if nothing happens before; None: not at all."""
         state = self._state
@@ -308,6 +313,10 @@ class Raft:
     def wake(self, now: int) -> None:
         """Start the timers of a quiet group: its leader's node was lost."""
         miss_leader(self._set_time(now))
+
+    def doubt(self) -> None:
+        """Messages of the leader may have been lost: be sure of nothing until it says more."""
+        doubt(self._state)
 
     def stay_awake(self, now: int) -> None:
         """Start the timers of a quiet group, in full: somebody doubts that all is well."""

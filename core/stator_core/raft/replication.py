@@ -10,6 +10,7 @@ entry of the leader's own term (section 5.4.2).
 
 from __future__ import annotations
 
+from stator_core.raft.currency import note_commit
 from stator_core.raft.lease import hand_over, renew_lease
 from stator_core.raft.messages import (
     ENTRY_OVERHEAD_BYTES,
@@ -289,6 +290,7 @@ def handle_append(state: ReplicaState, message: AppendEntries) -> None:
                 hint_term,
             )
         )
+    note_commit(state, message.leader_commit)
 
 
 def _accept(state: ReplicaState, message: AppendEntries | InstallSnapshot, index: int) -> None:

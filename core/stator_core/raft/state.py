@@ -37,15 +37,19 @@ class ReplicaState:
     __slots__ = (
         "active_at",
         "append_due",
+        "awaited_at",
+        "awaited_commit",
         "campaign_due",
         "commit_notice_at",
         "configuration",
+        "current_at",
         "durable_term",
         "election_timeout",
         "election_timer_start",
         "hard_state_given",
         "heartbeat_at",
         "ignored",
+        "in_step",
         "incoming",
         "is_reluctant",
         "last_number",
@@ -109,6 +113,12 @@ class ReplicaState:
         self.quiesced = False
         self.campaign_due = False  # the leader asked for it, a change has to take effect first
         self.is_reluctant = False  # it leads only if nobody else does: see `Raft.set_reluctant`
+
+        # What a follower knows of how current it is: see `currency`.
+        self.in_step = False
+        self.current_at = LONG_AGO
+        self.awaited_commit = 0  # once this is applied, it was current at `awaited_at`
+        self.awaited_at = LONG_AGO
 
         # What only a leader has; reset by `become_follower`.
         self.progress: dict[int, Progress] = {}
@@ -216,6 +226,7 @@ class ReplicaState:
         assert term == self.term
         self.leader = leader
         self.role = FOLLOWER
+        self.in_step = False
         self.reset_leadership()
         self.restart_election_timer()
         self.draw_election_timeout()

@@ -19,6 +19,7 @@ from stator_node.engine.routing.router import ClusterRouter
 from stator_node.engine.routing.streams import ClusterStreams
 from stator_node.engine.tables.reading import TableReading
 from stator_node.engine.transport.frame_format import Hello
+from stator_node.engine.transport.link_cuts import LinkCuts
 from stator_node.engine.transport.links import Links
 from stator_node.engine.transport.seeds import Seeds
 from stator_node.engine.transport.tls_files import TlsRefused, for_connecting
@@ -66,7 +67,7 @@ async def _serve(settings: GatewaySettings) -> int:
         streams = StreamOperations(ClusterStreams(view, partition_calls, view), clock)
         return ClusterRouter(view, partition_calls, {**of_control, **streams.operations()})
 
-    seeds = partial(Seeds, hello=hello, is_linked=links.is_up, tls=lambda: links.tls)
+    seeds = partial(Seeds, hello=hello, is_linked=links.is_direct, tls=lambda: links.tls)
     pods = seeds(settings.seeds, joined=view.met)
     supervisor = seeds(
         settings.supervisor,
@@ -77,7 +78,8 @@ async def _serve(settings: GatewaySettings) -> int:
     stopped = asyncio.Event()
     process.stop_on_signals(stopped)
     # These outlive the role, whose last audit records still need the cluster.
-    background = [asyncio.create_task(each.run()) for each in (pods, supervisor, view)]
+    cuts = LinkCuts(links, view.problems)
+    background = [asyncio.create_task(each.run()) for each in (pods, supervisor, view, cuts)]
     background += renewing(settings.tls, links)
     try:
         async with serving(role, features, router) as servers:

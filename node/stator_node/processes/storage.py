@@ -190,7 +190,7 @@ async def _serve_until(
     links = node.links
     # Under a name of its own: at one of the addresses it meets itself.
     looking = Hello(settings.cluster_id, process.process_name("looking"), "gateway", settings.zone)
-    peers = Seeds(settings.seeds, looking, node.members.met, links.is_up, lambda: links.tls)
+    peers = Seeds(settings.seeds, looking, node.members.met, links.is_direct, lambda: links.tls)
     loop = asyncio.get_running_loop()
     node.background.append(loop.create_task(peers.run()))
     process.settle()

@@ -29,6 +29,7 @@ from stator_node.engine.supervisor.old_record import RecordRefused
 from stator_node.engine.system.epochs import SupervisorLinks
 from stator_node.engine.system.leadership import Leadership
 from stator_node.engine.transport.frame_format import Hello
+from stator_node.engine.transport.link_cuts import LinkCuts
 from stator_node.engine.transport.seeds import Seeds
 from stator_node.engine.transport.server import FrameServer
 from stator_node.engine.transport.tls_files import TlsRefused, for_connecting
@@ -116,7 +117,7 @@ class _Supervising:
         hello = Hello(settings.cluster_id, name, "gateway", "")
         links = SupervisorLinks(hello, clock, chance.random, tls=for_connecting(settings.tls))
         view = ClusterView(links, clock, "", self._health.problems)
-        pods = Seeds(settings.seeds, hello, view.met, links.is_up, lambda: links.tls)
+        pods = Seeds(settings.seeds, hello, view.met, links.is_direct, lambda: links.tls)
         around = Surroundings(
             Configuration().dead_node_seconds,
             unanswered=lambda: pods.unanswered,
@@ -128,6 +129,7 @@ class _Supervising:
         self._load_code(view)
         election = Election(self._store, calls, self._pool_key, around)
         looking, renewals = asyncio.create_task(pods.run()), renewing(settings.tls, links)
+        watching = asyncio.create_task(LinkCuts(links, view.problems).run())
         try:
             leadership = await process.unless(self._stopped, election.lead())
             for task in renewals:
@@ -136,6 +138,7 @@ class _Supervising:
                 await self._lead(leadership, view)
         finally:
             looking.cancel()
+            watching.cancel()
             links.close()
 
     def _load_code(self, view: ClusterView) -> None:

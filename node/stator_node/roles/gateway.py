@@ -97,6 +97,7 @@ class GatewayRole(Role):
         self._stages: dict[str, Stage] = {"counting": self._counting}
         self.queues: list[RequestQueue] = []
         self.add_metrics(self._queue_families)
+        self.add_metrics(self._old_read_families)
 
     def add_stage(self, name: str, stage: Stage) -> None:
         if name not in STAGES or name in self._stages:
@@ -118,6 +119,12 @@ class GatewayRole(Role):
         shed = one(sum(queue.shed for queue in self.queues))
         said = "requests that were refused because they would have waited too long"
         yield Family("stator_gateway_shed_requests_total", "counter", said, shed)
+
+    def _old_read_families(self) -> Iterator[Family]:
+        if self.partition_calls is not None:
+            count = one(self.partition_calls.view.old_reads)
+            said = "eventual reads that may be over five seconds old: no current replica answered"
+            yield Family("stator_gateway_old_reads_total", "counter", said, count)
 
     def _counting(self, executor: Executor) -> Executor:
         counted = CountedExecutor(executor, self.clock, lambda: self.known.tables)

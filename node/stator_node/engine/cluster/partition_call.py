@@ -2,7 +2,8 @@
 
 In: an operation's code and body, and hashes of a table or of a global index. It is sent to the
 leader of the partition that holds them, or, where an eventual read will do, to the nearest replica,
-and if that is slow to a second one as well: the first answer counts. Out: the answer. A wrong
+and if that is slow to a second one as well: the first answer counts. A replica that may be out of
+date says so, and is read only if no other in reach serves. Out: the answer. A wrong
 guess costs one redirect, which teaches the view (`view.py`); an unavailable replica costs a
 short wait. Called by `routing/router.py` and `index_feeder.py`. Invariants: a write whose outcome
 is unknown is never sent again; tries are bounded in time, and second requests in number; what is
@@ -23,7 +24,7 @@ from stator_core.errors import DynamoDBError, InternalServerError, ServiceUnavai
 from stator_core.services import ServiceError
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.cluster.view import ClusterView
-from stator_node.engine.transport.frame_format import EVENTUAL, RESULT, Status
+from stator_node.engine.transport.frame_format import CURRENT, EVENTUAL, RESULT, Status
 from stator_node.engine.transport.links import Answered
 from stator_node.interfaces import Clock
 from stator_node.pending import Pending
@@ -41,6 +42,7 @@ RETRY_SECONDS_MIN = 0.005
 RETRY_SECONDS_MAX = 0.1
 UNKNOWN_OUTCOME = "The request may or may not have taken effect: its partition did not answer."
 NO_LEADER = "The partition that holds this key has no leader at this moment."
+_OF_A_CURRENT_REPLICA = EVENTUAL | CURRENT
 
 
 class Scattered(Exception):
@@ -55,10 +57,12 @@ class PartitionCall(Pending[bytes]):
     """
 
     __slots__ = (
+        "_ages",
         "_body",
         "_calls",
         "_deadline",
         "_eventual",
+        "_flags",
         "_hedged",
         "_identifier",
         "_is_write",
@@ -74,6 +78,9 @@ class PartitionCall(Pending[bytes]):
     # Of the latest try. The next begins only when all who were asked have answered.
     _partition: PartitionDescriptor
     _node_id: str
+    # Who has not served an eventual read since a replica said its age, and the age of each that
+    # said one. Not set until then.
+    _ages: dict[str, int | None]
     _refusers: frozenset[str]  # who lacks the key of the table; not set until one does
     _refusal: DynamoDBError  # the latest of a search; not set until there is one
 
@@ -95,6 +102,7 @@ class PartitionCall(Pending[bytes]):
         self._operation = operation
         self._body = body
         self._eventual = eventual
+        self._flags = _OF_A_CURRENT_REPLICA if eventual else 0
         self._is_write = is_write
         self._deadline = deadline
         self._tries = 0
@@ -111,7 +119,7 @@ class PartitionCall(Pending[bytes]):
             self.fail(Scattered())
             return
         if self._eventual:
-            node_id = None if self._tries else view.nearest(partition)
+            node_id = self._next_to_read(partition) if self._tries else view.nearest(partition)
             self._calls.hedges.watch(self, now)
         else:
             node_id = view.leader(partition)
@@ -124,11 +132,28 @@ class PartitionCall(Pending[bytes]):
         self._node_id = node_id
         self._ask(node_id, now, self._answered)
 
+    def _next_to_read(self, partition: PartitionDescriptor) -> str | None:
+        """After a replica has said its age: each other in reach, and then the least old one."""
+        view, ages = self._calls.view, getattr(self, "_ages", {})
+        self._flags = _OF_A_CURRENT_REPLICA
+        if not ages:
+            return None
+        in_reach = [each for each in view.nearest_first(partition) if view.links.is_up(each)]
+        if untried := [each for each in in_reach if each not in ages]:
+            leader = view.leader(partition)
+            return leader if leader in untried else untried[0]
+        self._ages = {}
+        old = [each for each in in_reach if ages[each] is not None]
+        if old:
+            self._flags = EVENTUAL
+        return min(old, key=ages.__getitem__, default=None)
+
     def hedge(self, now: float) -> bool:
-        """Ask a second replica as well. False: none can be reached."""
+        """Ask a second replica as well. False: none can be reached, or the others are older."""
         view = self._calls.view
-        others = [each for each in view.nearest_first(self._partition) if each != self._node_id]
-        if not others or not view.links.is_up(others[0]):
+        asked = {self._node_id, *getattr(self, "_ages", ())}
+        others = [each for each in view.nearest_first(self._partition) if each not in asked]
+        if not others or not view.links.is_up(others[0]) or self._flags == EVENTUAL:
             return False
         self._hedged = True
         self._ask(others[0], now, partial(self._answered, second=others[0]))
@@ -144,7 +169,7 @@ class PartitionCall(Pending[bytes]):
             node_id,
             self._partition.partition_id,
             self._operation,
-            EVENTUAL if self._eventual else 0,
+            self._flags,
             self._body,
             seconds,
             answered,
@@ -156,6 +181,8 @@ class PartitionCall(Pending[bytes]):
             self._calls.hedges.forget(self)
             if self.done:
                 return  # The other replica was faster.
+            if status is RESULT and self._flags == EVENTUAL:
+                self._calls.view.old_reads += 1
         if status is RESULT:
             self.resolve(body)
         elif self._hedged:
@@ -168,6 +195,13 @@ class PartitionCall(Pending[bytes]):
     def _missed(self, node_id: str, status: Status, body: bytes) -> None:
         """This node has not served: another may, unless a write was begun there."""
         view = self._calls.view
+        ages = getattr(self, "_ages", {})
+        if body.startswith(b'{"age"'):
+            self._ages = ages | {node_id: orjson.loads(body)["age"]}
+            self._calls.loop.call_soon(self._retry)  # Also after the deadline: an answer is near.
+            return
+        if ages:
+            ages[node_id] = None
         view.forget_leader(self._partition.partition_id, node_id)
         if status is Status.REDIRECT:
             view.learn(body)

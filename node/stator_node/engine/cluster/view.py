@@ -54,6 +54,7 @@ LOOK_SECONDS = 0.05
 TRANSACTIONS = "transactions"  # a member of the report of every node that knows them
 SUPERVISORS = "supervisors"  # likewise, of those that can hold the system partition
 RESOURCES = "resources"  # likewise, of those that tell their processor time and their disk's size
+UNREACHED = "unreached"  # likewise, of those that name the nodes that they cannot call
 NOT_INFORMED = "The storage pods that may know of it have not been heard yet: try again."
 
 
@@ -114,6 +115,7 @@ class ClusterView:
         self.epoch = 0  # of the latest supervisor that any node has told of
         self.supervisor_host: str | None = None  # of that supervisor; older nodes do not tell it
         self.feeds: dict[int, FeedView] = {}  # by partition
+        self.old_reads = 0  # eventual reads that a replica served though it may be out of date
         self._clock = clock
         self._zone = zone
         self._by_table: dict[int, dict[tuple[str, int], ReportedReplica]] = {}
@@ -382,6 +384,8 @@ class ClusterView:
         if node.book is None:  # All pods' whole reports may be read at once.
             asked, seconds = b"", max(REPORT_SECONDS_MAX, len(self.nodes) * WHOLE_REPORT_SECONDS)
         else:
+            if reached := list(filter(self.links.is_up, node.report.get(UNREACHED, ()))):
+                more = {**more, "reached": reached}  # So it knows a cut link from a dead node.
             asked = orjson.dumps({"book": node.book, **more})
             seconds = REPORT_SECONDS_MAX + more.get("hold", 0)
         return self.links.request(node.node_id, 0, OperationCode.REPORT, 0, asked, seconds)

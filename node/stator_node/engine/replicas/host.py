@@ -119,7 +119,6 @@ class PartitionHost:
         self.snapshots: Snapshots = Snapshots(self, self.lives)
         self.appliers: dict[EntryKind, Applier[HostedPartition]] = {}
         self.register(EntryKind.SCRUB, Scrubbing(store, loop, self.rebuild).apply)
-        links.on_up, links.on_down = self._node_up, self._node_down
 
     def register(self, kind: EntryKind, applier: Applier[HostedPartition]) -> None:
         """Have entries of a kind applied; before `start`. Raises ValueError if it is taken."""
@@ -410,34 +409,3 @@ class PartitionHost:
             self.process_soon(hosted)
         else:
             self.guard(hosted, lambda: self.rebuild(hosted))
-
-    def _node_down(self, node_id: str, reason: str) -> None:
-        """A node cannot be reached: its replicas are probed, and quiet groups that it led wake.
-
-        What was lost is sent again when the peers answer.
-        """
-        # When all of a cluster stops, every pod sees every other one go.
-        level = logging.DEBUG if self.is_ending else logging.INFO
-        logger.log(level, "no link to node %s: %s", node_id, reason)
-        now = self.now()
-        for hosted, replica_id in self._replicas_on(node_id):
-            hosted.raft.disconnected(now, replica_id)
-            if hosted.raft.leader == replica_id:
-                hosted.raft.wake(now)
-            self.process_soon(hosted)
-
-    def _node_up(self, node_id: str) -> None:
-        """A node can be reached again: leaders that went quiet without it bring it up to date."""
-        now = self.now()
-        for hosted, replica_id in self._replicas_on(node_id):
-            if hosted.raft.leads:
-                hosted.raft.connected(now, replica_id)
-                self.process_soon(hosted)
-
-    def _replicas_on(self, node_id: str) -> list[tuple[HostedPartition, int]]:
-        """The partitions that have a replica on that node too, with that replica's id."""
-        return [
-            (hosted, member.replica_id)
-            for hosted in self.partitions.values()
-            if hosted.state and (member := hosted.state.descriptor.replica_on(node_id))
-        ]

@@ -36,6 +36,7 @@ from stator_core.raft.messages import (
 from stator_core.raft.raft import Raft, Start
 from stator_core.raft.ready import Ready
 from stator_core.raft.refusals import Refusal, ReplicaDamaged
+from stator_core.raft.state import LONG_AGO
 from stator_node.engine.commit.committed import Batch
 from stator_node.engine.commit.raft_commit import RaftCommit
 from stator_node.engine.replicas.applying import Applying
@@ -72,6 +73,7 @@ class HostedPartition:
         )
         self.raft = self._new_raft()
         self.last_active = replica_context.now()
+        self.current_at = LONG_AGO  # It was current then, and maybe later: see `peer_contact.py`.
         self.scrubbed: Scrubbed | None = None  # the newest digest of what is held here
         self.stopped = False
         self.bundled = 0  # The archive has its changes up to here, though its cursor is behind.

@@ -18,7 +18,7 @@ from stator_core.raft.settings import Settings
 from stator_node.engine.cluster.members import ClusterMembers
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.cluster.partition_call import PartitionCalls
-from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.cluster.view import UNREACHED, ClusterView
 from stator_node.engine.commit.sync_thread import SyncThread
 from stator_node.engine.feeds import tombstone_sweep
 from stator_node.engine.feeds.cluster_expiries import ClusterExpiries
@@ -26,6 +26,7 @@ from stator_node.engine.feeds.expiry_sweep import ROUND_SECONDS
 from stator_node.engine.feeds.feed_maintenance import FeedMaintenance
 from stator_node.engine.feeds.index_feeder import IndexFeeder
 from stator_node.engine.replicas.host import PartitionHost
+from stator_node.engine.replicas.peer_contact import PeerContact
 from stator_node.engine.replicas.sync_loop import SyncLoop
 from stator_node.engine.storage_node import (
     member_requests,
@@ -43,7 +44,9 @@ from stator_node.engine.storage_node.partition_requests import PartitionRequests
 from stator_node.engine.storage_node.peer_health import PeerHealth
 from stator_node.engine.storage_node.unfit_leader import UnfitLeader
 from stator_node.engine.transactions.lock_resolver import LockResolver
+from stator_node.engine.transport.contacts import Contacts
 from stator_node.engine.transport.frame_format import Hello
+from stator_node.engine.transport.link_cuts import LinkCuts
 from stator_node.engine.transport.links import Links
 from stator_node.engine.transport.server import FrameServer
 from stator_node.engine.transport.tls_files import TlsFiles, for_connecting, for_listening
@@ -163,7 +166,9 @@ def build(
         LockResolver(partition_calls),
     )
     host.on_feed_changed = feeder.wake
-    items = PartitionRequests(host, loads, feeder, lock_resolver)
+    contacts = Contacts(links)
+    age_of = PeerContact(host, contacts).age_of
+    items = PartitionRequests(host, loads, feeder, lock_resolver, age_of)
     members = ClusterMembers(store, view)
     expiries = ClusterExpiries(host, feeder, items.writes, clock, round_seconds=ttl_round_seconds)
     requests = NodeRequests(host, items, loads, members, feeder, expiries)
@@ -188,8 +193,11 @@ def build(
         loop.create_task(UnfitLeader(host, peers).run()),
         *transaction_requests.register(host, items, requests, lock_resolver),
     ]
-    server = FrameServer(hello, requests, tls=for_listening(tls))
-    server.on_greeted = links.wake
+    server = FrameServer(hello, requests, tls=for_listening(tls), relays_by=links)
+    contacts.listen_to(server)
+    cuts = LinkCuts(links, host.problems, lambda: contacts.heard)
+    requests.reported[UNREACHED], requests.on_reached = cuts.unreached, cuts.said_to_run
+    background += [loop.create_task(contacts.run()), loop.create_task(cuts.run())]
     background += renewing(tls, links, server)
     catching_up = CatchingUp(host, view)
     ended = asyncio.Event()

@@ -63,6 +63,8 @@ class NodeRequests:
         self._epochs = EpochRequests(host)
         # Further members of every report.
         self.reported: dict[str, Callable[[], Any]] = {SUPERVISORS: self._epochs.report}
+        # Is told of the nodes that this one cannot call and the asker of its report can.
+        self.on_reached: Callable[[list[str]], None] = lambda _: None
         self._handlers: dict[int, Handler] = {}
         self.register(
             {
@@ -127,6 +129,8 @@ class NodeRequests:
         """What the asker has not received yet, for supervisors, gateways and status pages."""
         known = known_version(request.body)
         asked = {} if known is None else orjson.loads(request.body)
+        if reached := asked.get("reached"):
+            self.on_reached(reached)
 
         def answer() -> None:
             news = self._pod() | self._reports.since(known)

@@ -50,7 +50,7 @@ from stator_node.engine.replicas.hosted import HostedPartition
 from stator_node.engine.replicas.registration import check_free
 from stator_node.engine.storage_node.partition_load import PartitionLoads
 from stator_node.engine.transactions.lock_resolver import LockResolver
-from stator_node.engine.transport.frame_format import EVENTUAL, RESULT, Status
+from stator_node.engine.transport.frame_format import CURRENT, EVENTUAL, RESULT, Status
 from stator_node.engine.transport.server import Request
 from stator_node.interfaces import StorageFailed
 from stator_node.pending import Pending
@@ -59,6 +59,8 @@ logger = logging.getLogger(__name__)
 
 TOO_MUCH_WAITS = "Too many writes of this partition wait for a disk. Nothing was begun: try again."
 HAND_OVER_MILLISECONDS = 2_000
+# A leader may be replaced a second before its followers can know, so reads are 5 s old at most.
+AGE_MILLISECONDS_MAX = 3_500
 OF_CLIENTS = frozenset(NAMES) | {
     *(OperationCode.PLAIN_GET, OperationCode.PLAIN_PUT, OperationCode.WRITE_ONCE),
     *(OperationCode.PREPARE, OperationCode.DECIDE, OperationCode.READ_TOGETHER),
@@ -101,7 +103,10 @@ class PartitionRequests:
         loads: PartitionLoads,
         feeder: IndexFeeder,
         lock_resolver: LockResolver,
+        age_of: Callable[[HostedPartition], int],
     ) -> None:
+        """`age_of`: how many milliseconds ago a replica was sure to be current."""
+        self._age_of = age_of
         self._host = host
         self._feeder = feeder
         self._lock_resolver = lock_resolver
@@ -145,7 +150,14 @@ class PartitionRequests:
             request.answer(Status.UNAVAILABLE, b"")
             return
         if request.flags & EVENTUAL and request.operation in self._reads:
-            self._execute(hosted, request, asked)
+            if (
+                self._host.now() - hosted.current_at > AGE_MILLISECONDS_MAX
+                and request.flags & CURRENT
+                and (age := self._age_of(hosted)) > AGE_MILLISECONDS_MAX
+            ):
+                request.answer(Status.UNAVAILABLE, orjson.dumps({"age": age}))
+            else:
+                self._execute(hosted, request, asked)
             return
         if not hosted.raft.leads:
             if hosted.raft.quiesced:  # Its leader may lead no more, and be unable to say so.

@@ -6,7 +6,7 @@ it).
     length u32 | kind u8 | payload of length - 1 bytes
 
     HELLO     JSON: protocol, cluster_id, sender_id, receiver_id (or null), role, zone, instance,
-              and a leading supervisor's epoch
+              a leading supervisor's epoch, and for detours relays, via and origin
     REFUSED   JSON: reason
     PING      sender's monotonic milliseconds u64          PONG   the same u64
     RAFT      partition_id u64 | message (`raft_message_format.py`)
@@ -47,6 +47,9 @@ RAFT_MESSAGE: Final = slice(PARTITION_HEADER.size, None)
 ANSWER_BODY: Final = slice(ANSWER_HEADER.size, None)
 
 EVENTUAL: Final = 1  # REQUEST flag: any replica may answer, from what it has applied
+# With EVENTUAL: but not one that may be out of date. That one answers UNAVAILABLE, with the JSON
+# member `age`: how many milliseconds ago it was sure to be current. Releases ignore this flag.
+CURRENT: Final = 2
 
 
 class Kind(IntEnum):
@@ -85,6 +88,8 @@ class Hello:
     """Who speaks. `receiver_id` is the node the sender believes it has reached.
 
     `instance` is the process: two of them under one `sender_id` are two nodes with one identity.
+    A node that passes frames on for others says `relays`. Whoever wants that of it names it as
+    `via`, and it tells the receiver the sender's host as `origin`.
     """
 
     cluster_id: str
@@ -95,6 +100,9 @@ class Hello:
     protocol: int = PROTOCOL_VERSION
     instance: str = field(default_factory=lambda: uuid.uuid4().hex)
     epoch: int = 0
+    relays: bool = False
+    via: str | None = None
+    origin: str | None = None
 
 
 _HELLO_MEMBERS: Final = frozenset(member.name for member in fields(Hello))
@@ -110,8 +118,9 @@ def frame_header(kind: Kind, payload_bytes: int) -> bytes:
 
 def encode_hello(hello: Hello) -> bytes:
     members = asdict(hello)
-    if not hello.epoch:
-        del members["epoch"]
+    for name in ("epoch", "relays", "via", "origin"):
+        if not members[name]:
+            del members[name]
     return orjson.dumps(members)
 
 
@@ -131,7 +140,8 @@ def decode_hello(payload: bytes) -> Hello:
         raise
     except (ValueError, TypeError, KeyError) as error:
         raise FrameRefused(f"the first frame is no HELLO: {error}") from None
-    texts = (hello.cluster_id, hello.sender_id, hello.zone, hello.instance, hello.receiver_id or "")
+    texts = [hello.cluster_id, hello.sender_id, hello.zone, hello.instance]
+    texts += (each or "" for each in (hello.receiver_id, hello.via, hello.origin))
     if not all(isinstance(text, str) for text in texts):
         raise FrameRefused("the first frame is no HELLO: a member is no text")
     if type(hello.epoch) is not int:

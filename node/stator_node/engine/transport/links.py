@@ -4,7 +4,8 @@ A node's links carry its Raft messages and snapshots; a gateway's links carry re
 `replicas/host.py` and `cluster/view.py`. Nothing here waits: a message that cannot go now is
 refused at once, and the caller knows what to do about it. Invariants: a request is resolved exactly
 once (answer, deadline, or loss of the link, which says whether it was begun); a slow or dead node
-costs the others nothing; `on_up` and `on_down` take turns for a node.
+costs the others nothing; `on_up` and `on_down` take turns for a node. A node is up while its direct
+link is, or a detour through a third node (`detours.py`).
 """
 
 from __future__ import annotations
@@ -13,13 +14,15 @@ import asyncio
 import contextlib
 import itertools
 import logging
+import math
 import ssl
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import NamedTuple
 
 from stator_node.engine.transport.connection import FrameConnection
+from stator_node.engine.transport.detours import Detours
 from stator_node.engine.transport.frame_format import (
     ANSWER,
     ANSWER_BODY,
@@ -80,10 +83,17 @@ class Address:
 class Link:
     """The connection to one node: made, watched, made again."""
 
-    def __init__(self, links: Links, node_id: str, address: Address) -> None:
+    def __init__(
+        self, links: Links, node_id: str, address: Address, via: str | None = None
+    ) -> None:
+        """With `via` it is a detour through that node, whose address it has, and is made once."""
         self.node_id = node_id
         self.address = address
+        self.via = via
         self.is_up = False
+        self.has_failed = False  # a connection has ended, or was not made
+        self.peer: Hello | None = None  # what the other side said last
+        self.answered_at = -math.inf  # when the latest PING was sent that has been answered
         self.round_trip_ms = 0.0
         self.refused: str | None = None  # the other side's last refusal
         self.links = links
@@ -97,6 +107,14 @@ class Link:
     def connection(self) -> FrameConnection | None:
         """The one that is up, or being made."""
         return self._attempt.connection
+
+    @property
+    def has_requests(self) -> bool:
+        return bool(self._requests)
+
+    @property
+    def has_ended(self) -> bool:
+        return self._task.done()
 
     def send(self, kind: Kind, head: bytes, body: bytes) -> bool:
         """Send a frame if the link is up and has room."""
@@ -163,6 +181,9 @@ class Link:
             except (OSError, ValueError, OverflowError) as error:  # Or no host, or no port.
                 is_absent = isinstance(error, ConnectionError)
                 attempt.give_up(str(error) or type(error).__name__)
+            self.has_failed = True
+            if self.via is not None:
+                return  # The direct link complains, and `detours.py` tries again.
             if is_absent:
                 self.links.complaints.absent(peer, attempt.reason, self.links.clock.monotonic())
             elif not attempt.was_up:
@@ -185,12 +206,17 @@ class Link:
         """The node has just spoken: if the link is down, it need not stay so for a pause."""
         self._woken.set()
 
-    def greeted(self) -> None:
+    def greeted(self, peer: Hello) -> None:
         """The other side has said who it is: the link is up."""
-        self.is_up = True
+        self.is_up, self.peer = True, peer
         self.refused = None
-        self.links.complaints.well(f"node {self.node_id}")
-        self._notify(lambda: self.links.on_up(self.node_id))
+        if self.via is None:
+            self.links.complaints.well(f"node {self.node_id}")
+        else:
+            self.links.wake(peer)  # The node may only have started again.
+        was_up = self.links.is_up(self.node_id)
+        self.links.choose_route(self.node_id)
+        self._notify(partial(self.links.on_rerouted if was_up else self.links.on_up, self.node_id))
 
     def lost(self, attempt: _Attempt) -> None:
         """A connection has ended."""
@@ -200,9 +226,15 @@ class Link:
     def _go_down(self, reason: str) -> None:
         if self.is_up:
             self.is_up = False
+            links, node_id = self.links, self.node_id
+            was_used = links.route(node_id) is self
+            links.choose_route(node_id)
             for number in tuple(self._requests):
                 self._settle(number, *LOST)
-            self._notify(lambda: self.links.on_down(self.node_id, reason))
+            if was_used and links.is_up(node_id):
+                self._notify(partial(links.on_rerouted, node_id))
+            elif was_used:
+                self._notify(partial(links.on_down, node_id, reason))
 
     def _notify(self, listener: Callable[[], None]) -> None:
         try:
@@ -222,7 +254,8 @@ class Link:
 
     def ponged(self, payload: bytes) -> None:
         """Raises struct.error."""
-        self.round_trip_ms = self.links.clock.monotonic() * 1000 - CLOCK.unpack(payload)[0]
+        self.answered_at = CLOCK.unpack(payload)[0] / 1000
+        self.round_trip_ms = (self.links.clock.monotonic() - self.answered_at) * 1000
 
     def _settle(self, number: int, status: Status, body: bytes) -> None:
         waiting = self._requests.pop(number, None)
@@ -258,7 +291,7 @@ class _Attempt:
 
     def connected(self, connection: FrameConnection) -> None:
         link = self._link
-        hello = replace(link.links.hello, receiver_id=link.node_id)
+        hello = replace(link.links.hello, receiver_id=link.node_id, via=link.via)
         connection.send(Kind.HELLO, encode_hello(hello))
 
     def frame_received(self, connection: FrameConnection, kind: int, payload: bytes) -> None:
@@ -292,7 +325,7 @@ class _Attempt:
             raise FrameRefused(f"expected node {link.node_id}, reached {hello.sender_id}")
         self.was_up = True
         self.settled.set()
-        link.greeted()
+        link.greeted(hello)
 
 
 class Links:
@@ -321,9 +354,15 @@ class Links:
             self.renew(tls)
         self.on_up: Callable[[str], None] = lambda _: None
         self.on_down: Callable[[str, str], None] = lambda _node, _reason: None
+        # Another connection has been made to a node that is up, or has taken over.
+        self.on_rerouted: Callable[[str], None] = lambda _: None
         # Answers what is asked of this node itself; None: it is not asked.
         self.own: Callable[[int, int, int, bytes], Pending[Answer]] | None = None
-        self._links: dict[str, Link] = {}
+        self._links: dict[str, Link] = {}  # the direct ones
+        self._routes: dict[str, Link] = {}  # those that are up and in use
+        self._detours = Detours(
+            self._links, lambda node_id, relay: Link(self, node_id, relay.address, relay.node_id)
+        )
         self._request_ids = itertools.count(1)
         self._sweeper = asyncio.get_running_loop().create_task(self._sweep())
 
@@ -351,22 +390,41 @@ class Links:
 
     def disconnect(self, node_id: str) -> None:
         """The node is gone for good."""
+        self._detours.end(node_id)
         link = self._links.pop(node_id, None)
         if link is not None:
             link.close()
 
     def link(self, node_id: str) -> Link | None:
+        """The direct link, up or not."""
         return self._links.get(node_id)
 
+    def all(self) -> Iterable[Link]:
+        """The direct links, up or not."""
+        return self._links.values()
+
+    def route(self, node_id: str) -> Link | None:
+        """The link that messages to this node take now."""
+        return self._routes.get(node_id)
+
+    def choose_route(self, node_id: str) -> None:
+        """A link to this node has come up or gone down."""
+        self._routes.pop(node_id, None)
+        for link in (self._links.get(node_id), self._detours.links.get(node_id)):
+            if link is not None and link.is_up:
+                self._routes.setdefault(node_id, link)
+
     def is_up(self, node_id: str) -> bool:
-        if self.own is not None and node_id == self.hello.sender_id:
-            return True
-        link = self._links.get(node_id)
-        return link is not None and link.is_up
+        return node_id in self._routes or (self.own is not None and node_id == self.hello.sender_id)
+
+    def is_direct(self, node_id: str) -> bool:
+        """Whether the node is reached without a detour, which shows that its address is right."""
+        route = self._routes.get(node_id)
+        return self.is_up(node_id) and (route is None or route.via is None)
 
     def send_raft(self, node_id: str, partition_id: int, message: bytes) -> bool:
         """Send a Raft message; False where it was dropped, which Raft makes good."""
-        link = self._links.get(node_id)
+        link = self._routes.get(node_id)
         return link is not None and link.send(RAFT, partition_header(partition_id), message)
 
     def ask(
@@ -380,7 +438,7 @@ class Links:
         answered: Answered,
     ) -> None:
         """Ask a node to execute an operation on a partition. It may be `answered` at once."""
-        link = self._links.get(node_id)
+        link = self._routes.get(node_id)
         if link is not None:
             number = next(self._request_ids)
             header = request_header(number, partition_id, flags, operation)
@@ -412,12 +470,13 @@ class Links:
         """Close every link; what is under way ends as lost. Nobody is told that nodes are down."""
         self._sweeper.cancel()
         self.on_down = lambda _node, _reason: None
-        for link in self._links.values():
+        for node_id, link in self._links.items():
+            self._detours.end(node_id)
             link.close()
 
     def abort(self) -> None:
         """The same, now: what waits to be sent stays, and no TLS farewell is waited for."""
-        connections = [link.connection for link in self._links.values()]
+        connections = [each.connection for each in (*self.all(), *self._detours.links.values())]
         self.close()
         for connection in connections:
             if connection is not None:
@@ -430,6 +489,7 @@ class Links:
             turns = min(-(-len(links) // PINGS_PER_SWEEP), SWEEPS_PER_PING_MAX)
             for number, link in enumerate(links, sweep):
                 link.sweep(now, pings=number % turns == 0)
+            self._detours.sweep(now)
 
 
 def _pass_on(answered: Answered, done: Pending[Answer]) -> None:

@@ -13,6 +13,7 @@ import asyncio
 import logging
 import ssl
 from collections.abc import Callable
+from dataclasses import replace
 from functools import partial
 from typing import Protocol
 
@@ -35,7 +36,9 @@ from stator_node.engine.transport.frame_format import (
     read_partition_header,
     read_request_header,
 )
+from stator_node.engine.transport.links import Links
 from stator_node.engine.transport.peer_warnings import PeerWarnings, log_failed_handshakes
+from stator_node.engine.transport.relay import Relay
 from stator_node.listening import Listener, Serve
 
 logger = logging.getLogger(__name__)
@@ -113,13 +116,21 @@ class FrameServer:
     """Listens for other pods."""
 
     def __init__(
-        self, hello: Hello, inbound: Inbound, *, tls: ssl.SSLContext | None = None
+        self,
+        hello: Hello,
+        inbound: Inbound,
+        *,
+        tls: ssl.SSLContext | None = None,
+        relays_by: Links | None = None,
     ) -> None:
-        self.hello = hello
+        """With `relays_by` it passes frames on to the nodes that those links reach."""
+        self.hello = replace(hello, relays=relays_by is not None)
+        self._relays_by = relays_by
         self.inbound = inbound
         self.complaints = PeerWarnings()
         # Who has connected and may speak; whoever keeps links is notified.
         self.on_greeted: Callable[[Hello], None] = lambda _: None
+        self.on_left: Callable[[Hello], None] = lambda _: None
         if tls is not None:
             log_failed_handshakes(tls, self.complaints)
         self._tls = tls
@@ -138,6 +149,15 @@ class FrameServer:
         """Who keeps a link to this process. One that only asks who is here names no receiver."""
         hellos = self._connections.values()
         return {each.sender_id for each in hellos if each and each.receiver_id is not None}
+
+    def silences(self) -> dict[str, int]:
+        """The nodes that keep a link to this process, and for how many sweeps each is silent."""
+        found: dict[str, int] = {}
+        for connection, hello in self._connections.items():
+            if hello and hello.role == "node" and hello.receiver_id and connection.is_open:
+                silence = connection.silence
+                found[hello.sender_id] = min(silence, found.get(hello.sender_id, silence))
+        return found
 
     async def start(self, host: str, port: int) -> None:
         """Listen. Nothing is handed on before this returns. Raises OSError."""
@@ -196,14 +216,21 @@ class FrameServer:
         sender = self._connections.pop(connection, None)
         if reason.startswith("refused"):
             self.complaints.say(_name_of(connection, sender), reason)
+        if sender is not None:
+            self.on_left(sender)
 
-    def greet(self, connection: FrameConnection, hello: Hello) -> None:
-        """Whether this sender may speak. Raises FrameRefused."""
+    def greet(self, connection: FrameConnection, hello: Hello) -> Relay | None:
+        """Whether this sender may speak; a relay if it speaks to another. Raises FrameRefused."""
+        own = self.hello
+        if self._relays_by and (hello.cluster_id, hello.via) == (own.cluster_id, own.sender_id):
+            return Relay(self._relays_by, connection, hello)
         self._connections[connection] = hello
+        connection.peer_host = hello.origin or connection.peer_host
         self._check(connection, hello)
         self.complaints.well(_name_of(connection, hello))
         self.on_greeted(hello)
         connection.send(Kind.HELLO, encode_hello(self.hello))
+        return None
 
     def _check(self, connection: FrameConnection, hello: Hello) -> None:
         own = self.hello
@@ -245,6 +272,7 @@ class _InboundOwner:
     def __init__(self, server: FrameServer) -> None:
         self._server = server
         self._sender: Hello | None = None
+        self._relay: Relay | None = None  # instead of a sender
         self._patience: asyncio.TimerHandle | None = None
 
     def connected(self, connection: FrameConnection) -> None:
@@ -266,6 +294,8 @@ class _InboundOwner:
                 )
         elif sender is not None and kind == REQUEST:
             self._hand_on_request(sender, Request(connection, payload))
+        elif self._relay is not None:
+            self._relay.from_asker(kind, payload)
         elif kind == Kind.REFUSED:
             connection.abort(f"refused by the other side: {decode_refusal(payload)}")
         elif sender is None:
@@ -278,6 +308,8 @@ class _InboundOwner:
     def disconnected(self, connection: FrameConnection, reason: str) -> None:
         if self._patience is not None:
             self._patience.cancel()
+        if self._relay is not None:
+            self._relay.asker_left()
         self._server.closed(connection, reason)
 
     def _hand_on_request(self, sender: Hello, request: Request) -> None:
@@ -296,10 +328,11 @@ class _InboundOwner:
         if not connection.is_open:
             return
         try:
-            self._server.greet(connection, hello)
+            self._relay = self._server.greet(connection, hello)
         except FrameRefused as error:
             connection.refuse(str(error))
             return
         if self._patience is not None:
             self._patience.cancel()
-        self._sender = hello
+        if self._relay is None:
+            self._sender = hello

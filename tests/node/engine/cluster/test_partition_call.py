@@ -32,7 +32,7 @@ from stator_node.engine.cluster.partition_call import (
     refused_error,
 )
 from stator_node.engine.cluster.view import ClusterView
-from stator_node.engine.transport.frame_format import EVENTUAL, Status
+from stator_node.engine.transport.frame_format import CURRENT, EVENTUAL, Status
 from stator_node.engine.transport.links import Address, Answer
 from stator_node.pending import Pending, wait
 from support.scripted_links import (
@@ -117,7 +117,7 @@ def test_an_eventual_read_goes_to_the_nearest_zone_first_and_then_elsewhere() ->
         assert await wait(gateway.get(eventual=True)) == b"{}"
         assert gateway.asked[0] == "n3"
         assert len(set(gateway.asked)) == 3
-        assert all(asked.flags == EVENTUAL for asked in gateway.links.asked)
+        assert all(asked.flags == EVENTUAL | CURRENT for asked in gateway.links.asked)
 
     at_gateway(main)
 

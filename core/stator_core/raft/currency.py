@@ -1,0 +1,48 @@
+"""When a replica was last sure to have applied all that its group had committed.
+
+Eventual reads go by this. An append tells a follower the leader's commit index, and Quiesce tells
+it that nothing follows. A heartbeat tells neither, because its commit index stops at what the
+follower is known to have. A follower that has once had everything stays `in_step` for as long as no
+message of its leader is lost: the leader sends each new entry unasked.
+
+Only the shell knows of lost messages, and says `doubt`. It must also bound these times by when it
+was last in contact with the leader's node, or a leader with a quorum's: a quiet group has no other
+sign of life. No safety rests on any of this.
+"""
+
+from __future__ import annotations
+
+from stator_core.raft.lease import quorum_heard_at
+from stator_core.raft.messages import LEADER
+from stator_core.raft.state import LONG_AGO, ReplicaState
+
+
+def note_commit(state: ReplicaState, leader_commit: int) -> None:
+    """An append has been handled, and its leader had committed this much."""
+    log = state.log
+    state.in_step = leader_commit <= log.commit
+    if leader_commit <= log.applied:
+        state.current_at = state.now
+    elif state.awaited_commit <= log.applied:
+        state.current_at = max(state.current_at, state.awaited_at)
+        state.awaited_commit, state.awaited_at = leader_commit, state.now
+
+
+def doubt(state: ReplicaState) -> None:
+    """Messages of the leader may have been lost, or may have been late."""
+    state.in_step = False
+    state.current_at = state.awaited_at = LONG_AGO
+
+
+def current_at(state: ReplicaState) -> int:
+    """LONG_AGO if it has never been sure."""
+    log = state.log
+    if state.role is LEADER:
+        if log.applied < state.term_start:
+            return LONG_AGO
+        return state.now if state.quiesced else quorum_heard_at(state)
+    if state.in_step and log.applied == log.last_index:
+        return state.now if state.quiesced else state.election_timer_start
+    if state.awaited_commit <= log.applied:
+        return max(state.current_at, state.awaited_at)
+    return state.current_at

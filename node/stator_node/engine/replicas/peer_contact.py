@@ -1,0 +1,100 @@
+"""Tells this pod's replicas what happens between the nodes, and how current that leaves them.
+
+Quiet groups send no heartbeats, so the contact between two nodes stands in for them, in both
+directions (`transport/contacts.py`). Invariants: a replica whose leader's node is out of contact is
+awake; a leader sends a round after every new connection with a follower's node, so that a follower
+that has begun to doubt learns again that it lacks nothing.
+"""
+
+from __future__ import annotations
+
+import logging
+import math
+
+from stator_core.raft.quorum import joint_reached
+from stator_core.raft.state import LONG_AGO
+from stator_node.engine.replicas.host import PartitionHost
+from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.transport.contacts import Contacts
+
+logger = logging.getLogger(__name__)
+
+
+class PeerContact:
+    """One for each storage node."""
+
+    def __init__(self, host: PartitionHost, contacts: Contacts) -> None:
+        self._host = host
+        self._contacts = contacts
+        contacts.on_lost, contacts.on_made = self._lost, self._made
+
+    def age_of(self, hosted: HostedPartition) -> int:
+        """How many milliseconds ago a replica was last sure to have applied all that is committed.
+
+        It also moves `hosted.current_at` forward, which spares the next reads this call.
+        """
+        now, raft = self._host.now(), hosted.raft
+        if raft.lease_valid(now):
+            sure_at = now
+        elif raft.quiesced and hosted.is_closed:
+            sure_at = LONG_AGO  # A neighbour may have taken it over without another word.
+        elif raft.leads:
+            configuration = raft.configuration
+            contact_at = joint_reached(
+                [self._contact_at(hosted, each, now) for each in configuration.voters],
+                [self._contact_at(hosted, each, now) for each in configuration.voters_outgoing],
+            )
+            sure_at = min(raft.current_at(now), contact_at)
+        else:
+            sure_at = min(raft.current_at(now), self._contact_at(hosted, raft.leader, now))
+        hosted.current_at = max(hosted.current_at, sure_at)
+        return now - hosted.current_at
+
+    def _contact_at(self, hosted: HostedPartition, replica_id: int, now: int) -> int:
+        if replica_id == hosted.replica_id:
+            return now
+        seconds = self._contacts.confirmed_at(hosted.node_of(replica_id) or "")
+        return int(seconds * 1000) if math.isfinite(seconds) else LONG_AGO
+
+    def _lost(self, node_id: str, reason: str) -> None:
+        """The node's replicas are probed, and quiet groups that it led wake.
+
+        What was lost is sent again when the peers answer.
+        """
+        host = self._host
+        # When all of a cluster stops, every pod sees every other one go.
+        level = logging.DEBUG if host.is_ending else logging.INFO
+        logger.log(level, "no link to node %s: %s", node_id, reason)
+        now = host.now()
+        for hosted, replica_id in self._replicas_on(node_id):
+            hosted.raft.disconnected(now, replica_id)
+            if hosted.raft.leader == replica_id:
+                self._doubt(hosted)
+                hosted.raft.wake(now)
+            host.process_soon(hosted)
+
+    def _made(self, node_id: str, is_new: bool) -> None:
+        """Leaders find out what the node's replicas have missed, and tell them."""
+        host = self._host
+        now, can_call = host.now(), host.links.is_up(node_id)
+        for hosted, replica_id in self._replicas_on(node_id):
+            raft = hosted.raft
+            if raft.leads and can_call:
+                raft.connected(now, replica_id)
+                if raft.quiesced:
+                    raft.extend_lease(now)
+                host.process_soon(hosted)
+            elif raft.leader == replica_id and is_new:
+                self._doubt(hosted)
+
+    def _doubt(self, hosted: HostedPartition) -> None:
+        self.age_of(hosted)  # What was sure until now stays so.
+        hosted.raft.doubt()
+
+    def _replicas_on(self, node_id: str) -> list[tuple[HostedPartition, int]]:
+        """The partitions that have a replica on that node too, with that replica's id."""
+        return [
+            (hosted, member.replica_id)
+            for hosted in self._host.partitions.values()
+            if hosted.state and (member := hosted.state.descriptor.replica_on(node_id))
+        ]

@@ -1,0 +1,87 @@
+"""Watches both directions between this node and each other one.
+
+A node sends on the connections that it has made, and hears on those that its peers have made. So a
+link that is up says only that this node can call. In: the pod's links and its server. Out: a call
+when either direction is lost or a connection is made, and the time at which both last worked.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import math
+from collections.abc import Callable
+
+from stator_node.engine.transport.frame_format import Hello
+from stator_node.engine.transport.links import Links
+from stator_node.engine.transport.server import SWEEP_SECONDS, FrameServer
+
+# A peer sends a PING at least every second. This is later than a link's own limit for silence.
+SILENT_SWEEPS_MAX = 3
+
+
+class Contacts:
+    """Takes the callbacks of links and server. Its own may be called twice for one event."""
+
+    _server: FrameServer
+
+    def __init__(self, links: Links) -> None:
+        self.heard: set[str] = set()  # the nodes whose calls arrive here
+        self.on_lost: Callable[[str, str], None] = lambda _node, _reason: None
+        # A direction works again, or by another connection. The flag is true if the node at the
+        # other end learns of it too, and may have sent something in vain.
+        self.on_made: Callable[[str, bool], None] = lambda _node, _is_new: None
+        self._links = links
+        self._seen: dict[str, float] = {}  # by the latest look
+        self._confirmed: dict[str, float] = {}  # by the look before it
+        links.on_up = lambda node_id: self.on_made(node_id, True)
+        links.on_rerouted = lambda node_id: self.on_made(node_id, False)
+        links.on_down = lambda node_id, reason: self.on_lost(node_id, reason)
+
+    def listen_to(self, server: FrameServer) -> None:
+        """Call it before `run`."""
+        self._server = server
+        server.on_greeted, server.on_left = self._greeted, self._left
+
+    def confirmed_at(self, node_id: str) -> float:
+        """The latest monotonic time at which both directions are known to have worked.
+
+        It lags by one look. A process that was frozen thus reads to the end of the connections that
+        its peers have given up, before it trusts an answer that they give now.
+        """
+        return self._confirmed.get(node_id, -math.inf)
+
+    async def run(self) -> None:
+        """Look, until cancelled."""
+        try:
+            while True:
+                await asyncio.sleep(SWEEP_SECONDS)
+                self._look()
+        finally:
+            self._server.on_left = lambda _: None  # The pod ends, and closes its connections.
+
+    def _look(self) -> None:
+        now, silences = self._links.clock.monotonic(), self._server.silences()
+        heard = {node_id for node_id, sweeps in silences.items() if sweeps <= SILENT_SWEEPS_MAX}
+        before, self.heard = self.heard, heard
+        self._confirmed |= self._seen
+        self._seen = {
+            node_id: min(link.answered_at, now - (silences[node_id] + 1) * SWEEP_SECONDS)
+            for node_id in heard
+            if (link := self._links.route(node_id)) is not None
+        }
+        for node_id in sorted(before - heard):
+            self.on_lost(node_id, "it does not call this node")
+        for node_id in sorted(heard - before):
+            self.on_made(node_id, False)
+
+    def _greeted(self, hello: Hello) -> None:
+        self._links.wake(hello)
+        if hello.role == "node" and hello.receiver_id is not None:
+            self.heard.add(hello.sender_id)
+            self.on_made(hello.sender_id, True)
+
+    def _left(self, hello: Hello) -> None:
+        node_id = hello.sender_id
+        if node_id in self.heard and node_id not in self._server.silences():
+            self.heard.remove(node_id)
+            self.on_lost(node_id, "it has closed its connection")

@@ -1,0 +1,99 @@
+"""Reports the problem LinkCut: this pod lacks a link to a node that is known to run.
+
+A node that is dead looks the same from here as one that is cut off, and is no problem of this pod.
+So a missing link counts only with signs that the node runs: it answers through a detour, one of the
+two directions works, or a process that asks for this node's report says that it reaches the other.
+The signs must go on for some seconds, because a node that ends or starts gives them for a moment.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Collection, Iterable
+from dataclasses import dataclass
+
+from stator_core.problems import Cause
+from stator_node.engine.transport.links import Link, Links
+from stator_node.problems import Problems
+
+LOOK_SECONDS = 0.5
+# Counted in looks, so that the time in which this process stood still is no evidence.
+LOOKS_MIN = 8  # from the first sign to one that makes it a problem
+LOOKS_BETWEEN_SIGNS_MAX = 10
+NAMED_MAX = 5
+
+
+@dataclass(slots=True)
+class Signs:
+    """The numbers of the looks that had the first and the latest sign that a node runs."""
+
+    first: int
+    latest: int
+
+
+class LinkCuts:
+    """One for each pod."""
+
+    def __init__(
+        self, links: Links, problems: Problems, heard: Callable[[], Collection[str]] | None = None
+    ) -> None:
+        """`heard` gives the nodes that call this pod; None if it is one that nodes do not call."""
+        self._links = links
+        self._problems = problems
+        self._heard = heard
+        self._looks = 0
+        self._signs: dict[str, Signs] = {}
+        self._said_to_run: set[str] = set()  # since the last look
+        self._have_called: set[str] = set()
+
+    def unreached(self) -> list[str]:
+        """The nodes that this pod does not reach, for its report."""
+        return [each.node_id for each in self._links.all() if not self._links.is_up(each.node_id)]
+
+    def said_to_run(self, node_ids: Iterable[str]) -> None:
+        """Another process reaches these nodes."""
+        self._said_to_run.update(node_ids)
+
+    async def run(self) -> None:
+        """Look, until cancelled."""
+        while True:
+            await asyncio.sleep(LOOK_SECONDS)
+            self._look()
+
+    def _look(self) -> None:
+        self._looks += 1
+        heard = () if self._heard is None else self._heard()
+        self._have_called.update(heard)
+        before, self._signs, cuts = self._signs, {}, []
+        for link in self._links.all():
+            node_id = link.node_id
+            is_heard = node_id in heard
+            # A node that has never called may not have been told of this one yet.
+            if link.is_up and (is_heard or node_id not in self._have_called):
+                continue
+            signs = before.get(node_id)
+            if is_heard or self._links.is_up(node_id) or node_id in self._said_to_run:
+                signs = Signs(self._looks if signs is None else signs.first, self._looks)
+            if signs is not None and self._looks - signs.latest <= LOOKS_BETWEEN_SIGNS_MAX:
+                self._signs[node_id] = signs
+                if signs.latest - signs.first >= LOOKS_MIN:
+                    cuts.append(self._describe(link, is_heard=is_heard))
+        self._said_to_run.clear()
+        if len(cuts) > NAMED_MAX:
+            cuts[NAMED_MAX:] = [f"The links to {len(cuts) - NAMED_MAX} more nodes are cut."]
+        if cuts:
+            self._problems.set(Cause.LINK_CUT, " ".join(cuts))
+        else:
+            self._problems.clear(Cause.LINK_CUT)
+
+    def _describe(self, link: Link, *, is_heard: bool) -> str:
+        zone = f" in zone {link.peer.zone}" if link.peer is not None else ""
+        peer = f"node {link.node_id}{zone}"
+        if link.is_up:
+            return f"It can call {peer}, but gets no calls from that node."
+        cannot = f"It cannot call {peer} at {link.address.host}, port {link.address.port}"
+        if (detour := self._links.route(link.node_id)) is not None:
+            return f"{cannot}, and sends through node {detour.via}."
+        if is_heard:
+            return f"{cannot}, though it gets calls from that node."
+        return f"{cannot}, and gets no calls from that node, which others reach."

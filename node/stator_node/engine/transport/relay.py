@@ -1,0 +1,66 @@
+"""The middle of a detour: a storage node passes frames on between two pods whose link is cut.
+
+In: a connection whose HELLO names this node as `via` (`server.py`). Out: a connection of its own to
+the receiver, and every frame of either on the other, unread. The receiver sees an ordinary peer, so
+it may be of any release. Invariants: frames go only to a member of the cluster to which this node's
+direct link is up; no frame is left out; when one connection ends, so does the other.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from dataclasses import replace
+
+from stator_node.engine.transport.connection import FrameConnection
+from stator_node.engine.transport.frame_format import FrameRefused, Hello, Kind, encode_hello
+from stator_node.engine.transport.links import CONNECT_SECONDS, Address, Links
+
+
+class Relay:
+    """One detour that leads through this node. It owns the connection to the receiver."""
+
+    def __init__(self, links: Links, asker: FrameConnection, hello: Hello) -> None:
+        self._asker = asker
+        self._hello = replace(hello, via=None, origin=asker.peer_host)
+        self._receiver = FrameConnection(self)
+        self._connecting: asyncio.Task[None] | None = None
+        link = links.link(hello.receiver_id or "")
+        if link is None or not link.is_up:
+            asker.close()  # Without a complaint: a node that is dead is asked for again and again.
+        else:
+            self._connecting = asyncio.create_task(self._connect(links, link.address))
+
+    async def _connect(self, links: Links, address: Address) -> None:
+        try:
+            async with asyncio.timeout(CONNECT_SECONDS):
+                await asyncio.get_running_loop().create_connection(
+                    lambda: self._receiver, address.host, address.port, ssl=links.tls
+                )
+        except OSError:
+            self._receiver.abort("not connected")
+            self._asker.close()
+
+    def from_asker(self, kind: int, payload: bytes) -> None:
+        """Raises FrameRefused."""
+        if not self._receiver.is_open:
+            raise FrameRefused("a frame came before the receiver's HELLO")
+        self._pass_on(self._receiver, kind, payload)
+
+    def asker_left(self) -> None:
+        self._receiver.close()
+
+    def _pass_on(self, to: FrameConnection, kind: int, payload: bytes) -> None:
+        if not to.send(Kind(kind), payload):
+            self._asker.abort("the detour is full")
+            self._receiver.abort("the detour is full")
+
+    # What the connection to the receiver calls.
+
+    def connected(self, connection: FrameConnection) -> None:
+        connection.send(Kind.HELLO, encode_hello(self._hello))
+
+    def frame_received(self, connection: FrameConnection, kind: int, payload: bytes) -> None:
+        self._pass_on(self._asker, kind, payload)
+
+    def disconnected(self, connection: FrameConnection, reason: str) -> None:
+        self._asker.close()
