@@ -52,6 +52,8 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
         _give(metafunc, "region_seed", range(count // 4) if only is None else [only], quick=1)
     if "control_seed" in metafunc.fixturenames:
         _give(metafunc, "control_seed", range(count // 8) if only is None else [only], quick=0)
+    if "link_seed" in metafunc.fixturenames:
+        _give(metafunc, "link_seed", range(count // 6) if only is None else [only], quick=0)
     if "strong_seed" in metafunc.fixturenames:
         _give(metafunc, "strong_seed", range(count // 8) if only is None else [only], quick=0)
     if "migration_seed" in metafunc.fixturenames:

@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
 
+from simulation.firewalls import Firewalls
 from simulation.network import LinkSettings
 from simulation.world import Node, World
 
@@ -71,6 +72,7 @@ class Faults:
         self._kinds = dict(kinds)
         self._rhythm = rhythm or Rhythm()
         self._down_max = down_max
+        self._firewalls = Firewalls(world)
         self._out_of_order: dict[str, Callable[[], None]] = {}  # node: how to put it right
         self._ended = False
 
@@ -174,7 +176,9 @@ class Faults:
     def _harm_links(self, kind: str, node: Node) -> Callable[[], None]:
         network = self.world.network
         others = [name for name in self.world.nodes if name != node.name]
-        if kind in ("cut off", "deaf", "dumb"):
+        if kind in ("deaf", "dumb", "partial cut") and self._firewalls.meets():
+            self._firewalls.block(kind, node.name, others)
+        elif kind in ("cut off", "deaf", "dumb"):
             network.isolate(node.name, inbound=kind != "dumb", outbound=kind != "deaf")
         elif kind == "cut off from peers":
             for other in others:

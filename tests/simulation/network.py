@@ -3,8 +3,9 @@
 `world.py` owns one. Datagrams (`send`) meet every fault; the streams that the product's transport
 speaks (`streams.py`) use the same links as TCP does: what is lost comes later, what is cut waits or
 is reset. A link is a direction: `cut("a", "b", both=False)` stops what a sends to b and nothing
-else. Delays, losses and cuts change while messages are under way: a message meets the cut that
-stands when it would arrive.
+else. `block_calls` is a firewall's cut: it stops the streams that one node opens to another, in
+both directions, and leaves those that the other opens. Delays, losses and cuts change while messages
+are under way: a message meets the cut that stands when it would arrive.
 """
 
 from __future__ import annotations
@@ -47,6 +48,7 @@ class Network:
         self.streams = Streams(self)
         self._links: dict[tuple[str, str], LinkSettings] = {}
         self._cut: set[tuple[str, str]] = set()  # asked for membership alone: a set has no order
+        self._blocked: set[tuple[str, str]] = set()  # (who calls, who is called); likewise
         self._clogged: dict[tuple[str, str], int] = {}
         self._receivers: dict[str, Receive] = {}
 
@@ -70,6 +72,11 @@ class Network:
         self._cut.add((source, target))
         if both:
             self._cut.add((target, source))
+
+    def block_calls(self, caller: str, called: str) -> None:
+        """Streams that `caller` has opened or opens to `called` carry nothing any more."""
+        self.world.record("network", "block calls", caller, called)
+        self._blocked.add((caller, called))
 
     def partition(self, *groups: Iterable[str]) -> None:
         """Only nodes of one group reach each other; nodes of no group are as they were."""
@@ -95,8 +102,10 @@ class Network:
         self.world.record("network", "heal", source, target)
         if source is None or target is None:
             self._cut.clear()
+            self._blocked.clear()
         else:
             self._cut -= {(source, target), (target, source)}
+            self._blocked -= {(source, target), (target, source)}
         self.streams.retry_stalled()
 
     def clog(self, source: str, target: str, seconds: float) -> None:
@@ -113,6 +122,15 @@ class Network:
     def reaches(self, source: str, target: str) -> bool:
         """Whether something that arrives now arrives at all."""
         return (source, target) not in self._cut
+
+    def admits(self, caller: str, called: str) -> bool:
+        """Whether no firewall stops the streams that `caller` opens to `called`."""
+        return (caller, called) not in self._blocked
+
+    def can_call(self, caller: str, called: str) -> bool:
+        """Whether a stream that `caller` opens works in both directions."""
+        is_whole = self.reaches(caller, called) and self.reaches(called, caller)
+        return is_whole and self.admits(caller, called)
 
     # Datagrams.
 

@@ -25,6 +25,7 @@ from simulation import (
     cache_run,
     cluster_run,
     control_run,
+    link_run,
     region_run,
     strong_run,
     transaction_run,
@@ -40,6 +41,7 @@ RUNS = {
     "strong": strong_run.run,
     "triggers": trigger_run.run,
     "cache": cache_run.run,
+    "links": link_run.run,
 }
 SAY_SECONDS = 10.0
 REASON_CHARACTERS = 400

@@ -62,6 +62,7 @@ class StreamEnd(asyncio.Transport):
         self.name = loop.node.name
         self.number = number
         self.peer: StreamEnd | None = None
+        self.call = ("", "")  # who has opened the connection, and to whom
         self.protocol: Any = None
         self.closing = False
         self.lost = False
@@ -216,6 +217,8 @@ class Streams:
         def arrive() -> None:
             if not network.reaches(source, host) or not world.nodes[host].has_power:
                 return
+            if not network.admits(source, host):
+                return
             server = self._servers.get((host, port))
             back = world.now + network.delay(host, source, 0)
             if server is None or server.loop.dead:
@@ -246,6 +249,7 @@ class Streams:
         near = StreamEnd(self, near_loop, self._numbers)
         far = StreamEnd(self, far_loop, self._numbers)
         near.peer, far.peer = far, near
+        near.call = far.call = near.name, far.name
         self._ends[self._numbers] = [near, far]
         return near, far
 
@@ -267,7 +271,7 @@ class Streams:
         network, peer = self.network, end.peer
         assert peer is not None
         world = network.world
-        if end.stalled or not network.reaches(end.name, peer.name) or not peer.loop.node.has_power:
+        if end.stalled or not self._passes(end, peer) or not peer.loop.node.has_power:
             if not end.stalled:
                 end.stalled_since = world.now
                 patience = network.settings_of(end.name, peer.name).stalled_seconds_max
@@ -275,6 +279,9 @@ class Streams:
             end.stalled.append(piece)
             return
         self._deliver(end, peer, piece)
+
+    def _passes(self, end: StreamEnd, peer: StreamEnd) -> bool:
+        return self.network.reaches(end.name, peer.name) and self.network.admits(*end.call)
 
     def _deliver(self, end: StreamEnd, peer: StreamEnd, piece: bytes | None) -> None:
         if peer.loop.dead or peer.lost:
@@ -300,7 +307,7 @@ class Streams:
             for end in ends:
                 peer = end.peer
                 assert peer is not None
-                if not end.stalled or not self.network.reaches(end.name, peer.name):
+                if not end.stalled or not self._passes(end, peer):
                     continue
                 if peer.loop.node.has_power:
                     pieces, end.stalled = end.stalled, deque()
@@ -322,7 +329,7 @@ class Streams:
         world = self.network.world
 
         def receive() -> None:
-            if not self.network.reaches(end.name, peer.name) or peer.loop.dead:
+            if not self._passes(end, peer) or peer.loop.dead:
                 return
             if peer.loop.node.has_power:
                 peer.closing = True

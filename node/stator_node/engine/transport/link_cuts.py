@@ -18,16 +18,16 @@ from stator_node.problems import Problems
 
 LOOK_SECONDS = 0.5
 # Counted in looks, so that the time in which this process stood still is no evidence.
-LOOKS_MIN = 8  # from the first sign to one that makes it a problem
-LOOKS_BETWEEN_SIGNS_MAX = 10
+SIGNS_MIN = 9
+LOOKS_BETWEEN_SIGNS_MAX = 8
 NAMED_MAX = 5
 
 
 @dataclass(slots=True)
 class Signs:
-    """The numbers of the looks that had the first and the latest sign that a node runs."""
+    """How many looks had a sign that a node runs, and the number of the latest."""
 
-    first: int
+    count: int
     latest: int
 
 
@@ -73,10 +73,10 @@ class LinkCuts:
                 continue
             signs = before.get(node_id)
             if is_heard or self._links.is_up(node_id) or node_id in self._said_to_run:
-                signs = Signs(self._looks if signs is None else signs.first, self._looks)
+                signs = Signs(1 if signs is None else signs.count + 1, self._looks)
             if signs is not None and self._looks - signs.latest <= LOOKS_BETWEEN_SIGNS_MAX:
                 self._signs[node_id] = signs
-                if signs.latest - signs.first >= LOOKS_MIN:
+                if signs.count >= SIGNS_MIN:
                     cuts.append(self._describe(link, is_heard=is_heard))
         self._said_to_run.clear()
         if len(cuts) > NAMED_MAX:

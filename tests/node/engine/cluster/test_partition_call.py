@@ -339,3 +339,26 @@ def test_an_error_that_this_version_does_not_know_is_an_internal_one(name: str) 
 
     assert type(error) is InternalServerError
     assert error.message == "text"
+
+
+def aged(milliseconds: int) -> Answer:
+    return Answer(Status.UNAVAILABLE, b'{"age":%d}' % milliseconds)
+
+
+def test_a_replica_that_may_be_old_is_passed_over_for_the_leader() -> None:
+    async def main(gateway: Gateway) -> None:
+        gateway.say(aged(9_000), OK)
+        await wait(gateway.get(eventual=True))
+        assert (gateway.asked, gateway.view.old_reads) == (["n3", "n2"], 0)
+
+    at_gateway(main)
+
+
+def test_without_a_current_replica_the_least_old_one_is_read_and_counted() -> None:
+    async def main(gateway: Gateway) -> None:
+        gateway.say(aged(9_000), UNAVAILABLE, aged(4_000), OK)
+        await wait(gateway.get(eventual=True))
+        assert (gateway.asked, gateway.view.old_reads) == (["n3", "n2", "n1", "n1"], 1)
+        assert gateway.links.asked[-1].flags == EVENTUAL
+
+    at_gateway(main)

@@ -57,7 +57,7 @@ def test_numbers_on_the_wire_never_change() -> None:
     }
     assert [status.value for status in Status] == [0, 1, 2, 3, 4]
     assert frame_format.PROTOCOL_VERSION == 1
-    assert frame_format.EVENTUAL == 1
+    assert (frame_format.EVENTUAL, frame_format.CURRENT) == (1, 2)
 
 
 def test_the_largest_frame_is_a_frame_and_a_larger_one_is_not() -> None:

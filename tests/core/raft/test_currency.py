@@ -1,0 +1,55 @@
+"""A replica is sure to be current only by what shows that it lacks nothing."""
+
+from __future__ import annotations
+
+from interaction import Environment
+
+from stator_core.raft.messages import NORMAL, AppendEntries, Entry, Heartbeat, Quiesce
+from stator_core.raft.state import LONG_AGO
+
+TERM, COMMITTED = 2, 2  # after the election
+
+
+def follower_of_one():
+    environment = Environment()
+    environment.run_block(["add-nodes 3 voters=(1,2,3)", "campaign 1", "stabilize"])
+    follower = environment.nodes[2].running
+    follower.step(1_000, Quiesce(1, 2, TERM, COMMITTED))
+    follower.ready()
+    if follower.applied_index < COMMITTED:
+        follower.applied(1_000, COMMITTED)
+    return follower
+
+
+def append(index, commit):
+    return AppendEntries(1, 2, TERM, index - 1, TERM, [Entry(index, TERM, NORMAL, b"x")], commit, 1)
+
+
+def test_a_quiet_follower_stays_current():
+    assert follower_of_one().current_at(60_000) == 60_000
+
+
+def test_after_a_doubt_heartbeats_prove_nothing_but_quiesce_does():
+    follower = follower_of_one()
+    follower.doubt()
+    follower.step(2_000, Heartbeat(1, 2, TERM, COMMITTED, 1, 0))
+    assert follower.current_at(2_000) == LONG_AGO
+
+    follower.step(2_100, Quiesce(1, 2, TERM, COMMITTED))
+    assert follower.current_at(2_100) == 2_100
+
+
+def test_a_follower_that_is_told_of_entries_that_it_lacks_is_not_current():
+    follower = follower_of_one()
+    follower.step(9_000, append(COMMITTED + 5, commit=COMMITTED + 4))
+    follower.step(9_100, Heartbeat(1, 2, TERM, COMMITTED, 1, 0))
+
+    assert follower.current_at(9_100) <= 1_000
+
+
+def test_a_follower_that_applies_nothing_was_current_when_the_first_entry_came():
+    follower = follower_of_one()
+    follower.step(2_000, append(COMMITTED + 1, commit=COMMITTED))
+    follower.step(9_000, append(COMMITTED + 2, commit=COMMITTED + 1))
+
+    assert follower.current_at(9_000) == 2_000

@@ -1,0 +1,48 @@
+"""A replica serves eventual reads while it is sure to be current, or when no other can."""
+
+import pytest
+
+from simulation.cluster_world import CONSOLE
+from simulation.link_run import Run
+
+
+@pytest.fixture
+def run():
+    """A quiet cluster. The gateway g1 is in the zone of the node n1."""
+    made = Run(0)
+    made.begin()
+    yield made
+    made.world.end()
+
+
+def numbers_read(run):
+    task = run.bank.start("g1", run.read("g1"))
+    run.bank.need(lambda: "" if task.done() else "no answer", 1.0)
+    items = [item for found in task.result().values() for item in found if "number" in item]
+    return {int(item["number"]["N"]) for item in items}
+
+
+def test_quiet_replicas_stay_current_without_a_message_also_after_a_cut(run):
+    run.network.cut("n1", "n2")
+    run.cluster.run(2.0)
+    run.network.heal()
+    run.cluster.run(6.0)
+
+    for node, hosted in run.cluster.hosted():
+        assert hosted.raft.quiesced
+        assert node.product.items._age_of(hosted) < 2_000
+
+
+def test_a_replica_that_is_cut_off_is_read_only_when_the_gateway_reaches_no_other(run):
+    view = run.cluster.gateways["g1"].view
+    run.network.partition(["n1"], ["n2", "n3"])
+    run.cluster.run(3.6)
+    for key in run.keys:
+        run.complete(run.write(CONSOLE, key))
+    run.cluster.run(0.2)
+    assert (numbers_read(run), view.old_reads) == ({1}, 0)
+
+    run.network.partition(["g1"], ["n2", "n3"])
+    run.cluster.run(1.6)
+    assert numbers_read(run) == {0}
+    assert view.old_reads == 4 * len(run.keys)
