@@ -4,8 +4,8 @@
 speaks (`streams.py`) use the same links as TCP does: what is lost comes later, what is cut waits or
 is reset. A link is a direction: `cut("a", "b", both=False)` stops what a sends to b and nothing
 else. `block_calls` is a firewall's cut: it stops the streams that one node opens to another, in
-both directions, and leaves those that the other opens. Delays, losses and cuts change while messages
-are under way: a message meets the cut that stands when it would arrive.
+both directions, and leaves those that the other opens. Delays, losses and cuts change while
+messages are under way: a message meets the cut that stands when it would arrive.
 """
 
 from __future__ import annotations

@@ -25,7 +25,7 @@ class PeerContact:
 
     def __init__(self, host: PartitionHost, contacts: Contacts) -> None:
         self._host = host
-        self._contacts = contacts
+        self.contacts = contacts
         contacts.on_lost, contacts.on_made = self._lost, self._made
 
     def age_of(self, hosted: HostedPartition) -> int:
@@ -53,7 +53,7 @@ class PeerContact:
     def _contact_at(self, hosted: HostedPartition, replica_id: int, now: int) -> int:
         if replica_id == hosted.replica_id:
             return now
-        seconds = self._contacts.confirmed_at(hosted.node_of(replica_id) or "")
+        seconds = self.contacts.confirmed_at(hosted.node_of(replica_id) or "")
         return int(seconds * 1000) if math.isfinite(seconds) else LONG_AGO
 
     def _lost(self, node_id: str, reason: str) -> None:

@@ -161,21 +161,17 @@ def build(
     loads = PartitionLoads(store, clock, folder)
     view = ClusterView(links, clock, hello.zone, host.problems)
     partition_calls = PartitionCalls(view, clock, chance.random)
-    feeder, lock_resolver = (
-        IndexFeeder(host, view, partition_calls, clock),
-        LockResolver(partition_calls),
-    )
+    feeder = IndexFeeder(host, view, partition_calls, clock)
+    lock_resolver = LockResolver(partition_calls)
     host.on_feed_changed = feeder.wake
-    contacts = Contacts(links)
-    age_of = PeerContact(host, contacts).age_of
-    items = PartitionRequests(host, loads, feeder, lock_resolver, age_of)
+    contact = PeerContact(host, Contacts(links))
+    items = PartitionRequests(host, loads, feeder, lock_resolver, contact.age_of)
     members = ClusterMembers(store, view)
     expiries = ClusterExpiries(host, feeder, items.writes, clock, round_seconds=ttl_round_seconds)
     requests = NodeRequests(host, items, loads, members, feeder, expiries)
     items.register(ItemRequests(host, items.writes, items.read_positions).kinds())
-    requests.register(replica_requests.handlers(host))
-    requests.register(member_requests.handlers(host))
-    requests.register(range_requests.handlers(host))
+    for kinds in (replica_requests, member_requests, range_requests):
+        requests.register(kinds.handlers(host))
     peers = PeerHealth(host, view)
     host.may_lead = peers.may_lead
     requests.register({OperationCode.NODE_HEALTH: peers.answer})
@@ -193,12 +189,7 @@ def build(
         loop.create_task(UnfitLeader(host, peers).run()),
         *transaction_requests.register(host, items, requests, lock_resolver),
     ]
-    server = FrameServer(hello, requests, tls=for_listening(tls), relays_by=links)
-    contacts.listen_to(server)
-    cuts = LinkCuts(links, host.problems, lambda: contacts.heard)
-    requests.reported[UNREACHED], requests.on_reached = cuts.unreached, cuts.said_to_run
-    background += [loop.create_task(contacts.run()), loop.create_task(cuts.run())]
-    background += renewing(tls, links, server)
+    server = _server(host, requests, contact.contacts, tls, background)
     catching_up = CatchingUp(host, view)
     ended = asyncio.Event()
     parts = host, feeder, server, links, requests, items, members
@@ -207,3 +198,21 @@ def build(
         *parts, partition_calls, looking, catching_up, background, ended, loads.free_bytes, peers
     )
     return node
+
+
+def _server(
+    host: PartitionHost,
+    requests: NodeRequests,
+    contacts: Contacts,
+    tls: TlsFiles | None,
+    background: list[asyncio.Task[None]],
+) -> FrameServer:
+    """The server for other pods. The tasks that watch its connections join `background`."""
+    links, loop = host.links, host.loop
+    server = FrameServer(links.hello, requests, tls=for_listening(tls), relays_by=links)
+    contacts.listen_to(server)
+    cuts = LinkCuts(links, host.problems, lambda: contacts.heard)
+    requests.reported[UNREACHED], requests.on_reached = cuts.unreached, cuts.said_to_run
+    background += [loop.create_task(contacts.run()), loop.create_task(cuts.run())]
+    background += renewing(tls, links, server)
+    return server

@@ -10,22 +10,43 @@ has one hop; when the direct link is back, the detour stays until its requests a
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from typing import TYPE_CHECKING
+from typing import Generic, Protocol, TypeVar
 
-if TYPE_CHECKING:
-    from stator_node.engine.transport.links import Link
+from stator_node.engine.transport.frame_format import Hello
 
 # The pause between two tries doubles, because the node is most often dead and not cut off.
 PAUSE_SECONDS_MIN = 0.25
 PAUSE_SECONDS_MAX = 2.0
 
 
-class Detours:
+class AnyLink(Protocol):
+    """What detours need of `links.Link`."""
+
+    node_id: str
+    is_up: bool
+    has_failed: bool
+    peer: Hello | None
+
+    @property
+    def has_requests(self) -> bool: ...
+    @property
+    def has_ended(self) -> bool: ...
+    def sweep(self, now: float, *, pings: bool) -> None: ...
+    def close(self) -> None: ...
+
+
+Link = TypeVar("Link", bound=AnyLink)
+
+
+class Detours(Generic[Link]):
     """The detours of one pod, by the id of the node that they lead to."""
 
-    def __init__(self, direct: Mapping[str, Link], begin: Callable[[str, Link], Link]) -> None:
+    def __init__(
+        self, zone: str, direct: Mapping[str, Link], begin: Callable[[str, Link], Link]
+    ) -> None:
         """`direct` is kept by the caller. `begin` connects to a node through another's link."""
         self.links: dict[str, Link] = {}
+        self._zone = zone
         self._direct = direct
         self._begin = begin
         self._tries: dict[str, tuple[int, float]] = {}  # how many have failed, and the next's time
@@ -62,7 +83,7 @@ class Detours:
 
     def _relays_to(self, down: Link) -> list[Link]:
         """The nodes to try in turn. A third zone comes first, since a cut may part two zones."""
-        ends = {down.links.hello.zone, down.peer.zone if down.peer else None}
+        ends = {self._zone, down.peer.zone if down.peer else None}
         by_zone: dict[str, list[Link]] = {}
         for link in self._direct.values():
             if link.is_up and link.peer is not None and link.peer.relays:

@@ -361,7 +361,9 @@ class Links:
         self._links: dict[str, Link] = {}  # the direct ones
         self._routes: dict[str, Link] = {}  # those that are up and in use
         self._detours = Detours(
-            self._links, lambda node_id, relay: Link(self, node_id, relay.address, relay.node_id)
+            hello.zone,
+            self._links,
+            lambda node_id, relay: Link(self, node_id, relay.address, relay.node_id),
         )
         self._request_ids = itertools.count(1)
         self._sweeper = asyncio.get_running_loop().create_task(self._sweep())
