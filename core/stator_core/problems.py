@@ -8,9 +8,11 @@ the same problems, so they never disagree about a part.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass, fields
 from enum import Enum
 from typing import Any
+
+from stator_core.exposition import Family, Reading, by
 
 
 class Cause(Enum):
@@ -48,3 +50,47 @@ def from_json(reported: Iterable[Mapping[str, Any]]) -> list[Problem]:
     return [
         Problem(known[each["cause"]], each["detail"]) for each in reported if each["cause"] in known
     ]
+
+
+@dataclass(frozen=True, slots=True)
+class PartProblem:
+    """A problem with the part of the pool that has it, as status, conditions and console show it.
+
+    `part` is `storage`, `gateway`, `cache` or `supervisor`. `pod` is the name of its machine, and
+    `node_id` is empty unless it is a storage node. `cause` is text, so that a cause of a later
+    release is shown too.
+    """
+
+    part: str
+    pod: str
+    zone: str
+    node_id: str
+    cause: str
+    detail: str
+
+    @classmethod
+    def from_json(cls, told: Mapping[str, Any]) -> PartProblem:
+        """Raises KeyError."""
+        return cls(*(str(told[each.name]) for each in fields(cls)))
+
+    def to_json(self) -> dict[str, str]:
+        return asdict(self)
+
+    @property
+    def where(self) -> str:
+        """Such as `storage pod music-a-0 in zone-1`."""
+        return f"{self.part} pod {self.pod}" + (f" in {self.zone}" if self.zone else "")
+
+    @property
+    def headline(self) -> str:
+        return f"{self.cause} at {self.where}"
+
+
+def family(problems: Iterable[Problem]) -> Family:
+    """The metric of one process, with a series for every cause."""
+    present = {each.cause for each in problems}
+    return family_of(by("cause", {each.value: int(each in present) for each in Cause}))
+
+
+def family_of(samples: Iterable[Reading]) -> Family:
+    return Family("stator_problem", "gauge", "1 while a process has this problem", samples)

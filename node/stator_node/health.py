@@ -26,7 +26,7 @@ from functools import partial
 from ipaddress import IPv6Address, ip_address
 from typing import Any
 
-from stator_core.problems import Cause
+from stator_core.problems import Cause, family
 from stator_node.listening import EVERY_ADDRESS, Listener
 from stator_node.problems import Problems
 from stator_node.telemetry.metrics import Collect, Metrics
@@ -81,7 +81,7 @@ class Health:
         assert self.phase not in (Phase.CATCHING_UP, Phase.SERVING)
         self.phase = Phase.CATCHING_UP
         self._hand_over, self._draining = hand_over, None
-        self.metrics.tell(figures)
+        self.metrics.tell(figures and (lambda: (family(self.problems), *figures())))
 
     def has_caught_up(self) -> None:
         """The pod lacks nothing any more; one that drains or ends by now goes on to do so."""

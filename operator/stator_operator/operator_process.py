@@ -129,6 +129,7 @@ class _Parts:
         further = (
             access.once,
             self.supervisors.follow,
+            self.supervisors.follow_problems,
             self._sample_load,
             self.triggers.remove_orphans,
             clusters.once,

@@ -139,7 +139,7 @@ def damage_items(folder: Path) -> None:
 
 
 def test_a_node_that_cannot_start_keeps_nobody_from_serving(zones: Zones, tmp_path: Path) -> None:
-    """Its database does not open; the log says what to do; done, the copies are whole again."""
+    """Its database does not open; the log says so; the pool replaces its folder."""
     folder = zones.node_folder("zone-2")
     with under_load(zones, tmp_path, seed=34) as load:
         zones.kill()
@@ -150,6 +150,5 @@ def test_a_node_that_cannot_start_keeps_nobody_from_serving(zones: Zones, tmp_pa
         load.wait_for_success(30)
         assert "zone-2 does not start: served without it" in zones.written
         assert "delete the folder to have it rebuilt from peers" in zones.written
-        with zones.held_down("zone-2"):
-            zones.lose_disk("zone-2")
+        wait_for(lambda: zones.node_id("zone-2") != lost or None, "another node", 90)
         zones.wait_until_without(lost)

@@ -11,6 +11,7 @@ from typing import Any
 import pytest
 import yaml
 
+from stator_core.problems import Cause
 from testbed.chart import CHART
 
 RULES = CHART / "monitoring" / "alerts.yaml"
@@ -31,6 +32,14 @@ REPLICATED = f'stator_operator_condition{{{POOL},type="FullyReplicated"}}'
 def condition_cases(kind, type_):
     series = f'stator_operator_condition{{kind="{kind}",namespace="a",name="b",type="{type_}"}}'
     return {series: "1x20 0x40"}, {series: "-1x57 0x2"}
+
+
+def problem_cases(cause):
+    def series(of):
+        return f'stator_problem{{namespace="a",pod="b",cause="{of.value}"}}'
+
+    others = {series(each): "1x60" for each in Cause if each is not cause}
+    return {series(cause): "0x57 1x2"}, {series(cause): "1x50 0x9", **others}
 
 
 def link_series(name, *pods):
@@ -120,6 +129,7 @@ CASES: dict[str, tuple[dict[str, str], dict[str, str]]] = {
         {'stator_operator_watch_is_behind{kind="Pod"}': "0x58 1x2"},
     ),
     "StatorPoolNotReady": ({READY: "1x20 0x40"}, {READY: "0x5 1x55"}),
+    **{f"Stator{each.value}": problem_cases(each) for each in Cause},
     "StatorReplicasLacking": ({REPLICATED: "0x60"}, {REPLICATED: "-1x60"}),
     "StatorSupervisorSilent": ({REPLICATED: "-1x60"}, {REPLICATED: "0x60"}),
     "StatorNoStandby": (

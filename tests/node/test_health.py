@@ -254,6 +254,10 @@ def test_metrics_are_told_once_there_are_any() -> None:
 
         assert status == 200
         assert page.splitlines()[-1] == "up 1.0"
+        assert 'stator_problem{cause="DiskFull"} 0.0' in page
+        health.problems.set(Cause.DISK_FULL, "3 MB are left")
+        _, page = await ask(port, "GET /metrics HTTP/1.1")
+        assert 'stator_problem{cause="DiskFull"} 1.0' in page
         health.ends()
         assert await get(port, "/metrics") == [200]
 

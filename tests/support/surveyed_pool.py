@@ -39,7 +39,7 @@ class SurveyedPool:
                 self.hold(table, partition(table, own, *ends, nodes=nodes))
         supervisor = SimpleNamespace(
             membership=SimpleNamespace(
-                states=lambda: dict.fromkeys(self.view.nodes, NodeState.ALIVE)
+                states=lambda: dict.fromkeys(self.view.nodes, NodeState.ALIVE), replaced=()
             ),
             served_names=lambda: self.names,
             awaited_nodes=list,

@@ -39,6 +39,60 @@ groups:
           summary: Storage pods of pool {{ $labels.namespace }}/{{ $labels.name }} do not serve.
           description: >-
             With one zone away everything is served; with two, no write is taken.
+      - alert: StatorClockWrong
+        expr: max by (namespace, pod) (stator_problem{cause="ClockWrong"}) == 1
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: The clock of pod {{ $labels.namespace }}/{{ $labels.pod }} is wrong.
+          description: It disagrees with most of the pool. A storage pod leads nothing meanwhile. Mend its machine's time service.
+      - alert: StatorDiskHanging
+        expr: max by (namespace, pod) (stator_problem{cause="DiskHanging"}) == 1
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: The disk of pod {{ $labels.namespace }}/{{ $labels.pod }} hangs.
+          description: Others lead its partitions, which have two good copies. Mend or replace its volume.
+      - alert: StatorDiskFull
+        expr: max by (namespace, pod) (stator_problem{cause="DiskFull"}) == 1
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: The disk of pod {{ $labels.namespace }}/{{ $labels.pod }} is full.
+          description: Writes that add data are refused. Make the volumes larger, or delete items or a table.
+      - alert: StatorFileDamaged
+        expr: max by (namespace, pod, ended_pod) (stator_problem{cause="FileDamaged"}) == 1
+        labels:
+          severity: warning
+        annotations:
+          summary: A file of pod {{ $labels.namespace }}/{{ or $labels.ended_pod $labels.pod }} is damaged.
+          description: The pool rebuilds the replica or replaces the volume when that is safe. `kubectl stator status` names the file.
+      - alert: StatorLinkCut
+        expr: max by (namespace, pod) (stator_problem{cause="LinkCut"}) == 1
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: Links of pod {{ $labels.namespace }}/{{ $labels.pod }} are cut.
+          description: It does not reach some pods that others reach. `kubectl stator status` names both ends.
+      - alert: StatorObjectStoreFailing
+        expr: max by (namespace, pod) (stator_problem{cause="ObjectStoreFailing"}) == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: The object store fails pod {{ $labels.namespace }}/{{ $labels.pod }}.
+          description: Items are served, but what is written now may not be restorable. `kubectl stator status` says whether the store refuses or is silent.
+      - alert: StatorSupervisorResigned
+        expr: max by (namespace, pod) (stator_problem{cause="SupervisorResigned"}) == 1
+        labels:
+          severity: warning
+        annotations:
+          summary: The supervisor pod {{ $labels.namespace }}/{{ $labels.pod }} has resigned.
+          description: It led in vain, and has left the lead to another. `kubectl stator status` says why.
       - alert: StatorReplicasLacking
         expr: >-
           max by (namespace, name)

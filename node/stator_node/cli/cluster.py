@@ -19,6 +19,7 @@ from typing import Any, NamedTuple, TextIO
 
 import orjson
 
+from stator_core.problems import PartProblem
 from stator_node.cli.backups.listing import full_listing
 from stator_node.cli.settings import ClusterSettings
 from stator_node.cli.usage.listing import hot_listing
@@ -182,9 +183,16 @@ ACTIONS = {
 def status_tables(status: Any, place: str = "ADDRESS") -> str:
     """Nodes, partitions, and why nothing more is done. `place`: what nodes' addresses are."""
     reasons = "".join(f"{reason}\n" for reason in status["reasons"])
-    parts = [f"Cluster {status['cluster_id']}\n", _nodes(status, place)]
+    parts = [f"Cluster {status['cluster_id']}\n", _problems(status), _nodes(status, place)]
     parts += [partition_tables(status), _system(status), reasons]
     return "\n".join(part for part in parts if part)
+
+
+def _problems(status: Any) -> str:
+    """Empty without any. The supervisor of a release tells none."""
+    problems = [PartProblem.from_json(each) for each in status.get("problems", ())]
+    lines = "".join(f"  {each.headline}: {each.detail}\n" for each in problems)
+    return lines and f"NOT HEALTHY\n{lines}"
 
 
 def _nodes(status: Any, place: str) -> str:
@@ -198,6 +206,9 @@ def _nodes(status: Any, place: str) -> str:
             replicas += " (+ the control store)"
         if state in ("SUSPECT", "DEAD") and node["silent_seconds"] is not None:
             state += f" {node['silent_seconds']:.0f} s"
+        for each in status.get("problems", ()):
+            if each["node_id"] == node["node_id"]:
+                state += f", {each['cause']}"
         nodes.append(
             (
                 node["zone"],

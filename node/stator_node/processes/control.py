@@ -11,6 +11,7 @@ from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.cluster.partition_call import PartitionCalls
 from stator_node.engine.cluster.view import ClusterView
 from stator_node.engine.operations.streams import StreamOperation
+from stator_node.engine.supervisor.pool_problems import of_ended_nodes
 from stator_node.engine.supervisor.requests import SupervisorRequests
 from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.engine.supervisor.table_work import ClusterTableWork
@@ -94,6 +95,7 @@ def cluster_control(
     account = role.requests.get(OperationCode.ACCOUNT) if is_pod else None
     requests = SupervisorRequests(hello.cluster_id, view, supervisor, clock, operations, account)
     server: FrameServer = FrameServer(hello, requests, tls=for_listening(settings.tls))
+    role.add_metrics(lambda: of_ended_nodes(view, supervisor.membership.replaced))
     role.run(supervisor.run)
     role.at_stop(supervisor.stop)
     role.at_stop(server.stop)

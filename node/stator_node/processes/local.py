@@ -29,7 +29,7 @@ from stator_node.engine.transactions import memo_sweep
 from stator_node.engine.usage.meters import Meters
 from stator_node.interfaces import DiskStore, Executor, StorageFailed
 from stator_node.movable_clock import MovableClock
-from stator_node.processes import process
+from stator_node.processes import damaged_files, process
 from stator_node.processes.control import control_role
 from stator_node.processes.features import Features
 from stator_node.processes.serving import serve_locally
@@ -66,6 +66,9 @@ async def _serve(settings: LocalSettings) -> int:
             control, data = local_control(settings, features, store)
         except (Damaged, ValueError, StorageFailed) as error:
             raise CannotStart(f"the catalog of tables cannot be read: {error}{verify}") from error
+        below.failures.on_damage = damaged_files.DamageWatch(
+            control.problems, folder.path, damaged_files.OF_ONE_PROCESS, is_mended=lambda: False
+        ).met
         router = partial(_router, control, data)
         await serve_locally(settings, features, control, router, asyncio.Event())
         await _flush(data.commit, store)

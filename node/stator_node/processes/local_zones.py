@@ -19,7 +19,7 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
-from stator_core.engine.placement.types import Configuration
+from stator_core.engine.placement.types import Configuration, NodeState
 from stator_core.model.formats.item_format import Damaged
 from stator_core.model.formats.log_format import LogDamaged
 from stator_node.clock import SystemClock
@@ -34,24 +34,27 @@ from stator_node.engine.storage import node_identity
 from stator_node.engine.storage.control_store import ControlStore
 from stator_node.engine.storage.folder import DataFolder, FolderRefused, make_private
 from stator_node.engine.storage.pool_key import PoolKey, PoolKeyRefused
+from stator_node.engine.supervisor import status
 from stator_node.engine.supervisor.election import Election, Surroundings
 from stator_node.engine.supervisor.membership import Membership
 from stator_node.engine.supervisor.old_record import RecordRefused
+from stator_node.engine.supervisor.pool_problems import pool_problems
 from stator_node.engine.system.epochs import SupervisorLinks
 from stator_node.engine.system.leadership import Leadership
 from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import Address
 from stator_node.engine.transport.server import FrameServer
 from stator_node.engine.transport.tls_files import TlsFiles, TlsRefused, for_connecting
-from stator_node.interfaces import DiskStore, StorageFailed
+from stator_node.interfaces import DiskStore, StorageDamaged, StorageFailed
 from stator_node.movable_clock import MovableClock
-from stator_node.processes import cluster_file, process
+from stator_node.processes import cluster_file, damaged_files, process
 from stator_node.processes.cluster_file import ClusterFile, ClusterFileRefused, Place
 from stator_node.processes.control import cluster_control
 from stator_node.processes.features import Features
 from stator_node.processes.node_flags import node_flags
 from stator_node.processes.node_processes import HOST, NodeProcesses, folder_of
 from stator_node.processes.serving import serve_locally
+from stator_node.roles.control import ClusterData
 from stator_node.roles.role import CannotStart
 from stator_node.roles.settings import LocalSettings
 
@@ -82,6 +85,9 @@ async def _serve(settings: LocalSettings) -> int:
     try:
         encryption, settings = features.encryption.open_local(folder, settings)
         store = encryption.over(ControlStore(folder.database_path, forgetful=encryption.forgetful))
+    except StorageDamaged as error:
+        folder.close()
+        raise CannotStart(damaged_files.of_control_store(error, folder)) from error
     except (FolderRefused, StorageFailed) as error:
         folder.close()
         raise CannotStart(str(error)) from error
@@ -89,8 +95,8 @@ async def _serve(settings: LocalSettings) -> int:
         return await _serve_cluster(settings, store, folder, clock, features)
     except (TlsRefused, PoolKeyRefused, RecordRefused) as error:
         raise CannotStart(str(error)) from error
-    except (Damaged, LogDamaged, ValueError) as error:
-        raise CannotStart(f"the control store cannot be read: {error}") from error
+    except (Damaged, LogDamaged, StorageDamaged, ValueError) as error:
+        raise CannotStart(damaged_files.of_control_store(error, folder)) from error
     finally:
         store.close()
         folder.close()
@@ -225,6 +231,7 @@ async def _serve_cluster(
         tls=tls,
         options=node_flags(settings),
     )
+    processes.on_note = view.notes.take
     stopped, code = asyncio.Event(), 0
     process.stop_on_signals(stopped)
     around = Surroundings(CONFIGURATION.dead_node_seconds, True, before_move=folder.mark_copy)
@@ -232,7 +239,8 @@ async def _serve_cluster(
     try:
         election = Election(store, calls, PoolKey(settings.pool_key), around)
         if leadership := await process.unless(stopped, _start(processes, view, election, clock)):
-            code = await _serve_clients(settings, leadership, view, record, lost, features, stopped)
+            parts = leadership, view, record, lost, processes, features
+            code = await _serve_clients(settings, *parts, stopped)
     finally:
         await processes.stop()
         links.close()
@@ -246,6 +254,7 @@ async def _serve_clients(
     view: ClusterView,
     record: ClusterFileWriter,
     lost: LostNodes,
+    processes: NodeProcesses,
     features: Features,
     stopped: asyncio.Event,
 ) -> int:
@@ -257,6 +266,7 @@ async def _serve_clients(
         placement = replace(placement, split_read_units=rate, split_rest_seconds=rest)
     control = cluster_control(settings, features, leadership, view, placement, clock)
     role, partition_calls = control.role, control.data.partition_calls
+    processes.may_replace = partial(is_dispensable, control.data)
     role.run(partial(lost.give_up, control.data.supervisor.membership))
     role.run(partial(_stop_if_replaced, leadership, stopped))
     role.at_start(partial(record.serve, control.server))
@@ -273,6 +283,30 @@ async def _serve_clients(
         return 1 if leadership.ended.is_set() else 0
     finally:
         await leadership.stop()
+
+
+def is_dispensable(data: ClusterData, node_id: str) -> bool:
+    """Whether every partition has a leader and a majority of good copies without this node.
+
+    The node must have been silent for a while, so that another which ended with it is missed too.
+    """
+    from stator_node.features.operator_api.pool_facts import pool_facts
+
+    view, membership, clock = data.view, data.supervisor.membership, data.view.links.clock
+    states = membership.states()
+    facts = pool_facts(
+        view.links.hello.cluster_id,
+        status.nodes_of(view, states, clock.monotonic()),
+        status.partitions_of(view, clock.now()) + status.system_of(view, clock.now()),
+        data.supervisor.served_names(),
+        [],
+        pool_problems(view, membership.replaced),
+    )
+    return (
+        states.get(node_id) is NodeState.DEAD
+        and not facts["partitions"]["leaderless"]
+        and not any(each["needed"] for each in facts["nodes"] if each["node_id"] == node_id)
+    )
 
 
 async def _stop_if_replaced(leadership: Leadership, stopped: asyncio.Event) -> None:

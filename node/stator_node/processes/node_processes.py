@@ -3,7 +3,8 @@
 In: a folder and a number of zones, from `local_zones.py`. Each zone has one `stator node` process
 with a folder of its own; one that ends is started again in the same folder. Out: who they are and
 where they listen, told to the cluster's view. Processes end with this one: they hold the other end
-of a pipe. Invariant: a process is only ever ended by its own id.
+of a pipe. The folder of one that ends for a damaged file is set aside when that is safe, and it
+starts as a new node. Invariants: a process is only ever ended by its own id; no folder is deleted.
 """
 
 from __future__ import annotations
@@ -18,8 +19,11 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
+from stator_core.problems import Cause, Problem
+from stator_node.engine.cluster.problem_notes import Note, of_ended_node
 from stator_node.engine.transport.links import Address
 from stator_node.engine.transport.tls_files import TlsFiles
+from stator_node.processes import damaged_files
 from stator_node.processes.cluster_file import Place
 
 logger = logging.getLogger(__name__)
@@ -30,6 +34,8 @@ START_SECONDS = 10.0  # for the last of them, once most have started
 RESTART_SECONDS_MIN = 0.2
 RESTART_SECONDS_MAX = 5.0
 STOP_SECONDS = 10.0
+REPLACE_LOOKS = 20  # A node counts as dead after five seconds, so this is twice as long.
+REPLACE_LOOK_SECONDS = 0.5
 
 
 def folder_of(folder: Path, number: int) -> Path:
@@ -69,6 +75,8 @@ class NodeProcesses:
         has not ended `stop_seconds` after it was asked to is killed. `options` are further words of
         their command lines.
         """
+        self.on_note: Callable[[Note], None] = lambda _: None  # why a process has ended
+        self.may_replace: Callable[[str], bool] = lambda _: False  # by node id
         self._cluster_id = cluster_id
         self._joined = joined
         self._lost = lost
@@ -139,10 +147,12 @@ class NodeProcesses:
                 stdout=asyncio.subprocess.PIPE,
             )
             assert process.stdout is not None
-            started = False
+            started, damage = False, ""
             while line := await process.stdout.readline():
-                found = READY.match(line.decode("utf-8", "replace"))
-                if found is not None:
+                text = line.decode("utf-8", "replace").strip()
+                if text.startswith(damaged_files.PREFIX):
+                    damage = text.removeprefix(damaged_files.PREFIX)
+                elif (found := READY.match(text)) is not None:
                     started = True
                     self._is_ready(each, found)
                     pause = RESTART_SECONDS_MIN
@@ -154,11 +164,38 @@ class NodeProcesses:
             logger.warning("the process of %s ended (%s), it is started again", each.zone, code)
             if not started:
                 each.port = 0  # Somebody else may have it by now.
+            if damage:
+                await self._replace_if_safe(each, Problem(Cause.FILE_DAMAGED, damage))
             await asyncio.sleep(pause)
             pause = min(pause * 2, RESTART_SECONDS_MAX)
 
+    async def _replace_if_safe(self, each: NodeProcess, problem: Problem) -> None:
+        """The folder is renamed in one step: half of one would be a node that forgot its votes."""
+        if (node_id := each.node_id) is None:
+            return
+        self.on_note(of_ended_node(node_id, each.zone, problem))
+        for _ in range(REPLACE_LOOKS):
+            await asyncio.sleep(REPLACE_LOOK_SECONDS)
+            if self._stopping or self.may_replace(node_id):
+                break
+        if self._stopping or not self.may_replace(node_id):
+            return
+        if damaged_files.node_id_in(each.folder) != node_id:
+            return  # Somebody has replaced it meanwhile, or it is not the node that was judged.
+        aside = each.folder.with_name(f"damaged-{each.folder.name}-{node_id[:8]}")
+        try:
+            each.folder.rename(aside)
+        except OSError as error:
+            logger.error("the damaged folder of %s cannot be set aside: %s", each.zone, error)
+        else:
+            logger.warning(
+                "%s is rebuilt from its peers; delete %s when that is done", each.zone, aside
+            )
+
     def _is_ready(self, each: NodeProcess, found: re.Match[str]) -> None:
         node_id, host, port = found[1], found[2], int(found[3])
+        if each.node_id is not None:
+            self.on_note(of_ended_node(each.node_id, each.zone, None))
         if each.node_id is not None and each.node_id != node_id:
             self._lost(each.node_id)  # Its folder was emptied: it is another node now.
         each.node_id, each.port = node_id, port

@@ -9,15 +9,15 @@ supervisor. Prints one line when it serves: `Stator node ID is ready on HOST:POR
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import logging
 import random
-from collections.abc import Coroutine
+from collections.abc import Callable, Coroutine
 from functools import partial
 from pathlib import Path
 from typing import Any
 
-from stator_core.model.formats.log_format import LogDamaged
-from stator_core.problems import Cause
+from stator_core.problems import Cause, Problem
 from stator_core.raft.settings import Settings
 from stator_node.clock import SystemClock
 from stator_node.engine.cluster import metrics
@@ -40,10 +40,10 @@ from stator_node.engine.transport.links import Address
 from stator_node.engine.transport.seeds import Seeds
 from stator_node.engine.transport.tls_files import TlsRefused, for_connecting
 from stator_node.health import Health
-from stator_node.interfaces import Clock, StorageDamaged, StorageFailed
+from stator_node.interfaces import Clock, StorageFailed
 from stator_node.movable_clock import MovableClock
 from stator_node.printing import announce, host_and_port
-from stator_node.processes import process
+from stator_node.processes import damaged_files, process
 from stator_node.processes.features import Features
 from stator_node.processes.tracing import Tracing
 from stator_node.roles.role import CannotStart
@@ -59,7 +59,14 @@ UNREADY_WITH = frozenset((Cause.CLOCK_WRONG, Cause.DISK_HANGING))
 
 def run(settings: NodeSettings) -> int:
     """Serve until told to stop. Returns the exit code."""
-    return process.run(_serve(settings))
+    damages: list[Problem] = []
+    code = process.run(_serve(settings, damages.append))
+    for problem in damages:
+        # In a new loop, so that no part of a node that has half started runs meanwhile.
+        logging.disable(logging.ERROR)  # The line that names the file stays the last.
+        with contextlib.suppress(TlsRefused):
+            asyncio.run(damaged_files.tell_peers(settings, problem))
+    return code
 
 
 def storage_role(
@@ -76,7 +83,7 @@ def storage_role(
     return role
 
 
-async def _serve(settings: NodeSettings) -> int:
+async def _serve(settings: NodeSettings, on_damage: Callable[[Problem], None]) -> int:
     health, health_server = await process.open_health(settings.health_port, settings.telemetry)
     stopped, fence = asyncio.Event(), Fence(settings.fence_file)
     process.stop_on_signals(stopped)
@@ -88,6 +95,15 @@ async def _serve(settings: NodeSettings) -> int:
             logger.warning("this pod is fenced: it serves nothing until the fence is down")
             await _first(fence.goes_down(), stopped.wait())
         return 0 if stopped.is_set() else await _serve_folder(settings, health, stopped, fence)
+    except Exception as error:
+        if (damage := damaged_files.damage_in(error)) is None:
+            raise
+        # What a pod has promised is lost with the file, so it must not go on under its name.
+        problem = damaged_files.explained(damage, settings.folder, damaged_files.OF_ENDED_NODE)
+        if settings.with_parent:
+            announce(damaged_files.PREFIX + problem.detail)
+        on_damage(problem)
+        raise CannotStart(damaged_files.PREFIX + problem.detail) from error
     finally:
         await health_server.stop()
 
@@ -109,13 +125,12 @@ async def _serve_folder(
         features = Features(settings)
         encryption = features.encryption.open(folder, settings)
         path, forgetful = folder.database_path, encryption.forgetful
-        queued = QueuedStore(
-            RocksItemStore(path, buffered_log=True, forgetful=forgetful, budget=budget)
-        )
+        rocks = RocksItemStore(path, buffered_log=True, forgetful=forgetful, budget=budget)
+        queued = QueuedStore(rocks)
         store = encryption.over(queued)
     except (FolderRefused, StorageFailed, TlsRefused) as error:
         folder.close()
-        raise CannotStart(_with_way_out(error)) from error
+        raise CannotStart(str(error)) from error
     try:
         objects = open_store(settings.store)
         node = build(
@@ -130,12 +145,15 @@ async def _serve_folder(
             enforce_capacity=settings.enforce_capacity,
         )
         node.requests.reported[RESOURCES] = ResourceUse(folder.path, clock).report
+        rocks.failures.on_damage = _damage_watch(node, folder.path).met
         role = storage_role(features, node, objects, settings.regions, folder.path)
         node.background.append(asyncio.create_task(_sync_leftovers(queued, node)))
         await _serve_until(settings, role, health, stopped, fence)
+        if damage := damaged_files.damage_in(node.failure):
+            raise damage
         return 1 if node.failed else 0
-    except (TlsRefused, LogDamaged) as error:
-        raise CannotStart(_with_way_out(error)) from error
+    except TlsRefused as error:
+        raise CannotStart(str(error)) from error
     except StorageFailed as error:
         raise CannotStart(f"the disk refuses: {error}") from error
     except OSError as error:
@@ -146,14 +164,12 @@ async def _serve_folder(
         folder.close()
 
 
-def _with_way_out(error: Exception) -> str:
-    """The text of an error, and what to do about damage: what a pod promised is lost with it.
+def _damage_watch(node: Node, folder: Path) -> damaged_files.DamageWatch:
+    def is_mended() -> bool:
+        return not any(each.rebuilding for each in node.host.partitions.values())
 
-    So it must not go on under its name; with an empty folder it is another pod.
-    """
-    if isinstance(error, LogDamaged | StorageDamaged):
-        return f"{error}; delete the folder to have it rebuilt from peers"
-    return str(error)
+    advice = damaged_files.OF_RUNNING_NODE
+    return damaged_files.DamageWatch(node.host.problems, folder, advice, is_mended)
 
 
 async def _refuse_a_twin(settings: NodeSettings, identity: NodeIdentity) -> None:

@@ -38,7 +38,7 @@ from stator_node.health import Health
 from stator_node.interfaces import DiskStore, StorageFailed
 from stator_node.memory import MemoryItemStore
 from stator_node.printing import announce, host_and_port
-from stator_node.processes import cluster_file, process
+from stator_node.processes import cluster_file, damaged_files, process
 from stator_node.processes.cluster_file import ClusterFile, Place
 from stator_node.processes.control import cluster_control
 from stator_node.processes.features import Features
@@ -72,7 +72,7 @@ async def _serve(settings: SupervisorSettings) -> int:
         finally:
             store.close()
     except (Damaged, LogDamaged, StorageFailed, ValueError) as error:
-        raise CannotStart(f"the control store cannot be read: {error}") from error
+        raise CannotStart(damaged_files.of_control_store(error, folder)) from error
     except (FolderRefused, TlsRefused, PoolKeyRefused, RecordRefused) as error:
         raise CannotStart(str(error)) from error
     finally:

@@ -26,6 +26,5 @@ class StorageRole(Role):
         super().__init__(node.host.problems)
         self.node = node
         self.objects = objects
-        self.archive = objects.archive if objects else None
         self.folder = folder
         self.regions = regions

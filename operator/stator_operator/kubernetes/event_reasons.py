@@ -13,6 +13,8 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import Any, Final, Literal
 
+from stator_core.problems import Cause
+
 EventType = Literal["Normal", "Warning"]
 
 EVENTS: Final[dict[str, EventType]] = {
@@ -51,7 +53,9 @@ EVENTS: Final[dict[str, EventType]] = {
     "ReplicasLacking": "Warning",
     "NoLeader": "Warning",
     "NoStandby": "Warning",
+    **{each.value: "Warning" for each in Cause},
     # It goes on.
+    "NoProblems": "Normal",
     "Accepted": "Normal",
     "AllPodsServe": "Normal",
     "AllReplicas": "Normal",
@@ -170,6 +174,7 @@ EVENTS: Final[dict[str, EventType]] = {
 }
 # At the beginning nothing serves yet: that is expected.
 _NO_NEWS_AT_FIRST: Final = frozenset({"Ready", "FullyReplicated", "StandbyReady"})
+_WELL: Final = frozenset({"Accepted", "NoProblems"})
 
 
 @dataclass(frozen=True, slots=True)
@@ -189,10 +194,14 @@ def changes(
     known = {each["type"]: each for each in before}
     for each in after:
         old = known.get(each["type"])
-        if old is None and (each["type"] in _NO_NEWS_AT_FIRST or each["reason"] == "Accepted"):
+        if old is None and (each["type"] in _NO_NEWS_AT_FIRST or each["reason"] in _WELL):
             continue
-        if old is not None and old["reason"] == each["reason"]:
+        # A further problem is news, though the first one still gives the reason.
+        compared = ("reason", "message") if each["type"] == "Healthy" else ("reason",)
+        if old is not None and all(old[name] == each[name] for name in compared):
             continue
         if each["reason"] in EVENTS:
             since = "" if old is None else old["lastTransitionTime"] + old["reason"]
+            if old is not None and old["reason"] == each["reason"]:
+                since += old["message"]
             yield Announcement(EVENTS[each["reason"]], each["reason"], each["message"], since)

@@ -1,4 +1,4 @@
-"""Finds the supervisor that leads a pool, and notices when another takes over.
+"""Finds the supervisor that leads a pool, and notices when another takes over or problems change.
 
 In: the addresses of a pool's supervisor pods, from `observe.py`. Out: the leader's. Only a leader
 listens, so the last one that was found counts until another answers; of two that answer, the one
@@ -27,6 +27,8 @@ logger = logging.getLogger(__name__)
 LOOK_SECONDS = 0.5
 PROBE_SECONDS_MAX = 2.0
 SECOND_ANSWER_SECONDS_MAX = 0.5  # after the first answer
+PROBLEMS_SECONDS = 3.0
+RELEASE_SECONDS = 60.0  # until a supervisor that tells no problems is asked again
 UNKNOWN_EPOCH = -1
 
 Answer = tuple[int, str]  # epoch, host
@@ -45,10 +47,14 @@ class _Known:
     leader: str | None = None
     epoch: int = UNKNOWN_EPOCH
     changed: asyncio.Event = field(default_factory=asyncio.Event)
+    problems: frozenset[tuple[str, str]] = frozenset()  # pod and cause
 
 
 class Leaders:
-    """Asks supervisors through `client`. `on_change` is told the pool that has another leader."""
+    """Asks supervisors through `client`.
+
+    `on_change` is told the pool that has another leader, or other problems.
+    """
 
     def __init__(
         self, client: Supervisors, on_change: Callable[[str, str], None] = lambda *_: None
@@ -80,6 +86,23 @@ class Leaders:
                 answer = max(answer, await self._probe(leader) or answer)
             self._note((namespace, name), answer)
         return LOOK_SECONDS
+
+    async def follow_problems(self, namespace: str, name: str) -> float:
+        """Look whether a problem has begun or ended, which no object of Kubernetes shows."""
+        known = self._pools.get((namespace, name), _Known())
+        if (leader := known.addresses.get(known.leader or "")) is None:
+            return PROBLEMS_SECONDS
+        try:
+            told = await self.ask(leader, "GET", "/v1/problems", seconds=PROBE_SECONDS_MAX)
+        except SupervisorAway:
+            return PROBLEMS_SECONDS
+        except SupervisorRefused:
+            return RELEASE_SECONDS
+        problems = frozenset((each["pod"], each["cause"]) for each in told["problems"])
+        if problems != known.problems:
+            known.problems = problems
+            self._on_change(namespace, name)
+        return PROBLEMS_SECONDS
 
     def leads(self, address: SupervisorAddress) -> bool:
         """Whether no other has been found since this one."""

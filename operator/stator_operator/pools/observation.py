@@ -10,6 +10,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from enum import StrEnum
 
+from stator_core.problems import Cause, PartProblem
 from stator_operator.objects.stateful_set import DATA
 
 
@@ -48,6 +49,12 @@ class ObservedPod:
     is_fenced: bool = False  # stator.dev/fenced
     is_started: bool = False
     obstacle: str = ""
+
+    @property
+    def damage(self) -> str:
+        """What its process said when it ended for a damaged file; empty if it did not."""
+        cause, _, detail = self.refusal.partition(": ")
+        return detail if cause == Cause.FILE_DAMAGED.value else ""
 
     @property
     def serves(self) -> bool:
@@ -194,6 +201,8 @@ class ObservedPool:
     `nodes`: those that the supervisor knows; None: it did not answer.
     `gateways`: how many serve; `linked_gateways`: how many have found the supervisor, if it says.
     `gateway_replicas`: how many their Deployment is to have. `moving`: partitions being copied.
+    `leaderless`: partitions without a leader, or of which nobody tells; None: nobody knows.
+    `problems`: those of all its processes; None: no supervisor answers, or that of a release.
     """
 
     sets: tuple[ObservedSet, ...] = ()
@@ -212,6 +221,8 @@ class ObservedPool:
     autoscaler: ObservedAutoscaler | None = None
     moving: int = 0
     policies: tuple[ObservedPolicy, ...] = ()
+    leaderless: int | None = None
+    problems: tuple[PartProblem, ...] | None = None
 
     @property
     def hears_any_node(self) -> bool:

@@ -13,6 +13,7 @@ from dataclasses import replace
 from datetime import datetime
 from typing import Any
 
+from stator_core.problems import PartProblem
 from stator_operator import naming
 from stator_operator.kubernetes.kinds import Object
 from stator_operator.objects.gateway_autoscaler import AUTOSCALER
@@ -97,7 +98,13 @@ def observed_pool(
         autoscaler=_autoscaler(pool, of_gateways.get(AUTOSCALER)),
         moving=0 if own_facts is None else own_facts.get("moving", 0),
         policies=tuple(_policies(pool, workloads)),
+        leaderless=None if own_facts is None else own_facts["partitions"].get("leaderless"),
+        problems=_problems(own_facts or {}),
     )
+
+
+def _problems(facts: dict[str, Any]) -> tuple[PartProblem, ...] | None:
+    return tuple(map(PartProblem.from_json, facts["problems"])) if "problems" in facts else None
 
 
 def _policies(pool: Pool, objects: Iterable[Object]) -> Iterator[ObservedPolicy]:

@@ -21,6 +21,7 @@ from stator_operator.objects.gateway_autoscaler import AUTOSCALER
 from stator_operator.pools.actions import Apply, Draft, Plan, Reason, Waiting
 from stator_operator.pools.apply import Writer, role_lacks_rule
 from stator_operator.pools.auto_scaling import Memory, Scaled, scale
+from stator_operator.pools.health import HEALTHY
 from stator_operator.pools.observation import ObservedPool
 from stator_operator.pools.observe import Observer, PoolObservation
 from stator_operator.pools.ownership import separate
@@ -219,4 +220,5 @@ def _is_under_way(done: Plan, status: dict[str, object]) -> bool:
         return True
     conditions = status["conditions"]
     assert isinstance(conditions, list)
-    return any(each["type"] in AWAITED and each["status"] != "True" for each in conditions)
+    awaited = (*AWAITED, HEALTHY)
+    return any(each["type"] in awaited and each["status"] != "True" for each in conditions)

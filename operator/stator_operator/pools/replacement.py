@@ -1,10 +1,11 @@
-"""Plans the replacement of a pod's volume: when its machine or volume is lost, or on request.
+"""Plans the replacement of a pod's volume: when it is lost or damaged, or on request.
 
 In: a `Pool` and what is there. Out: actions into the plan of `plan.py`. The new volume is
 empty, so the pod becomes another node; the old one is given up as soon as the new one answers, and
 the supervisor has the replicas copied. Begun after `replaceAfterSeconds`, or at once for a pod with
-the annotation `stator.dev/replace` and for one whose claim somebody deletes. A claim that is being
-deleted says by itself that its pod must go: no other record is needed. What is leaving anyhow
+the annotation `stator.dev/replace`, for one whose claim somebody deletes, and for one that has
+ended because a file is damaged. A claim that is being deleted
+says by itself that its pod must go: no other record is needed. What is leaving anyhow
 (`scale_in.py`) gets no other volume.
 
 Invariants: one at a time, and unless a person asks, only while all other pods serve; no volume is
@@ -74,7 +75,7 @@ def _is_wanted(claim: ObservedClaim, pool: Pool, observed: ObservedPool) -> bool
         return False  # It leaves; what it holds has its place elsewhere.
     if claim.is_ending:
         return True
-    if pod.is_to_be_replaced:
+    if pod.is_to_be_replaced or pod.damage:
         return True
     scaling = pool.auto_scaling
     if scaling is not None and pod.ordinal >= scaling.pods_min and observed.is_unused(pod.name):
@@ -91,6 +92,8 @@ def _obstacle(pool: Pool, claim: ObservedClaim, observed: ObservedPool) -> str |
         away = None  # It has gone already, and a person knows what else is away.
     elif pod is not None and pod.lost_seconds is not None:
         away = absence(pool, observed, claim.pod_name)  # A zone that is away may come back.
+    elif pod is not None and pod.damage and not (pod.is_to_be_replaced or claim.is_ending):
+        away = absence(pool, observed, claim.pod_name) or _unseen(observed)
     else:
         away = volume_that_goes(observed, claim.pod_name)
     if away is not None:
@@ -102,6 +105,13 @@ def _obstacle(pool: Pool, claim: ObservedClaim, observed: ObservedPool) -> str |
     if needed:
         return f"{needed} partitions would have no majority of good copies without it"
     return None
+
+
+def _unseen(observed: ObservedPool) -> str | None:
+    """A partition that no running node tells of may have its only copy on the damaged volume."""
+    if observed.leaderless is None:
+        return "the supervisor does not answer"
+    return f"{observed.leaderless} partitions have no leader" if observed.leaderless else None
 
 
 def _replace(claim: ObservedClaim, observed: ObservedPool, draft: Draft) -> None:

@@ -27,6 +27,7 @@ from stator_operator.pools.actions import (
 from stator_operator.pools.auto_scaling import Scaled
 from stator_operator.pools.encryption import encryption_conditions
 from stator_operator.pools.gateways import gateway_conditions
+from stator_operator.pools.health import health_conditions
 from stator_operator.pools.observation import (
     Departure,
     ObservedArchive,
@@ -64,6 +65,7 @@ def pool_status(
         *encryption_conditions(pool, observed),
         *(() if scaled is None else (scaled.condition,)),
         *gateway_conditions(pool, observed),
+        *health_conditions(pool, observed, before),
     )
     zones = [_zone(pool, observed, zone) for zone in pool.zones]
     selector = naming.selector(pool.name, naming.STORAGE)
@@ -218,7 +220,8 @@ def _ready(pool: Pool, observed: ObservedPool, before: Object) -> Condition:
         if serving < (needed := _pods_needed(pool, observed, zone)):
             text = f"zone {zone}: {serving} of {needed} pods serve"
             pods = [each for each in observed.pods if each.zone == zone]
-            return Condition("Ready", False, "PodsNotReady", text + _why_not_started(pods))
+            why = _why_not_started(pods) or _problem_of(pods, observed)
+            return Condition("Ready", False, "PodsNotReady", text + why)
     was_ready = any(
         (each["type"], each["status"]) == ("Ready", "True") for each in before.get("conditions", ())
     )
@@ -237,6 +240,13 @@ def _why_not_started(pods: Iterable[ObservedPod]) -> str:
         if why := pod.refusal or pod.obstacle:
             return f"; pod {pod.name} does not start: {why}"
     return ""
+
+
+def _problem_of(pods: Iterable[ObservedPod], observed: ObservedPool) -> str:
+    """A clause to append to a message, about the first pod that runs and is not ready."""
+    unready = {each.name for each in pods if not each.is_ready}
+    found = (f"; {each.headline}" for each in observed.problems or () if each.pod in unready)
+    return next(found, "")
 
 
 def _pods_needed(pool: Pool, observed: ObservedPool, zone: str) -> int:

@@ -34,9 +34,14 @@ def plan_supervisors(pool: Pool, observed: ObservedPool, draft: Draft) -> bool:
         return not pool.is_suspended and _plan_replacement(pool, observed, draft)
     draft.do(Apply(supervisor_deployment(pool)))
     _plan_removal(pool, observed, draft)
-    asked = [each for each in found.pods if each.is_to_be_replaced and not each.is_ending]
+    asked = [each for each in found.pods if _needs_new_folder(each) and not each.is_ending]
     draft.do(*(RestartPod(each.name, each.uid) for each in asked[:1]))
     return False
+
+
+def _needs_new_folder(pod: ObservedPod) -> bool:
+    """A new pod has an empty folder, and loads its copy of the records from the storage pods."""
+    return pod.is_to_be_replaced or (bool(pod.damage) and not pod.is_in_maintenance)
 
 
 def _plan_removal(pool: Pool, observed: ObservedPool, draft: Draft) -> None:

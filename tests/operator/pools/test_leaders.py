@@ -140,3 +140,24 @@ def test_a_leader_whose_pod_has_gone_is_looked_for_among_the_rest():
         assert await pods.leaders.find(POOL, [B, C]) == C
 
     virtual_hosts.run(scene())
+
+
+def test_a_pool_is_looked_at_when_a_problem_begins_or_ends():
+    class Supervisor:
+        problems = ()
+
+        async def ask(self, *_, seconds):
+            return {"problems": self.problems}
+
+    async def story():
+        supervisor, woken, counts = Supervisor(), [], []
+        leaders = Leaders(supervisor, lambda *pool: woken.append(pool))
+        await leaders.find(POOL, [A])
+        woken.clear()
+        for details in ((), ("3 MB",), ("2 MB",), ()):
+            supervisor.problems = [{"pod": "a", "cause": "DiskFull", "detail": d} for d in details]
+            await leaders.follow_problems(*POOL)
+            counts.append(len(woken))
+        assert counts == [0, 1, 1, 2]
+
+    virtual_hosts.run(story())

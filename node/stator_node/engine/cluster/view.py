@@ -32,6 +32,7 @@ from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Table
 from stator_core.problems import Problem
 from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster.problem_notes import NOTE, ProblemNotes, of_running
 from stator_node.engine.cluster.reports import ReportedReplica, parse_replica, replicas_in
 from stator_node.engine.transport.frame_format import Hello, Status
 from stator_node.engine.transport.links import Address, Answer, Links
@@ -106,6 +107,8 @@ class ClusterView:
         """
         self.links = links
         self.problems = problems or Problems()
+        self.notes = ProblemNotes(clock)  # why the nodes that this process started have ended
+        self._has_had_problems = False
         self.nodes: dict[str, NodeView] = {}
         self.tables: dict[str, Table] = {}
         self.with_policies: set[str] = set()  # the names of tables that have resource policies
@@ -386,9 +389,16 @@ class ClusterView:
         else:
             if reached := list(filter(self.links.is_up, node.report.get(UNREACHED, ()))):
                 more = {**more, "reached": reached}  # So it knows a cut link from a dead node.
-            asked = orjson.dumps({"book": node.book, **more})
+            asked = orjson.dumps({"book": node.book, **more, **self._note()})
             seconds = REPORT_SECONDS_MAX + more.get("hold", 0)
         return self.links.request(node.node_id, 0, OperationCode.REPORT, 0, asked, seconds)
+
+    def _note(self) -> dict[str, Any]:
+        """Tells the problems of this process, unless it is a node, whose reports have them."""
+        self._has_had_problems |= any(self.problems)
+        if not self._has_had_problems or self.links.hello.role == "node":
+            return {}
+        return {NOTE: of_running(self.links.hello, self.problems)}
 
     def _take_answer(self, node: NodeView, book: list[Any] | None, answer: Answer) -> None:
         # Two requests may be under way. A delta since an outdated version is incomplete.

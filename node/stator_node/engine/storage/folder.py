@@ -42,6 +42,10 @@ class FolderRefused(Exception):
     """The folder cannot be used as it is; the text says why and what to do."""
 
 
+class FolderDamaged(FolderRefused):
+    """One of the folder's small files is not as it was written."""
+
+
 class DataFolder:
     """A locked data folder. Use as a context manager, or call `close`."""
 
@@ -226,9 +230,9 @@ def without_checksum(path: Path) -> dict[str, Any]:
         content: dict[str, Any] = json.loads(path.read_text(encoding="ascii"))
         checksum = content.pop("crc32")
     except (ValueError, KeyError, TypeError, AttributeError) as error:
-        raise FolderRefused(f"{path} is damaged: {error}") from error
+        raise FolderDamaged(f"{path} is damaged: {error}") from error
     if zlib.crc32(json.dumps(content, sort_keys=True).encode("ascii")) != checksum:
-        raise FolderRefused(f"{path} is damaged: its checksum does not match")
+        raise FolderDamaged(f"{path} is damaged: its checksum does not match")
     return content
 
 
@@ -237,7 +241,7 @@ def _read_format(path: Path) -> str:
     try:
         version, folder_id = content["format"], content["folder_id"]
     except KeyError as error:
-        raise FolderRefused(f"{path} is damaged: {error}") from error
+        raise FolderDamaged(f"{path} is damaged: {error}") from error
     if version not in (FORMAT_VERSION, ENCRYPTED_VERSION, COPY_VERSION):
         raise FolderRefused(
             f"{path.parent} has format {version}; this version of Stator reads and writes format "

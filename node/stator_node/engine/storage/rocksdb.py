@@ -109,6 +109,21 @@ def family_options(cache: Cache, budget: MemoryBudget) -> Options:
     return options
 
 
+class ReadFailures:
+    """Turns what reads raise into StorageFailed. `on_damage` hears of damage, in any thread."""
+
+    def __init__(self) -> None:
+        self.on_damage: Callable[[StorageDamaged], None] = lambda _: None
+
+    def __call__(self, error: Exception) -> StorageFailed:
+        """RocksDB's text begins with the kind of failure."""
+        text = str(error)
+        if not text.startswith("Corruption"):
+            return StorageFailed(text)
+        self.on_damage(damage := StorageDamaged(text))
+        return damage
+
+
 class RocksCursor:
     """The `interfaces.Cursor` over a RocksDB iterator.
 
@@ -117,11 +132,19 @@ class RocksCursor:
     alive: `options` does, so it must live as long. Without, a walk ends wherever it happens to.
     """
 
-    __slots__ = ("_end", "_iterator", "_options", "_reverse", "_start")
+    __slots__ = ("_end", "_failure", "_iterator", "_options", "_reverse", "_start")
 
     def __init__(
-        self, iterator: RdictIter, options: ReadOptions, start: bytes, end: bytes, *, reverse: bool
+        self,
+        iterator: RdictIter,
+        options: ReadOptions,
+        start: bytes,
+        end: bytes,
+        failure: ReadFailures,
+        *,
+        reverse: bool,
     ) -> None:
+        self._failure = failure
         self._iterator = iterator
         self._options = options
         self._start = start
@@ -148,7 +171,7 @@ class RocksCursor:
             if len(found) < count:
                 iterator.status()
         except Exception as error:
-            raise _failure(error) from error
+            raise self._failure(error) from error
         return found
 
     def seek(self, key: bytes) -> None:
@@ -190,6 +213,7 @@ class RocksItemStore:
         Raises StorageFailed, with RocksDB's own text, or StorageDamaged, with the damaged log.
         """
         self.path = path
+        self.failures = ReadFailures()
         self._strict_log = strict_log
         self._create = create and not read_only
         self._read_only = read_only
@@ -251,13 +275,13 @@ class RocksItemStore:
             name: database.get_column_family_handle(of) for name, of in _COLUMN_OF.items()
         }
         self._families = {name: database.get_column_family(of) for name, of in _COLUMN_OF.items()}
-        self.get = _get_of(self._families["items"].get)
+        self.get = _get_of(self._families["items"].get, self.failures)
 
     def get_from(self, family: Family, key: bytes) -> bytes | None:
         """The value of a key of any family, or None. Raises StorageFailed."""
         if self._database is None:
             raise StorageFailed(CLOSED)
-        return _get_of(self._families[family].get)(key)
+        return _get_of(self._families[family].get, self.failures)(key)
 
     def cursor(
         self, family: Family, start: bytes, end: bytes, *, reverse: bool = False
@@ -274,8 +298,8 @@ class RocksItemStore:
             else:
                 iterator.seek(start)
         except Exception as error:
-            raise _failure(error) from error
-        return RocksCursor(iterator, options, start, end, reverse=reverse)
+            raise self.failures(error) from error
+        return RocksCursor(iterator, options, start, end, self.failures, reverse=reverse)
 
     def write(self, operations: Sequence[Operation], *, sync: bool) -> None:
         """Apply a batch atomically; durable on return if `sync`. Raises StorageFailed."""
@@ -414,22 +438,18 @@ def _write_options(*, no_slowdown: bool) -> dict[bool, WriteOptions]:
     return both
 
 
-def _get_of(get: Callable[[bytes], bytes | None]) -> Callable[[bytes], bytes | None]:
+def _get_of(
+    get: Callable[[bytes], bytes | None], failure: ReadFailures
+) -> Callable[[bytes], bytes | None]:
     """A point read that raises StorageFailed where rocksdict raises bare Exception."""
 
     def get_value(key: bytes) -> bytes | None:
         try:
             return get(key)
         except Exception as error:
-            raise _failure(error) from error
+            raise failure(error) from error
 
     return get_value
-
-
-def _failure(error: Exception) -> StorageFailed:
-    """What a read failed with: RocksDB's text begins with the kind of failure."""
-    text = str(error)
-    return StorageDamaged(text) if text.startswith("Corruption") else StorageFailed(text)
 
 
 def _get_of_nothing(_key: bytes) -> bytes | None:

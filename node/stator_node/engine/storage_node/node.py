@@ -85,6 +85,7 @@ class Node:
     peers: PeerHealth
     sources: Sources = field(default_factory=Sources)  # what it counts
     failed: bool = False
+    failure: StorageFailed | None = None  # what its disk refused with
 
     async def hand_over(self) -> None:
         """Lead nothing any more, and let gateways hear of it; nothing else changes.
@@ -148,7 +149,7 @@ def build(
     def disk_failed(error: StorageFailed) -> None:
         if node.failed:
             return
-        node.failed = True
+        node.failed, node.failure = True, error
         logger.critical("this pod ends, its disk refuses: %s", error)
         feeder.stop()
         host.resign_all()  # It leaves with the links' last bytes.

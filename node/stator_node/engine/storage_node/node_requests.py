@@ -21,6 +21,7 @@ from stator_core import problems
 from stator_core.raft.refusals import NotLeader, Refusal
 from stator_node.engine.cluster.members import ClusterMembers
 from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster.problem_notes import NOTE, NOTES, ProblemNotes
 from stator_node.engine.cluster.view import SUPERVISORS
 from stator_node.engine.feeds.cluster_expiries import ClusterExpiries
 from stator_node.engine.feeds.index_feeder import IndexFeeder
@@ -61,6 +62,7 @@ class NodeRequests:
         self._items = items
         self._loads = loads
         self._epochs = EpochRequests(host)
+        self._notes = ProblemNotes(host.clock)
         # Further members of every report.
         self.reported: dict[str, Callable[[], Any]] = {SUPERVISORS: self._epochs.report}
         # Is told of the nodes that this one cannot call and the asker of its report can.
@@ -131,6 +133,8 @@ class NodeRequests:
         asked = {} if known is None else orjson.loads(request.body)
         if reached := asked.get("reached"):
             self.on_reached(reached)
+        if NOTE in asked:
+            self._notes.take(asked[NOTE])
 
         def answer() -> None:
             news = self._pod() | self._reports.since(known)
@@ -158,6 +162,7 @@ class NodeRequests:
             "pod": socket.gethostname(),
             "ending": self._host.is_ending,
             "problems": problems.to_json(self._host.problems),
+            NOTES: self._notes.report(),
             "free_bytes": self._loads.free_bytes(),
             "life": self._host.now(),
             "rebuilding": [hosted.partition_id for hosted in empty],

@@ -30,6 +30,7 @@ from stator_node.engine.cluster.partition_call import refusal
 from stator_node.engine.cluster.view import ClusterView, NodeView
 from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.supervisor import status as cluster_status
+from stator_node.engine.supervisor.pool_problems import pool_problems
 from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.engine.system.client import StoreAway
 from stator_node.engine.system.leadership import Unconfirmed
@@ -147,8 +148,10 @@ class SupervisorRequests:
     async def _status(self, _: Members) -> Members:
         states = self._supervisor.membership.states()
         reasons = *self._supervisor.awaited_nodes(), *self._supervisor.reasons
+        problems = pool_problems(self._view, self._supervisor.membership.replaced)
         return {
             "cluster_id": self._cluster_id,
+            "problems": [each.to_json() for each in problems],
             "nodes": cluster_status.nodes_of(self._view, states, self._clock.monotonic()),
             "partitions": cluster_status.partitions_of(self._view, self._clock.now()),
             "system": next(iter(cluster_status.system_of(self._view, self._clock.now())), None),

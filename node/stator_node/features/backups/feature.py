@@ -12,6 +12,7 @@ from stator_node.roles.feature import Feature
 from stator_node.roles.settings import SupervisorSettings
 
 if TYPE_CHECKING:
+    from stator_core.problems import PartProblem
     from stator_node.engine.object_store.bucket import Objects
     from stator_node.engine.operations.streams import StreamOperation
     from stator_node.features.backups.archive.archive_manager import ArchiveManager
@@ -30,14 +31,16 @@ class Backups(Feature):
         from stator_node.engine.object_store.store import open_store
         from stator_node.engine.system.confirmed_objects import ConfirmedStore
         from stator_node.engine.usage.pace import Pace
+        from stator_node.features.backups.archive.problems import WatchedStore
         from stator_node.features.backups.jobs import other_regions
         from stator_node.features.backups.jobs.service import BackupService
         from stator_node.features.backups.jobs.task_requests import SCRATCH
         from stator_node.roles.control import LocalData
 
         settings, objects = role.settings, open_store(role.settings.store)
-        objects = objects and ConfirmedStore(objects, role.leadership)
+        objects = objects and ConfirmedStore(WatchedStore(objects, role.problems), role.leadership)
         archive, sink, scan = _by_data(role, objects.archive if objects else None)
+        archive.pool_problems = partial(_pool_problems, role)
         scratch = settings.folder / SCRATCH
         if isinstance(settings, SupervisorSettings) and settings.tables_by_operator:
             # A pod's volume is small, and a large restore must not fill the disk of the catalog.
@@ -74,16 +77,26 @@ class Backups(Feature):
 
     def storage(self, role: StorageRole) -> None:
         from stator_node.features.backups.archive.node_requests import ArchiveRequests
+        from stator_node.features.backups.archive.problems import WatchedStore
         from stator_node.features.backups.jobs import bulk_requests, fill_requests, task_requests
 
         node = role.node
         node.items.register(fill_requests.kinds(node.free_bytes))
         bulk_requests.register(node)
-        if role.objects is not None:
-            task_requests.register(node, role.objects, role.folder)
-        archiving = ArchiveRequests(node.host, role.archive, node.free_bytes)
+        objects = role.objects and WatchedStore(role.objects, role.problems)
+        if objects is not None:
+            task_requests.register(node, objects, role.folder)
+        archive = objects.archive if objects else None
+        archiving = ArchiveRequests(node.host, archive, node.free_bytes)
         node.background.append(archiving.register(node.items, node.requests))
         role.add_metrics(archiving.archivers.families)
+
+
+def _pool_problems(role: ControlRole) -> list[PartProblem]:
+    from stator_node.engine.cluster.problem_notes import of_process
+    from stator_node.engine.supervisor.pool_problems import pool_problems
+
+    return pool_problems(role.view) if role.view else of_process("local", "", role.problems)
 
 
 def _by_data(

@@ -19,11 +19,13 @@ from stator_core.engine.partitions.descriptor import Role
 from stator_core.engine.placement.types import NodeState
 from stator_core.engine.system.records import SYSTEM_PARTITION
 from stator_core.model.tables.status import DELETED, DELETED_MARK
+from stator_core.problems import PartProblem
 from stator_core.requests.members.constraints import Violations
 from stator_core.requests.members.shapes import INTEGER, STRING, Structure, check
 from stator_node.engine.cluster.reports import ReportedReplica
 from stator_node.engine.cluster.view import ClusterView
 from stator_node.engine.supervisor import status
+from stator_node.engine.supervisor.pool_problems import pool_problems
 from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.interfaces import Caller, Clock
 from stator_node.pending import Pending, Tasks
@@ -31,7 +33,7 @@ from stator_node.pending import Pending, Tasks
 Members = dict[str, Any]
 
 SHAPE: Final = Structure("StatorDescribePoolInput", {"TableName": STRING, "Offset": INTEGER})
-PAGE: Final = 50  # of tables, of a table's partitions, of troubled ones and of reasons
+PAGE: Final = 50  # of tables, of a table's partitions, of troubled ones, problems and reasons
 HOTTEST: Final = 5
 NODES_MAX: Final = 300
 COPIES: Final = 3
@@ -112,7 +114,9 @@ class PoolOverview:
             for node, state in supervisor.membership.states().items()
             for is_cut in (not view.links.is_up(node),)
         }
-        nodes = [_node(each) for each in status.nodes_of(view, states, self._clock.monotonic())]
+        problems = pool_problems(view, supervisor.membership.replaced)
+        lines = status.nodes_of(view, states, self._clock.monotonic())
+        nodes = [_node(each, problems) for each in lines]
         zones = {each["NodeId"]: each["Zone"] for each in nodes}
         partitions = await self._partitions({it["NodeId"] for it in nodes if it["Answers"]})
         by_table: dict[str, list[Partition]] = {}
@@ -137,7 +141,9 @@ class PoolOverview:
             "TroubledCount": len(troubled),  # with the control store's, as are the next
             "States": {it: sum(each.state == it for each in troubled) for it in STATES[:-1]},
             "NodeCount": len(nodes),
-            "Nodes": sorted(nodes, key=lambda each: each["State"] == "ALIVE")[:NODES_MAX],
+            "Nodes": sorted(nodes, key=_is_well)[:NODES_MAX],
+            "ProblemCount": len(problems),
+            "Problems": [_problem(each) for each in problems[:PAGE]],
             "Troubled": _lines(worst, zones),
             "Hottest": _lines(heapq.nlargest(HOTTEST, warm, key=lambda each: each.heat), zones),
             "Reasons": [f"{each.subject}: {each.text}" for each in reasons[:PAGE]],
@@ -198,7 +204,22 @@ def _sums(partitions: Sequence[Partition]) -> Members:
     }
 
 
-def _node(line: Members) -> Members:
+def _problem(problem: PartProblem) -> Members:
+    return {
+        "Part": problem.part,
+        "Pod": problem.pod,
+        "Zone": problem.zone,
+        "NodeId": problem.node_id,
+        "Cause": problem.cause,
+        "Detail": problem.detail,
+    }
+
+
+def _is_well(node: Members) -> bool:
+    return node["State"] == "ALIVE" and not node["Causes"]
+
+
+def _node(line: Members, problems: list[PartProblem]) -> Members:
     answers = line["state"] in ("ALIVE", "DRAINING")
     return {
         "NodeId": line["node_id"],
@@ -206,6 +227,7 @@ def _node(line: Members) -> Members:
         "Pod": line["pod"],
         "State": line["state"],
         "Answers": answers,
+        "Causes": [each.cause for each in problems if each.node_id == line["node_id"]],
         "SilentSeconds": None if answers else line["silent_seconds"],
         "Leads": line["leads"] if answers else 0,
         "Replicas": line["replicas"],

@@ -8,13 +8,14 @@ that has just started lets nobody take a pod down.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
 from stator_core.engine.placement.types import Configuration, NodeState
 from stator_core.engine.placement.view import majority
 from stator_core.engine.system.records import SYSTEM_NAME
 from stator_core.model.keys.key_format import HASH_SPACE
+from stator_core.problems import Cause, PartProblem
 
 StatusRow = dict[str, Any]
 
@@ -53,6 +54,7 @@ def pool_facts(
     partitions: list[StatusRow],
     tables: Iterable[str],
     reasons: list[str],
+    problems: Sequence[PartProblem] = (),
 ) -> StatusRow:
     """The whole of GET /v1/pool.
 
@@ -62,12 +64,20 @@ def pool_facts(
     `tables`: the names of all tables and global indexes that are to be whole. Hashes of one that no
     partition is seen to hold count as a partition without a leader. The system partition is not
     in the total, and counts only where no other does: it too must be whole before a pod goes.
+    A node whose disk hangs has no good copy. One with a damaged file may have, but no other volume
+    is taken away in reliance on that.
     """
-    states = {node["node_id"]: node["state"] for node in nodes}
+
+    def having(cause: Cause) -> dict[str, str]:
+        return {each.node_id: each.cause for each in problems if each.cause == cause.value}
+
+    known = {node["node_id"]: node["state"] for node in nodes}
+    states = known | having(Cause.DISK_HANGING)
+    trusted = states | having(Cause.FILE_DAMAGED)
     members = [(each["node_id"], line) for line in partitions for each in line["replicas"]]
     named = Counter(node_id for node_id, _ in members)
-    needed = Counter(node_id for node_id, line in members if is_needed(node_id, line, states))
-    unmet = [_unmet(node_id) for node_id in sorted(named.keys() - states.keys())]
+    needed = Counter(node_id for node_id, line in members if is_needed(node_id, line, trusted))
+    unmet = [_unmet(node_id) for node_id in sorted(named.keys() - known.keys())]
     of_tables = [line for line in partitions if line["table"] != SYSTEM_NAME]
     unseen = len(_uncovered(partitions, tables))
 
@@ -87,6 +97,7 @@ def pool_facts(
             "lacking": count(lambda line: is_lacking(line, states)),
         },
         "reasons": reasons,
+        "problems": [each.to_json() for each in problems],
     }
 
 

@@ -1,6 +1,7 @@
 """The routes of the operator API, which a pool's supervisor answers.
 
     GET     /v1/pool            the nodes; how many partitions lack a replica, gateways have a link
+    GET     /v1/problems        what is wrong with which process; /v1/pool has it too
     GET     /v1/partitions      every partition: range, leader, replicas, sizes; the nodes
     GET     /v1/tables          every table: what it is, its object, how far the object's spec is
                                 (?owner=nobody: those alone of which no object has ever spoken)
@@ -41,6 +42,7 @@ from stator_core.engine.placement.types import NodeState
 from stator_core.errors import DynamoDBError
 from stator_node.engine.cluster.view import ClusterView, NodeView
 from stator_node.engine.supervisor import status as cluster_status
+from stator_node.engine.supervisor.pool_problems import pool_problems
 from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.engine.system.client import StoreAway
 from stator_node.features.access.accounts.account_store import AccountStore
@@ -88,6 +90,7 @@ class OperatorRequests:
         self._clock = clock
         self._handlers: dict[tuple[str, str, int], Handler] = {
             ("GET", "pool", 1): self._pool,
+            ("GET", "problems", 1): self._problems,
             ("GET", "partitions", 1): self._partitions,
             ("PUT", "nodes", 2): self._put_node,
             ("DELETE", "nodes", 2): self._delete_node,
@@ -121,7 +124,8 @@ class OperatorRequests:
         if handler is None:
             asked = f"{request.method} /v1/{'/'.join(request.path)}"
             raise Refused(HTTPStatus.NOT_FOUND, "NotFound", f"there is no {asked}")
-        if handler in (self._pool, self._partitions):  # What is seen is told also on a bad day.
+        # What is seen is told also on a bad day.
+        if handler in (self._pool, self._problems, self._partitions):
             return await handler(request)
         try:
             return await self._confirmed(handler, request)
@@ -153,7 +157,12 @@ class OperatorRequests:
             + cluster_status.system_of(self._view, now),
             self._supervisor.served_names(),
             [f"{each.subject}: {each.text}" for each in self._supervisor.reasons],
+            pool_problems(self._view, self._supervisor.membership.replaced),
         )
+
+    async def _problems(self, _: OperatorRequest) -> Members:
+        found = pool_problems(self._view, self._supervisor.membership.replaced)
+        return {"problems": [each.to_json() for each in found]}
 
     async def _partitions(self, _: OperatorRequest) -> Members:
         nodes = self._nodes()

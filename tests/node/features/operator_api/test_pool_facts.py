@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 
 from stator_core.model.keys.key_format import HASH_SPACE
+from stator_core.problems import PartProblem
 from stator_node.features.operator_api.pool_facts import LAG_ENTRIES_MAX, is_lacking, pool_facts
 
 STATES = {"n1": "ALIVE", "n2": "ALIVE", "n3": "DRAINING", "n4": "SUSPECT"}
@@ -119,3 +120,16 @@ def test_a_member_that_nobody_has_met_is_a_node_too() -> None:
     found = nodes(partition(replica("n1"), replica("gone", None), replica("n4", None)))["gone"]
 
     assert (found["state"], found["named"], found["needed"]) == ("REMOVED", 1, 1)
+
+
+@pytest.mark.parametrize(
+    "cause, needed, lacking", [("DiskHanging", 1, 1), ("FileDamaged", 1, 0), ("LinkCut", 0, 0)]
+)
+def test_no_volume_goes_in_reliance_on_a_hanging_or_damaged_one(cause, needed, lacking) -> None:
+    nodes = [{"node_id": each, "state": "ALIVE"} for each in ("n1", "n2", "n3")]
+    problem = PartProblem("storage", "pod", "z2", "n2", cause, "")
+
+    facts = pool_facts("c", nodes, [partition()], ["Music"], [], [problem])
+
+    assert [each["needed"] for each in facts["nodes"]] == [needed, 0, needed]
+    assert facts["partitions"]["lacking"] == lacking

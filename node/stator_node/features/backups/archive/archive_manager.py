@@ -12,7 +12,7 @@ import asyncio
 import logging
 import uuid
 from collections import defaultdict
-from collections.abc import AsyncIterator, Iterator, Mapping
+from collections.abc import AsyncIterator, Callable, Iterator, Mapping
 from contextlib import asynccontextmanager, suppress
 from typing import Any
 
@@ -26,6 +26,7 @@ from stator_core.features.backups.archive.timelines import (
 )
 from stator_core.model.tables import status as table_status
 from stator_core.model.tables.table import Table
+from stator_core.problems import Cause, PartProblem
 from stator_node.engine.object_store.bucket import StoreFailed
 from stator_node.features.backups.archive.compaction import Compaction
 from stator_node.features.backups.archive.partitions import Progress
@@ -76,6 +77,7 @@ class ArchiveManager:
         self._held: list[str] = []  # timelines that a request is busy with
         self._passes_on = False  # an extra round tells partitions that a sibling has moved
         self._reported_problem: Problem | None = None
+        self.pool_problems: Callable[[], list[PartProblem]] = list  # those of all processes
         self._has_probed = False
         self._has_reports = False  # Once, nodes have reported on every timeline that is fed.
 
@@ -155,8 +157,9 @@ class ArchiveManager:
                 self._end(present, timeline)
 
     def status(self) -> dict[str, Any]:
+        failed = next(iter(self.shared.problems.present.values()), self._reported_problem)
         return {
-            "trouble": next(iter(self.shared.problems.present.values()), self._reported_problem),
+            "trouble": failed or self._silent_store(),
             "awaited": self._awaited_evidence(),
             "tables": {
                 table.name: {"lag_seconds": round(work.lag_seconds, 3)}
@@ -164,6 +167,15 @@ class ArchiveManager:
                 if (work := self._works.get(table.archive_line or ""))
             },
         }
+
+    def _silent_store(self) -> Problem | None:
+        """Some process waits for the store in vain, though none of its work has failed yet."""
+        found = [it for it in self.pool_problems() if it.cause == Cause.OBJECT_STORE_FAILING.value]
+        if not found:
+            return None
+        more = f" and {len(found) - 1} more" if found[1:] else ""
+        message = f"at {found[0].where}{more}, {found[0].detail}"
+        return Problem(reason=StoreFailed.reason, message=message)
 
     def _awaited_evidence(self) -> str | None:
         """What must still be heard before the lack of a problem means that the archive works.

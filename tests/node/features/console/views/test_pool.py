@@ -56,6 +56,20 @@ def test_a_large_pool_shows_the_worst_first_and_the_rest_in_pages():
     assert shown_of(answer, second.link("table-59")).text.count("table-59 ") == 2 + 3
 
 
+def test_a_problem_is_shown_with_its_part_and_the_pool_is_not_called_whole():
+    hurt = SurveyedPool(tables=1, partitions=1)
+    hurt.view.nodes["z2-0"].report = {"problems": [{"cause": "DiskFull", "detail": "<b>3 MB"}]}
+
+    async def answer(members):
+        return web.Response(body=await hurt.answer(**members))
+
+    shown = shown_of(answer)
+
+    assert "1 problem needs attention." in shown.text and WHOLE not in shown.text
+    assert "DiskFull at storage pod pod-z2-0 in z2: <b>3 MB" in shown.text
+    assert "<b>3 MB" not in shown.html
+
+
 def test_a_supervisor_that_is_away_is_asked_again():
     async def answer(_):
         return web.json_response({"__type": "ServiceUnavailable", "message": "Away."}, status=503)

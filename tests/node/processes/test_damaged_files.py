@@ -1,0 +1,114 @@
+"""A damaged file is named with advice, by a node that goes on and by one that ends."""
+
+import asyncio
+from pathlib import Path
+
+import pytest
+
+from stator_core.problems import Cause, Problem
+from stator_node.engine.storage import node_identity
+from stator_node.engine.storage.folder import DataFolder, FolderRefused
+from stator_node.engine.storage.rocksdb import RocksItemStore
+from stator_node.interfaces import StorageDamaged, StorageFailed, StorageLocked
+from stator_node.problems import Problems
+from stator_node.processes.damaged_files import (
+    QUIET_SECONDS,
+    DamageWatch,
+    damage_in,
+    explained,
+    node_id_in,
+    tell_peers,
+)
+from stator_node.processes.local_zones import is_dispensable
+from stator_node.roles.control import ClusterData
+from stator_node.roles.role import CannotStart
+from stator_node.roles.settings import NodeSettings
+from support.damaged_files import flip
+from support.small_cluster import CLUSTER, SmallCluster
+from support.virtual_hosts import run
+
+
+@pytest.mark.parametrize(
+    "error, file",
+    [
+        (StorageFailed("Corruption: checksum in /d/rocksdb/12.sst offset 0"), "rocksdb/12.sst"),
+        (StorageDamaged("file 000004.log: the length of the record"), "rocksdb/000004.log"),
+        (StorageDamaged("the file keys/7 is missing"), "keys/7"),
+        (StorageFailed("IO error: No space left on device: /d/rocksdb/12.sst"), None),
+        (StorageLocked("the key is away"), None),
+        (FolderRefused("/d is of another cluster"), None),
+    ],
+)
+def test_only_damage_counts_and_its_file_is_named(error, file):
+    outer = CannotStart("it does not start")
+    outer.__cause__ = error
+
+    assert damage_in(outer) is (error if file else None)
+    if file:
+        detail = explained(error, Path("/d"), "Do this.").detail
+        assert detail.startswith(f"the file /d/{file} is damaged. Do this. (")
+
+
+def test_a_read_names_the_file_until_the_replica_is_rebuilt(tmp_path):
+    store = RocksItemStore(tmp_path / "rocksdb")
+    store.write([("items", b"%05d" % n, b"%d" % n**9) for n in range(2_000)], sync=False)
+    store.flush()
+    (name,) = store.table_files()
+    store.close()
+    flip(tmp_path / "rocksdb" / name, 100)
+
+    async def story():
+        store, problems, mended = RocksItemStore(tmp_path / "rocksdb"), Problems(), []
+        store.failures.on_damage = DamageWatch(problems, tmp_path, "", lambda: bool(mended)).met
+        with pytest.raises(StorageDamaged):
+            store.get(b"00000")
+        store.close()
+        await asyncio.sleep(2.5 * QUIET_SECONDS)
+        (problem,) = problems
+        assert f"{tmp_path}/rocksdb/{name} is damaged" in problem.detail
+        mended.append(True)
+        await asyncio.sleep(QUIET_SECONDS)
+        assert not list(problems)
+
+    run(story())
+
+
+def test_a_node_that_ends_tells_a_peer_why(tmp_path):
+    with DataFolder(tmp_path, create=True, now=0.0) as folder:
+        node_id = folder.folder_id
+        node_identity.take(tmp_path, node_identity.NodeIdentity(CLUSTER, "z1", node_id))
+    flip(tmp_path / "FORMAT", 20)
+    with pytest.raises(FolderRefused) as refused:
+        DataFolder(tmp_path, create=True, now=0.0)
+    assert damage_in(refused.value) and node_id_in(tmp_path) == node_id
+
+    async def story():
+        async with SmallCluster(nodes=1) as cluster:
+            seeds = (("127.0.0.1", cluster.pods[0].port),)
+            settings = NodeSettings(tmp_path, "", 0, CLUSTER, "z1", False, 1.0, seeds=seeds)
+            await tell_peers(settings, Problem(Cause.FILE_DAMAGED, "FORMAT"))
+            return cluster.pods[0].node.requests.report()["notes"]
+
+    (told,) = asyncio.run(story())[node_id]
+    assert (told["node_id"], told["cause"], told["detail"]) == (node_id, "FileDamaged", "FORMAT")
+
+
+def test_a_folder_is_set_aside_only_beside_a_majority():
+    async def story():
+        async with SmallCluster() as cluster:
+            await cluster.create_table()
+            data = ClusterData(cluster.view, cluster.partition_calls, cluster.supervisor, set)
+            await cluster.pods[0].kill()
+            assert not is_dispensable(data, "n0")  # Others may have ended with it.
+            await asyncio.sleep(6)
+            assert is_dispensable(data, "n0")
+
+            others = cluster.pods[1].node.host.problems
+            others.set(Cause.FILE_DAMAGED, "there too")
+            await asyncio.sleep(1)
+            assert not is_dispensable(data, "n0")
+            await cluster.pods[1].kill()
+            await asyncio.sleep(6)
+            assert not is_dispensable(data, "n0") and not is_dispensable(data, "n1")
+
+    run(story())
