@@ -15,6 +15,7 @@ from botocore.exceptions import ClientError
 from cluster.load import under_load
 from cluster.zones import ZONES, Zones
 from stator_node.engine.object_store.keyring import make_keys
+from stator_node.features.encryption.key_files import FolderKeyFiles
 from support.blackbox import STATOR, Connection, Stator, boto3_client, wait_for, wait_until_active
 from support.encrypted_stores import files_showing, wait_until_encrypted
 from support.variants import thorough_but
@@ -148,7 +149,8 @@ def test_one_process_starts_without_a_tables_key_and_loses_nothing(tmp_path: Pat
         make_tables(client, SSESpecification=sse)
         write(client, 0)
         before = answers(client, 20)
-        wait_for(lambda: files_showing(tmp_path / "data/keys", '"own"') or None, "its wrapping")
+        stored = FolderKeyFiles(tmp_path / "data").read  # It leaves out a file that is unfinished.
+        wait_for(lambda: any(it.key == "own" for it in stored().values()) or None, "its wrapping")
         server.kill()
         own.rename(aside)
 

@@ -31,6 +31,16 @@ class Exchanged(Pool):
     """The pool, and the node of the other cluster whose volume it got."""
 
     node_id: str
+    is_replaced = False
+
+    def replace_volume(self) -> None:
+        """Take one of the two ways out that the pool's condition names, unless it was taken."""
+        if not self.is_replaced:
+            self.is_replaced = True
+            self.wait_until("Accepted", "False", "PodRefuses")
+            pod = self.pod(ZONES[0])
+            self.kubectl("annotate", "pod", pod, f"{naming.REPLACE_ANNOTATION}=true", self.own)
+        self.wait_until_well()
 
 
 @pytest.fixture(scope="module")
@@ -131,9 +141,7 @@ def test_a_volume_of_another_cluster_is_refused_left_alone_and_said(
     assert run_elsewhere(made.kubectl, made.namespace, stator_image) == made.node_id
     end_elsewhere(made.kubectl, made.namespace)
 
-    # One of the two ways out that the message names.
-    made.kubectl("annotate", "pod", pod, f"{naming.REPLACE_ANNOTATION}=true", made.own)
-    made.wait_until_well()
+    made.replace_volume()
     made.wait_until("Accepted")
 
 
@@ -141,7 +149,7 @@ def test_machines_that_are_drained_one_after_the_other_take_one_copy_away_at_a_t
     made: Exchanged, own_cluster: Cluster
 ) -> None:
     """The next drain begins at once: the budget has it wait until the pod before has caught up."""
-    made.wait_until_well()
+    made.replace_volume()
     with made.client() as client:
         create_table(client)
     machines = {

@@ -59,7 +59,7 @@ class CacheRun:
         self.versions = itertools.count(1)
         self.sent = defaultdict(lambda: {0})  # versions by item; 0 stands for no item
         self.acknowledged = defaultdict(list)
-        self.caches, self.counts = [], Counter()
+        self.caches, self.cache_nodes, self.counts = [], [], Counter()
         self.began, self.is_calm = None, False  # the time at which the clients have begun
 
     def _arrive(self, gateway):
@@ -69,6 +69,7 @@ class CacheRun:
             return
         chance = random.Random(self.world.random.getrandbits(64)).random
         self.caches.append(cache := CacheOf(gateway.view, gateway.router, gateway.clock, chance))
+        self.cache_nodes.append(gateway.name)
         self.bank.start(gateway.name, cache.role.start())
         self.bank.start(gateway.name, self._client(partial(self._write, cache, cache), 0.25))
         for _ in range(3):
@@ -130,11 +131,19 @@ class CacheRun:
         self.bank.need(self.bank._why_not_served)
         self.began = self.world.now
         self.cluster.run(0.5)
+        if self.world.seed % 4 == 3:
+            self._cut_off_a_cache()
         self.bank.commands.weights = COMMANDS
         faults.begin()
         self.cluster.run(STORM_SECONDS)
         faults.end()
         return faults.happened
+
+    def _cut_off_a_cache(self):
+        """Random faults seldom keep a cache away for longer than it may be behind."""
+        self.world.network.isolate(self.cache_nodes[0])
+        self.cluster.run(BEHIND_SECONDS_MAX + 1)
+        self.world.network.heal()
 
     def calm(self):
         self.began = None

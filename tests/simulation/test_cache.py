@@ -29,7 +29,7 @@ def renew_by_any_grant(self, session, grant, asked_at):
 
 # The seed at which the search begins, and what is replaced.
 MISTAKES = {
-    "a lease lasts a minute": (0, (leases, "LEASE_SECONDS", 60.0)),
+    "a lease lasts a minute": (3, (leases, "LEASE_SECONDS", 60.0)),
     "a late fill is kept": (2, (Contents, "changed", drop_entries_alone)),
     "another leader renews a lease": (
         0,
