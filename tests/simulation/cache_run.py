@@ -106,6 +106,9 @@ class CacheRun:
         chance = self.world.random
         key = self._written_now() if chance.random() < 0.5 else chance.choice(KEYS)
         (kind,) = chance.choices(("GetItem", "BatchGetItem", "Query", "Scan"), (8, 2, 4, 1))
+        await self._judged_read(cache, kind, key)
+
+    async def _judged_read(self, cache, kind, key):
         began, was_calm = self.world.stamp(), self.is_calm
         asked, items = await _read(cache, kind, key)
         versions = {item["sk"]["S"]: int(item["v"]["N"]) for item in items}
@@ -141,8 +144,21 @@ class CacheRun:
 
     def _cut_off_a_cache(self):
         """Random faults seldom keep a cache away for longer than it may be behind."""
-        self.world.network.isolate(self.cache_nodes[0])
+        name, cache = self.cache_nodes[0], self.caches[0]
+
+        async def get(key):
+            with contextlib.suppress(DynamoDBError):
+                await self._judged_read(cache, "GetItem", key)
+
+        def get_all():  # Side by side, because each miss waits until the cut has ended.
+            for key in KEYS:
+                self.bank.start(name, get(key))
+            self.cluster.run(0.2)
+
+        get_all()
+        self.world.network.isolate(name)
         self.cluster.run(BEHIND_SECONDS_MAX + 1)
+        get_all()
         self.world.network.heal()
 
     def calm(self):
