@@ -27,7 +27,8 @@ ETCD_LOAD := $(STATOR_CACHE)/etcd_load/etcd_load
 GO := $(firstword $(wildcard /usr/local/go/bin/go /usr/lib/go/bin/go) go)
 DYNALITE := $(STATOR_CACHE)/dynalite-4.0.0/node_modules/dynalite/cli.js
 VALKEY := $(STATOR_CACHE)/valkey/bin/valkey-server
-PYTEST := $(BIN)/python -m pytest -q
+# Plugins are named. If pytest found Stator's own, it would compile the whole node a second time.
+PYTEST := $(BIN)/python -m pytest -q --disable-plugin-autoload -p xdist -p timeout -p hypothesispytest
 # A worker for each core, and one to fill what the others leave while they wait for a server.
 # A file stays with one worker, which has a server of its own.
 WORKERS ?= $(shell echo $$(($$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN) + 1)))
@@ -80,7 +81,7 @@ setup: .venv/installed-development ## install the product and everything its tes
 
 test: setup ## the tests that take minutes and need Python alone
 	EXAMPLES=$(or $(EXAMPLES),20) $(PYTEST) $(PARALLEL) -m "not long" tests \
-		--ignore=tests/differential --ignore=tests/test_tidy.py
+		--ignore=tests/cluster --ignore=tests/differential --ignore=tests/test_tidy.py
 
 test-long: test-long-seeds test-long-processes ## what `test` leaves out: the next two (THOROUGH=turn: what CI runs of them)
 

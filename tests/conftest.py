@@ -11,6 +11,7 @@ import gc
 import itertools
 import os
 import random
+import re
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
@@ -45,12 +46,20 @@ for name in [name for name in os.environ if name.startswith("OTEL_")]:
 
 CreateTable = Callable[..., str]
 BEGUN_FIRST = ("cluster", "released")
+ALL_LONG = re.compile(r"^pytestmark = \[?pytest\.mark\.long\b", re.MULTILINE)
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--url", help="test the server at this address instead of one of our own")
     parser.addoption("--zones", choices=("1", "3"), default="1", help="of the server of our own")
     parser.addoption("--cached", action="store_true", help="ask it at its cache's HTTP port")
+
+
+def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
+    """`make test` need not compile and import a file that has only long tests."""
+    if config.getoption("markexpr") == "not long" and collection_path.match("test_*.py"):
+        return bool(ALL_LONG.search(collection_path.read_text(encoding="utf-8"))) or None
+    return None
 
 
 @pytest.hookimpl(wrapper=True)

@@ -13,6 +13,7 @@ from support.certificates import Authority
 from support.dax_calls import CALLS, OTHER, PREFIX, TABLES, body, comparable, renamed, s
 from support.dax_wire import dax_url
 from support.table_bodies import create_body
+from support.variants import thorough_but
 
 # The first run fetches and builds the clients, which has limits of its own.
 pytestmark = [pytest.mark.long, pytest.mark.timeout(120, func_only=True)]
@@ -57,7 +58,7 @@ def with_tls(tmp_path_factory):
         yield dax_url(made), authority.certificate
 
 
-@pytest.fixture(scope="module", params=LANGUAGES)
+@pytest.fixture(scope="module", params=thorough_but("python", LANGUAGES))
 def program(request):
     return request.param, command_of(request.param)
 

@@ -224,6 +224,7 @@ def assert_killed_at_its_records_the_pool_comes_back(stator, site):
     assert heir.call("ListTagsOfResource", ResourceArn=arn)["Tags"] == tags
 
 
+@pytest.mark.thorough
 def test_a_flipped_byte_is_named_and_spares_the_times_before_it(site):
     stator = site.recovering("first")
     stator.back_up()

@@ -92,6 +92,7 @@ def test_what_has_ended_goes_from_every_copy(zones: Zones, client: Any, sessions
     wait_for(told, "the sweep in the status")
 
 
+@pytest.mark.thorough
 @pytest.mark.timeout(240)
 def test_a_leader_killed_amid_the_sweep_leaves_the_rest_to_the_next(
     zones: Zones, client: Any, sessions: str

@@ -141,6 +141,7 @@ def test_an_index_follows_through_splits_and_lost_leaders(zones: Zones) -> None:
     assert wait_until_equal(client, name) > 100
 
 
+@pytest.mark.thorough
 def test_an_index_is_filled_though_leaders_die_and_writes_go_on(zones: Zones) -> None:
     name = "Filled"
     client = create(zones, name)

@@ -80,6 +80,7 @@ def test_a_killed_gateway_finds_the_tables_again(zones: Zones, tmp_path: Path) -
         print(f"gateway killed: {load.longest_pause(began):.2f} s without an acknowledged write")
 
 
+@pytest.mark.thorough
 def test_a_rolling_restart_costs_few_requests(zones: Zones, tmp_path: Path) -> None:
     with under_load(zones, tmp_path, seed=6) as load:
         began = time.monotonic()

@@ -138,6 +138,7 @@ def damage_items(folder: Path) -> None:
         flip(path, offset)
 
 
+@pytest.mark.thorough
 def test_a_node_that_cannot_start_keeps_nobody_from_serving(zones: Zones, tmp_path: Path) -> None:
     """Its database does not open; the log says so; the pool replaces its folder."""
     folder = zones.node_folder("zone-2")

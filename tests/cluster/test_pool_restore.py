@@ -214,7 +214,9 @@ def total(items, name):
 
 @pytest.mark.long
 @pytest.mark.timeout(300)
-@pytest.mark.parametrize("lost, new", [(Zones, Stator), (Stator, Zones)])
+@pytest.mark.parametrize(
+    "lost, new", [(Zones, Stator), pytest.param(Stator, Zones, marks=pytest.mark.thorough)]
+)
 def test_a_pool_that_is_lost_under_load_comes_back_whole(tmp_path, lost, new):
     archive, key = tmp_path / "archive", secrets.token_hex(32)
     with contextlib.ExitStack() as stack:

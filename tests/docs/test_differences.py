@@ -54,6 +54,7 @@ def test_every_row_of_behaviour_names_a_test_of_this_file() -> None:
     assert all(re.match(r"yes|no", row[3]) for row in table_rows(PAGE, BEHAVIOUR)), "--strict"
 
 
+@pytest.mark.long
 def test_a_table_of_one_write_unit_takes_any_number_of_writes(
     client: Any, create_table: Any
 ) -> None:
@@ -202,6 +203,7 @@ async def test_with_three_zones_a_token_is_known_by_its_least_key(cluster):
     assert await cluster.count(AWAY, "b") == 1
 
 
+@pytest.mark.long
 @on_two_tables
 async def test_with_three_zones_reasons_carry_sixteen_megabytes_of_items(cluster):
     names = "abcdefg"

@@ -109,6 +109,7 @@ def test_a_limit_has_the_unit_of_its_name(unit: tuple[str, str]) -> None:
     assert [name for name in page if in_name in name and not page[name][0].endswith(in_cell)] == []
 
 
+@pytest.mark.long
 def test_a_limit_is_enforced_here_exactly_where_the_page_says_so() -> None:
     """Enforced, or counted by, means that a module of the product names it.
 

@@ -70,6 +70,7 @@ def tofu(tmp_path, url):
     return run
 
 
+@pytest.mark.thorough
 def test_it_applies_plans_nothing_more_and_destroys(tofu, url):
     session = boto3.Session(ACCESS_KEY, SECRET)
     here, there = (session.client("dynamodb", each, endpoint_url=url) for each in REGIONS)

@@ -43,6 +43,7 @@ def group():
         made.rmdir()
 
 
+@pytest.mark.thorough
 def test_cache_and_write_buffers_keep_within_the_limit_of_the_container(group, tmp_path):
     server = Stator(tmp_path)
     within = 'echo $$ > "$0" && exec "$@"'

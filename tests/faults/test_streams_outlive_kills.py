@@ -20,6 +20,7 @@ KILLS = 6
 WRITERS = 6
 
 
+@pytest.mark.thorough
 @pytest.mark.long
 def test_a_stream_has_every_acknowledged_write_once_after_every_kill(
     start_stator: Start, tmp_path: Path

@@ -50,6 +50,7 @@ def assert_finds_each_by_its_vector(server):
             assert keys_of(connection.surely("SearchVectors", asked).body) == [name]
 
 
+@pytest.mark.thorough
 def test_a_death_while_the_graph_is_saved_and_damage_to_it_cost_only_a_build(tmp_path, monkeypatch):
     graphs = tmp_path / "data" / "vectors"
     files = lambda: sorted(each.name.partition("#")[0] for each in graphs.glob("*"))

@@ -414,6 +414,7 @@ def _leader(release: Release) -> str | None:
     return leader
 
 
+@pytest.mark.thorough
 @pytest.mark.timeout(600, func_only=True)
 def test_certificates_and_their_authority_change_under_load(
     release: Release, gateway: Gateway, tmp_path: Path

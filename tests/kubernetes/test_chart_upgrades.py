@@ -145,6 +145,7 @@ def test_a_new_pool_enforces_capacity_until_somebody_says_otherwise(release):
         assert made_again() is enforces, f"beside a volume of the pool {pool}"
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("release", ["Helm 4"], indirect=True)
 def test_the_values_take_back_a_size_that_the_volumes_have_not_got(release):
     release.put("install", CHART, "100Gi")

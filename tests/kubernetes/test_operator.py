@@ -164,6 +164,7 @@ def test_an_edited_child_is_put_back_and_a_deleted_one_made_again(
     assert kept["people"] == "were-here"
 
 
+@pytest.mark.thorough
 def test_nothing_is_written_at_rest(
     operator: OperatorProcess, kubectl: Kubectl, namespace: str
 ) -> None:
@@ -188,6 +189,7 @@ def test_nothing_is_written_at_rest(
     until(rests, "it has come to rest")
 
 
+@pytest.mark.thorough
 def test_kubernetes_autoscaler_sets_the_gateways_and_is_not_fought(
     operator: OperatorProcess, kubectl: Kubectl, namespace: str
 ) -> None:
@@ -318,6 +320,7 @@ def fixed_class(kubectl: Kubectl, namespace: str) -> Iterator[str]:
     kubectl("delete", "storageclass", name)
 
 
+@pytest.mark.thorough
 def test_volumes_of_a_class_that_cannot_grow_stay_and_it_is_said_what_to_change(
     operator: OperatorProcess, kubectl: Kubectl, namespace: str, fixed_class: str
 ) -> None:
@@ -378,6 +381,7 @@ def role(namespace: str, rules: list[dict[str, Any]]) -> dict[str, Any]:
     return {**head, "metadata": {"name": ACCOUNT, "namespace": namespace}, "rules": rules}
 
 
+@pytest.mark.thorough
 def test_rules_that_a_role_lacks_are_said_one_after_the_other_and_it_arrives(
     kubectl: Kubectl, namespace: str, tmp_path: Path
 ) -> None:

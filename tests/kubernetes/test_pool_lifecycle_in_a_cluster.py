@@ -340,6 +340,7 @@ def sizes(pool: Pool) -> set[str]:
 # -------------------------------------------------------------------------- more pods, fewer, none
 
 
+@pytest.mark.thorough
 def test_a_pool_grows_under_load_and_shrinks_after_it(pool: Pool, tmp_path: Path) -> None:
     """By operations alone: how much processor a pod gets here is a matter of chance.
 
@@ -372,6 +373,7 @@ def test_a_pool_grows_under_load_and_shrinks_after_it(pool: Pool, tmp_path: Path
     ]
 
 
+@pytest.mark.thorough
 def test_a_pool_sleeps_and_wakes_with_all_that_was_written(own_pool: Pool, tmp_path: Path) -> None:
     """Clients go on asking all the time, and are answered again in the end."""
     pool = own_pool

@@ -147,6 +147,7 @@ def test_an_error_is_the_exception_that_the_core_raised() -> None:
     serve(table, scenario)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "old",
     [

@@ -19,6 +19,7 @@ def test_an_address_is_read_back_as_it_was(host):
     assert READY.match(f"Stator node n is ready on {address}").groups() == ("n", host, "80")
 
 
+@pytest.mark.long
 def test_a_server_names_a_folder_that_its_output_has_no_letters_for(tmp_path):
     words = [sys.executable, "-m", "stator_node", "local", "--port=0", "--grpc-port=0"]
     words += ["--folder", tmp_path / "\u6570"]

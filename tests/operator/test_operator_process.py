@@ -19,6 +19,8 @@ from fake_api import Asked, FakeApi, refusal
 from fake_cluster import pool_body, settle
 from stator_operator import operator_process
 
+pytestmark = pytest.mark.long
+
 WORDS = (
     *("--namespace=music", "--own-namespace=ours", "--identity=one", "--image=stator:1"),
     "--resync-seconds=1",

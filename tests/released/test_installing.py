@@ -23,7 +23,6 @@ from packaging.requirements import Requirement
 from cluster.separate import create_music, has, put
 from docs.pages import blocks
 from support.blackbox import ROOT, Stator, boto3_client
-from support.variants import thorough_but
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(800)]
 
@@ -48,7 +47,8 @@ def make_repository(folder):
         run(["git", *words], folder, GIT_CONFIG_GLOBAL=os.devnull)
 
 
-@pytest.mark.parametrize("way", thorough_but("git+", ["pip wheel", "git+"]))
+@pytest.mark.thorough
+@pytest.mark.parametrize("way", ["pip wheel", "git+"])
 def test_it_serves_when_installed_as_the_readme_says(way, tmp_path):
     lines = [line for each in blocks(ROOT / "README.md") for line in each.text.splitlines()]
     (line,) = (each for each in lines if way in each)

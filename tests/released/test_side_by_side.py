@@ -16,13 +16,13 @@ import pytest
 from cluster.zones import TABLE, ZONES
 from released import answers, stores, story
 from released.deployments import Pool
-from released.releases import FIRST, RELEASES, latest_in_ci
+from released.releases import FIRST, RELEASES
 from support.blackbox import Connection
 from support.history_clients import HttpApiClient
 from support.history_load import judged_load
 from support.traces import SpanCollector
 
-pytestmark = [pytest.mark.long, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.long, pytest.mark.thorough, pytest.mark.timeout(900)]
 
 KEY = {"pk": {"S": "together"}}
 PLACES = [{"TableName": name, "Key": KEY} for name in (TABLE, "Mixed1")]
@@ -31,7 +31,7 @@ WRITES = {"TransactItems": [{"Update": each | ADD} for each in PLACES], "ClientR
 READS = {"TransactItems": [{"Get": each} for each in PLACES]}
 
 
-@pytest.mark.parametrize("release", latest_in_ci(RELEASES))
+@pytest.mark.parametrize("release", RELEASES)
 def test_two_versions_share_logs_snapshots_and_requests(release, tmp_path):
     first, second, third = ZONES
     with SpanCollector() as collector, Pool(tmp_path, time.time()) as pool:

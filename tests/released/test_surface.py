@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import json
 
+import pytest
+
 from released import surface
 from released.narrowings import narrowings
 from released.releases import HERE, RELEASES
@@ -105,6 +107,7 @@ HARMLESS["command stator archive restore word 1: nargs"] = "only --all goes with
 HARMLESS["chart values.operator: default"] = "a second operator waits for the Lease"
 
 
+@pytest.mark.long
 def test_nothing_that_a_release_offered_is_gone_or_narrower():
     assert RELEASES
     today, found = surface.of(None), {}

@@ -36,6 +36,7 @@ def test_every_promise_holds_under_commands_and_faults(cluster_seed: int, clean_
     clean_run(cluster_run, cluster_seed)
 
 
+@pytest.mark.thorough
 @pytest.mark.long
 def test_a_seed_repeats_exactly_in_another_process() -> None:
     """Also where sets and dictionaries of strings are in another order."""
@@ -56,6 +57,7 @@ def test_a_seed_repeats_exactly_in_another_process() -> None:
     assert hashes[0] == hashes[1]
 
 
+@pytest.mark.thorough
 @pytest.mark.long
 def test_runs_are_rich_enough_to_prove_something(clean_run) -> None:
     """A simulator in which nothing happens finds nothing."""

@@ -22,6 +22,7 @@ def test_every_promise_holds_under_faults(control_seed, clean_run):
     assert report.outcomes["ok"] > 10
 
 
+@pytest.mark.thorough
 def test_runs_are_rich_enough_to_prove_something(clean_run):
     reports = [clean_run(control_run, seed) for seed in (0, 1, 3, 6)]
     assert sum(each.epochs for each in reports) > 10

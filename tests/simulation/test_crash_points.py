@@ -127,6 +127,7 @@ def has_part(role: str, step: Moment) -> bool:
     return is_leaders and step.partition == (HOME if role == "home" else PARTICIPANT)
 
 
+@pytest.mark.long
 def test_the_steps_are_those_of_the_protocol() -> None:
     def steps_at(story: str, partition: int, node: str) -> list[str]:
         return [each.what for each in Transfer(story).steps if each[1:] == (node, partition)]

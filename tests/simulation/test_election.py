@@ -330,6 +330,7 @@ def kill_a_node(pool):
 FAULTS = (kill_the_supervisor, cut_all_power, kill_a_node)
 
 
+@pytest.mark.thorough
 @pytest.mark.long
 def test_the_move_is_whole_with_a_kill_at_every_step(request):
     steps = move()

@@ -8,6 +8,8 @@ from simulation.faults import EVERYTHING, Faults, Rhythm
 from simulation.test_world import NAMES, Gossip
 from simulation.world import World
 
+pytestmark = pytest.mark.long
+
 FAST = Rhythm(pause_seconds=0.05, fault_seconds=0.2)
 
 

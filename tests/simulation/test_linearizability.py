@@ -336,6 +336,7 @@ def test_a_search_without_end_says_undecided_and_still_checks_the_other_keys() -
     assert check([*hard, *bad], moves_max=20_000).answer == "violated"
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("names", [PLAIN, COUNTER, EVERYTHING])
 @pytest.mark.long
 def test_fifty_thousand_operations_over_fifty_keys_take_seconds(names: tuple[str, ...]) -> None:

@@ -15,6 +15,7 @@ def test_every_promise_holds_for_a_migration(migration_seed):
     assert counts["GetRecords"] > 10
 
 
+@pytest.mark.thorough
 @pytest.mark.long
 def test_the_seeds_meet_every_liberty_of_the_source():
     wanted = {

@@ -81,6 +81,7 @@ def test_another_seed_gives_another_run() -> None:
     assert len({gossip(seed, 0.5).trace_hash() for seed in range(10)}) == 10
 
 
+@pytest.mark.long
 def test_no_order_of_hashing_leaks_into_a_run() -> None:
     """Python orders sets of strings by a secret of the process; a run must not."""
     code = "from simulation.test_world import gossip; print(gossip(3, 3.0).trace_hash())"
@@ -189,6 +190,7 @@ def judge(events: list[Any], items: dict[str, Any]) -> None:
     checker.finish(items)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("seed", range(10))
 def test_what_the_products_sync_loop_acknowledged_survives_power_cuts(seed: int) -> None:
     events, items = crash_run(seed, early=False)

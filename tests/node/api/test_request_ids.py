@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import re
 
+import pytest
+
 from stator_node.api.request_ids import RequestIds, base32
 
 
@@ -13,6 +15,7 @@ def test_an_id_has_52_characters_of_digits_and_capitals() -> None:
     assert re.fullmatch(rb"[0-9A-Z]{52}", ids.next())
 
 
+@pytest.mark.long
 def test_ids_never_repeat_not_even_where_the_counter_starts_again() -> None:
     """The counter has a million values; then a new block begins."""
     ids = RequestIds(lambda count: bytes(count))

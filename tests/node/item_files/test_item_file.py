@@ -83,6 +83,7 @@ def calls_of(work):
     return count, result
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("filling", ['""', "\n", "a,b\r\n", 'a""b\n', 'a""'])
 def test_an_open_quote_costs_no_step_for_each_line_or_quote_after_it(filling):
     content = b'name,n\na,"' + filling.encode() * ((1 << 20) // len(filling))

@@ -20,6 +20,7 @@ def test_it_says_in_one_line_where_it_serves_and_what(start_stator: Start) -> No
     assert server.url in hint
 
 
+@pytest.mark.long
 def test_a_stop_ends_it_with_code_0_and_frees_both_ports(start_stator: Start) -> None:
     server = start_stator()
     ports = (server.port, server.grpc_port)
@@ -30,6 +31,7 @@ def test_a_stop_ends_it_with_code_0_and_frees_both_ports(start_stator: Start) ->
     assert "Traceback" not in server.written
 
 
+@pytest.mark.long
 def test_a_stop_does_not_wait_for_a_connection_that_says_nothing(start_stator: Start) -> None:
     server = start_stator()
     connection = Connection(server.url)
@@ -38,6 +40,7 @@ def test_a_stop_does_not_wait_for_a_connection_that_says_nothing(start_stator: S
     connection.close()
 
 
+@pytest.mark.long
 def test_a_change_of_a_table_is_done_when_it_is_answered(start_stator: Start) -> None:
     """Suites that were written for other local servers use no waiters."""
     item, name = {"pk": {"S": "a"}, "x": {"S": "b"}}, {"TableName": "Quick"}

@@ -15,6 +15,8 @@ from stator_node.engine.transport.links import Address
 from stator_node.processes.cluster_file import Place
 from stator_node.processes.node_processes import HOST, NodeProcesses
 
+pytestmark = pytest.mark.long
+
 PATIENCE_SECONDS = 20.0
 
 

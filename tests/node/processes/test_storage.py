@@ -77,6 +77,7 @@ def test_a_folder_is_one_node_and_only_one_process_has_it(
     assert started[2].ready() == node_id
 
 
+@pytest.mark.long
 def test_a_child_ends_with_its_parent(tmp_path: Path, started: list[StatorNode]) -> None:
     started.append(StatorNode(tmp_path / "node", "--with-parent"))
     started[0].ready()
@@ -84,6 +85,7 @@ def test_a_child_ends_with_its_parent(tmp_path: Path, started: list[StatorNode])
     assert started[0].ended()[0] == 0, "communicate() has closed its standard input"
 
 
+@pytest.mark.long
 def test_a_port_that_is_taken_is_named(tmp_path: Path, started: list[StatorNode]) -> None:
     started.append(StatorNode(tmp_path / "first"))
     assert started[0].process.stdout is not None
@@ -188,6 +190,7 @@ def is_fenced(port: int) -> bool | None:
         return None
 
 
+@pytest.mark.long
 def test_a_pod_that_is_fenced_from_the_beginning_opens_nothing_and_ends_when_told(
     tmp_path: Path, started: list[StatorNode]
 ) -> None:

@@ -53,6 +53,7 @@ def test_a_trace_arrives_and_a_collector_that_hangs_holds_up_no_request_and_no_e
     assert "Traceback" not in server.written
 
 
+@pytest.mark.long
 def test_without_a_collector_nothing_of_tracing_is_imported(tmp_path):
     with serving(tmp_path, {"PYTHONPROFILEIMPORTTIME": "1"}) as (server, put):
         assert put(traceparent(1)) == 200

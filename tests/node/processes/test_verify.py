@@ -238,6 +238,7 @@ def test_a_table_on_its_way_out_may_be_half_gone(store: RocksItemStore) -> None:
     assert findings(store) == []
 
 
+@pytest.mark.long
 def test_every_part_of_a_table_file_is_looked_at(sound: Path, tmp_path: Path) -> None:
     table_files = sorted(path.name for path in (sound / "rocksdb").glob("*.sst"))
     assert len(table_files) == 3

@@ -156,6 +156,7 @@ def test_the_loop_turns_while_a_page_is_written_and_scrapes_share_it():
     assert asked == [threading.main_thread()]
 
 
+@pytest.mark.long
 def test_no_server_loads_the_sdk_to_start():
     commands = ("local", "local_zones", "storage", "gateway", "supervisor")
     program = (

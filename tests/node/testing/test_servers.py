@@ -14,6 +14,8 @@ from stator_node.testing.servers import Servers, StatorFailed
 from support.blackbox import Connection, wait_for
 from support.process_tree import children_of, is_running
 
+pytestmark = pytest.mark.long
+
 on_linux = pytest.mark.skipif(not Path("/proc/self/stat").exists(), reason="it looks into /proc")
 
 

@@ -199,6 +199,7 @@ async def test_a_secret_is_imported_and_an_emptied_one_admits_nobody(scene):
     assert "hush" not in str([each.sent for each in scene.server.writes])
 
 
+@pytest.mark.long
 @played
 async def test_any_of_thirty_secrets_that_is_emptied_stops_its_key_in_four_seconds(scene):
     for number in range(29):

@@ -23,6 +23,8 @@ from support.memory_store import at_once
 from support.small_cluster import CALLER
 from table_specs import vector_index
 
+pytestmark = pytest.mark.long
+
 WEEK = {"enabled": True, "recoveryPeriodInDays": 7}
 ITEM = {"Artist": {"S": "Nina"}}
 

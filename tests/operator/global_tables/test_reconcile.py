@@ -21,6 +21,8 @@ from stator_operator.tables.adoption import TableAdoption
 from support import virtual_hosts
 from support.small_cluster import SmallCluster
 
+pytestmark = pytest.mark.long
+
 KIND = "GlobalTable"
 
 

@@ -48,6 +48,7 @@ def test_a_load_has_its_pods_within_minutes_and_they_leave_zone_by_zone_after_it
     assert min(b.at - a.at for a, b in pairwise(leaving)) >= 10 * MINUTE
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("minutes", [1, 20])
 def test_a_load_that_swings_gets_pods_for_its_peaks_and_keeps_them(minutes: int) -> None:
     world = ScalingWorld(load=lambda at: 2.6 * (at // (minutes * MINUTE) % 2))
@@ -77,6 +78,7 @@ def test_a_noisy_load_near_a_bound_turns_no_decision_round(load: float) -> None:
     assert math.ceil(load) <= min(world.pods) <= max(world.pods) <= math.ceil(load / 0.6) + 1
 
 
+@pytest.mark.thorough
 @pytest.mark.long
 def test_days_and_nights_each_turn_it_once() -> None:
     random = Random(3)
@@ -94,6 +96,7 @@ def test_days_and_nights_each_turn_it_once() -> None:
     assert max(world.pods) <= 2
 
 
+@pytest.mark.long
 def test_growing_data_gets_pods_before_any_volume_is_two_thirds_full() -> None:
     world = ScalingWorld(data=lambda at: min(at, 3 * HOUR) / HOUR)
     world.run(6 * HOUR)
@@ -156,6 +159,7 @@ def test_a_zone_without_room_says_so_gives_the_pod_up_and_gets_it_when_there_is_
     assert said(world)[0] == "WithinTargets"
 
 
+@pytest.mark.long
 def test_while_a_zone_is_lost_the_others_grow_and_nothing_shrinks() -> None:
     world = of_size(2, load=lambda at: 1.8 if at < HOUR else 0.1, lost_zone="zone-1")
     world.run(10 * MINUTE)

@@ -21,6 +21,7 @@ from stator_operator.resources.storage_pool import Pool
 ROUNDS = 60
 
 
+@pytest.mark.long
 @given(st.integers(0, 2**32))
 @example(774648607)  # A volume with data was taken for the one that its pod had before.
 @example(533151343)  # A claim that was deleted and a lost volume before it waited for each other.

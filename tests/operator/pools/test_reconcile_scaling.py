@@ -67,6 +67,7 @@ def decisions(server: FakeApi) -> list[str]:
     return [each["note"].split(":")[0] for each in told]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("every", [2, pytest.param(3, marks=pytest.mark.long)])
 def test_each_decision_is_one_event_though_operators_die_at_writes_of_the_status(
     every: int,

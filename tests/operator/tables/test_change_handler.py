@@ -27,6 +27,8 @@ from support.access_policies import deny, document
 from support.table_bodies import attributes, create_body, index
 from support.vectors import vector_index
 
+pytestmark = pytest.mark.long
+
 BODY = create_body(TableName="music")
 TAGS = [{"Key": "team", "Value": "records"}]
 ADD = {

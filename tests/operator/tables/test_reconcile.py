@@ -264,6 +264,7 @@ async def until_well(kept: Kept) -> None:
         return
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("after", [False, True])
 def test_an_operator_that_is_killed_at_any_write_arrives(after: bool) -> None:
     async def scene(kept: Kept) -> None:

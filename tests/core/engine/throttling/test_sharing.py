@@ -84,6 +84,7 @@ def test_all_together_never_spend_a_tenth_of_a_second_more_than_was_given(phases
     assert world.overdrawn <= UNITS / 10
 
 
+@pytest.mark.long
 @given(DEMANDS.filter(lambda each: 60 in each))
 def test_under_overload_all_units_are_used_wherever_it_is(demands) -> None:
     world = World()

@@ -215,6 +215,7 @@ def test_names_and_values_are_listed_in_order_of_appearance() -> None:
     assert len(parsed.leaves) == 3
 
 
+@pytest.mark.long
 @given(any_text | token_text | condition_texts)
 def test_whatever_the_text_the_answer_is_a_tree_or_a_validation_exception(text) -> None:
     parsed, message = outcome(parse_condition, X, text)

@@ -311,6 +311,7 @@ def test_use_of_placeholders_is_noted() -> None:
     given.check_all_used(Layer.NEW)
 
 
+@pytest.mark.long
 @given(any_text | token_text)
 def test_whatever_the_text_the_answer_is_an_update_or_a_validation_exception(text) -> None:
     made, message = outcome(compile_update, text, substitutions())

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections import Counter
 from random import Random
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -177,6 +178,7 @@ def test_single_conditions_are_the_models(chance: Random) -> None:
             assert decision.allowed == bool(expected), (written, context)
 
 
+@pytest.mark.long
 def test_the_cases_reach_every_kind_of_verdict() -> None:
     chance = Random(1)
     counts = Counter(verdict for _ in range(120) for verdict in compare(chance))

@@ -435,6 +435,7 @@ def test_a_client_that_does_not_read_is_not_read_from_and_then_dropped() -> None
     run(scenario())
 
 
+@pytest.mark.long
 def test_a_client_that_reads_again_gets_everything() -> None:
     async def scenario() -> None:
         executor = ScriptedExecutor(Scan=lambda body: b"x" * 1_000_000)

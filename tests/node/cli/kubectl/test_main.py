@@ -129,6 +129,7 @@ def test_what_the_supervisor_refuses_is_the_reason(
     assert "refused: exec" in capsys.readouterr().err
 
 
+@pytest.mark.long
 def test_a_report_is_named_after_its_namespace(
     told: ScriptedKubectl, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -13,6 +13,8 @@ from node.cli.kubectl.scripted_kubectl import ScriptedKubectl
 from stator_node.cli.kubectl.kubectl import Kubectl
 from stator_node.cli.kubectl.report import KINDS, without_secrets, write_report
 
+pytestmark = pytest.mark.long
+
 
 @pytest.fixture
 def told(tmp_path: Path) -> ScriptedKubectl:

@@ -39,6 +39,7 @@ def test_a_wrong_price_file_ends_the_command_with_its_line(command, tmp_path, ca
     assert f"{file}, line 10: " in capsys.readouterr().err
 
 
+@pytest.mark.long
 def test_a_server_with_keys_is_asked_though_the_environment_names_no_region(
     start_stator, tmp_path, monkeypatch
 ):

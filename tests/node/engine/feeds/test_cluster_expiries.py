@@ -176,6 +176,7 @@ def test_what_has_ended_goes_with_its_index_entries_on_every_replica() -> None:
     virtual_hosts.run(run())
 
 
+@pytest.mark.long
 def test_items_that_were_there_are_taken_in_also_by_the_next_leader() -> None:
     async def run() -> None:
         async with SmallCluster() as cluster:

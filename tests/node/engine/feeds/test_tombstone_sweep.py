@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
+
 from stator_core.model.feeds.index_entries import TOMBSTONE_SECONDS
 from stator_node.engine.feeds.tombstone_sweep import SLICE_TOMBSTONES, sweep
 from stator_node.engine.replicas.hosted import HostedPartition
@@ -41,6 +43,7 @@ def tombstones(hosted: HostedPartition) -> int:
     return len(list(hosted.commit.store.cursor("indexes", *bounds)))
 
 
+@pytest.mark.long
 def test_what_has_stood_long_enough_goes_from_every_replica() -> None:
     async def run() -> None:
         async with SmallCluster() as cluster:

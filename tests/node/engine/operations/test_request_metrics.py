@@ -233,6 +233,7 @@ def test_a_deleted_tables_series_go(gateway):
     assert gateway.figures().of("stator_gateway_requests_total") == 2
 
 
+@pytest.mark.long
 def test_ten_thousand_tables_make_a_bounded_page_and_a_sample_each():
     gateway = Gateway(*(f"t{number}" for number in range(10_000)))
     for name in gateway.tables:

@@ -101,6 +101,7 @@ async def pages_of(world, text, **members):
     return None
 
 
+@pytest.mark.long
 def test_the_pages_of_any_select_hold_each_matching_row_once_and_in_order():
     async def play():
         world, random, ordered = World(), Random(1), 0

@@ -11,6 +11,7 @@ from stator_node.engine.storage.control_store import ControlStore
 from stator_node.interfaces import StorageFailed
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("refused", [ControlStore.write, ControlStore.offer])
 def test_the_write_after_one_that_the_disk_refused_is_taken(tmp_path, refused):
     with closing(ControlStore(tmp_path / "rocksdb")) as store:

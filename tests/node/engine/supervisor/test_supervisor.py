@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import asyncio
 
+import pytest
+
 from stator_core.engine.placement.types import CreatePartition, NodeState, SplitPartition
 from stator_node.engine.cluster.view import ClusterView
 from stator_node.engine.supervisor import supervisor
@@ -35,6 +37,7 @@ def test_a_new_table_has_a_replica_in_every_zone_and_a_leader_before_it_is_activ
     virtual_hosts.run(run())
 
 
+@pytest.mark.long
 def test_rounds_go_on_beside_a_long_plan_which_gives_no_id_twice(monkeypatch) -> None:
     monkeypatch.setattr(supervisor, "PLAN_IN_THREAD_REPLICAS", 0)
 

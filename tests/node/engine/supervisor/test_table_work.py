@@ -41,6 +41,7 @@ async def songs_of(cluster: SmallCluster, genre: int) -> set[str]:
     return {item["pk"]["S"] for item in found["Items"]}
 
 
+@pytest.mark.long
 def test_an_index_made_later_is_filled_while_writes_go_on_and_can_be_taken_away() -> None:
     async def run() -> None:
         async with SmallCluster() as cluster:

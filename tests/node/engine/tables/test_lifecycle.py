@@ -129,6 +129,7 @@ def test_a_table_whose_deletion_a_crash_has_interrupted_is_not_served() -> None:
     run(story())
 
 
+@pytest.mark.long
 def test_tables_and_table_operations_under_way_have_their_limits() -> None:
     async def story() -> None:
         node = Node()

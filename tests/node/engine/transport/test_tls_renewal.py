@@ -60,6 +60,7 @@ def test_a_replaced_authority_is_believed_and_the_old_one_is_not(
     run(story())
 
 
+@pytest.mark.long
 def test_files_that_do_not_fit_each_other_yet_change_nothing(
     tmp_path: Path, ours: Authority, theirs: Authority, caplog: pytest.LogCaptureFixture
 ) -> None:

@@ -42,6 +42,7 @@ def test_nothing_is_served_under_another_name(closed, path):
     assert Visitor(closed.url).send("GET", path, headers={"Host": "other.example"}).status == 403
 
 
+@pytest.mark.thorough
 @pytest.mark.long
 def test_a_wheel_has_the_templates_and_static_files(tmp_path):
     words = "wheel", "--quiet", "--no-deps", f"--wheel-dir={tmp_path}", ROOT

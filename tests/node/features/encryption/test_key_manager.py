@@ -228,6 +228,7 @@ class SealedPods:
             await self.managers[pod.node_id].round()
 
 
+@pytest.mark.long
 def test_replicas_wait_for_their_key_and_are_not_rebuilt(caplog) -> None:
     async def story() -> None:
         cluster = SmallCluster()

@@ -83,6 +83,7 @@ def test_a_plugin_restarts_and_is_asked_once_a_minute(folder):
         assert (calls["Status"], calls["Decrypt"]) == (3, 3) and calls["Encrypt"] <= 1
 
 
+@pytest.mark.long
 @clouds
 def test_throttling_closes_nothing_and_a_disabled_key_does_in_time(folder):
     for _ in range(2):

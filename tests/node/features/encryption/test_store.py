@@ -175,6 +175,7 @@ def test_moves_that_a_reopening_has_undone_are_made_again() -> None:
     assert encrypted.plain_tables() == [1]
 
 
+@pytest.mark.long
 def test_it_answers_alike_over_the_queue_of_a_pod(tmp_path: Path) -> None:
     chance, plain = random.Random(1), MemoryItemStore()
     database = RocksItemStore(tmp_path, buffered_log=True)

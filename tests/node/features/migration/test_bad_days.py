@@ -358,6 +358,7 @@ def test_shards_are_listed_in_pages_and_late_children_are_awaited(source, target
     assert target.items(name) == source.items(name)
 
 
+@pytest.mark.thorough
 def test_from_moto_under_load_and_killed_at_random(target, tmp_path):
     moto = Moto(tmp_path).start()
     try:

@@ -230,6 +230,7 @@ WISHES: tuple[dict[str, Any], ...] = (
 )
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("seed", [1, 2])
 def test_specs_are_carried_out_by_whichever_supervisor_there_is(seed: int) -> None:
     """It is ended at any moment of the way, again and again."""

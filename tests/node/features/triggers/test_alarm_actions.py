@@ -127,6 +127,7 @@ async def test_a_failing_action_holds_back_only_its_alarm_and_for_an_hour(it):
     await it.has_sent("b ALARM", "a OK", "a ALARM", seconds=61)
 
 
+@pytest.mark.long
 @story_of
 async def test_beyond_the_bound_the_oldest_go(it):
     it.set("a", "OK", *["ALARM", "OK"] * 500)

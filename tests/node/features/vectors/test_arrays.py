@@ -222,6 +222,7 @@ def scores(index, query, count, **more):
     return [each.score for each in index.search(query, count, **more)[0]]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("distance", DISTANCES)
 def test_many_copies_of_a_vector_hide_no_other_and_are_all_found(distance):
     others = random_vectors(600, 32, seed=1)

@@ -116,6 +116,7 @@ def test_a_split_loads_nothing_and_both_halves_follow_their_writes(loads):
     virtual_hosts.run(main())
 
 
+@pytest.mark.long
 def test_halves_that_are_merged_answer_for_both(monkeypatch):
     monkeypatch.setattr(small_cluster, "CONFIGURATION", replace(CONFIGURATION, **MERGING))
 
@@ -136,6 +137,7 @@ def test_halves_that_are_merged_answer_for_both(monkeypatch):
     virtual_hosts.run(main())
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("fault", ["killed", "rebuilt"])
 def test_the_nearest_replica_answers_rightly_after_it_has_missed_writes(fault):
     async def main():
@@ -163,6 +165,7 @@ def test_the_nearest_replica_answers_rightly_after_it_has_missed_writes(fault):
     virtual_hosts.run(main())
 
 
+@pytest.mark.long
 def test_a_deleted_index_leaves_nothing_in_memory():
     async def main():
         async with Things() as cluster:
@@ -177,6 +180,7 @@ def test_a_deleted_index_leaves_nothing_in_memory():
     virtual_hosts.run(main())
 
 
+@pytest.mark.long
 def test_a_client_hears_that_no_replica_has_the_memory(monkeypatch):
     monkeypatch.setattr(feature, "vector_allowance", lambda _: 10_000)
 
@@ -198,6 +202,7 @@ def never_loaded(monkeypatch, pods):
     monkeypatch.setattr(loaded_range.LoadedRange, "_load", stalled)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("unable", [1, 2])
 def test_others_answer_at_once_for_replicas_that_load_for_long(monkeypatch, unable):
     async def main():
@@ -213,6 +218,7 @@ def test_others_answer_at_once_for_replicas_that_load_for_long(monkeypatch, unab
     virtual_hosts.run(main())
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("where", [None, {"tenant": {"S": "a"}}])
 def test_a_client_hears_that_all_replicas_are_loading(monkeypatch, where):
     async def main():
@@ -225,6 +231,7 @@ def test_a_client_hears_that_all_replicas_are_loading(monkeypatch, where):
     virtual_hosts.run(main())
 
 
+@pytest.mark.long
 def test_the_one_replica_that_has_the_memory_answers(monkeypatch):
     allowances = iter([10_000, 10_000, 1 << 30])
     monkeypatch.setattr(feature, "vector_allowance", lambda _: next(allowances))
@@ -237,6 +244,7 @@ def test_the_one_replica_that_has_the_memory_answers(monkeypatch):
     virtual_hosts.run(main())
 
 
+@pytest.mark.long
 def test_a_new_index_is_not_searched_until_it_has_old_items_and_those_written_meanwhile(
     monkeypatch,
 ):
@@ -269,6 +277,7 @@ def test_a_new_index_is_not_searched_until_it_has_old_items_and_those_written_me
     virtual_hosts.run(main())
 
 
+@pytest.mark.long
 def test_saved_graphs_are_kept_while_the_key_is_away_and_go_with_their_index(monkeypatch):
     kept = {}
     monkeypatch.setattr(GraphFiles, "exist", lambda _: True)
@@ -296,6 +305,7 @@ def test_saved_graphs_are_kept_while_the_key_is_away_and_go_with_their_index(mon
     virtual_hosts.run(main())
 
 
+@pytest.mark.long
 def test_no_vector_index_is_made_while_a_node_would_not_know_it():
     async def main():
         async with Things() as cluster:
@@ -312,6 +322,7 @@ def test_no_vector_index_is_made_while_a_node_would_not_know_it():
     virtual_hosts.run(main())
 
 
+@pytest.mark.long
 def test_a_wider_condition_is_sent_to_both_halves_once_all_nodes_know_it():
     wide = {"SearchConditionExpression": "NOT tenant IN (:a, :b)"}
     wide["ExpressionAttributeValues"] = {":a": {"S": "a"}, ":b": {"S": "b"}}

@@ -177,6 +177,7 @@ def in_order(body: dict[str, Any]) -> dict[str, Any]:
     return result
 
 
+@pytest.mark.long
 @given(bodies(), bodies(), st.integers(0, 8))
 def test_the_steps_lead_from_any_table_to_any_other(
     first: dict[str, Any], second: dict[str, Any], broken_off_after: int
@@ -201,6 +202,7 @@ def test_the_steps_lead_from_any_table_to_any_other(
     assert world.converge(second) == []
 
 
+@pytest.mark.long
 @given(bodies())
 def test_what_is_said_of_a_table_leads_to_that_table(body: dict[str, Any]) -> None:
     world = World()

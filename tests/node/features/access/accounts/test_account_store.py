@@ -157,6 +157,7 @@ def test_the_key_of_a_lost_user_is_not_that_of_the_next_of_its_name():
     assert iam.directory.find(key, "") is None
 
 
+@pytest.mark.long
 def test_a_full_account_takes_only_what_takes_away():
     iam = Iam()
     key, large = iam.user_with_key(), trust() + " " * 130_000

@@ -133,6 +133,7 @@ def test_a_kept_decision_asks_the_connection_and_the_key_each_time(
     assert front.refuses(ann, "q", origin=allowed)
 
 
+@pytest.mark.long
 def test_fast_paths_let_through_what_full_evaluation_would_and_spare_it() -> None:
     names = ["pk", "sk", "a", "c"]
     conditions = [

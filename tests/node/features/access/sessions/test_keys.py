@@ -103,6 +103,7 @@ def test_without_a_secret_nothing_is_issued():
         Gateway(secret=b"").ask("GetSessionToken")
 
 
+@pytest.mark.long
 def test_what_is_kept_is_bounded():
     gateway = Gateway(roles=ROLES)
     account, sessions = gateway.directory.account(), gateway.sessions

@@ -76,6 +76,7 @@ def between(segments, first, last):
     }
 
 
+@pytest.mark.long
 def test_pages_of_any_size_give_what_a_whole_listing_does():
     async def story(chance):
         store, stamps = MemoryBucket(), range(0, 40 * (unit := chance.choice([1, HOUR])), unit)

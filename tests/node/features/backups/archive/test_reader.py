@@ -80,7 +80,7 @@ class History:
         return objects.numbers_in(each for each in self.store.objects if each.startswith(prefix))
 
 
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("seed", [0, *(pytest.param(n, marks=pytest.mark.long) for n in (1, 2))])
 def test_every_moment_is_as_it_was_and_stays_so_while_it_is_retained(seed):
     async def story():
         for time in range(6, END + 1):

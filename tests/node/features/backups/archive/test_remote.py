@@ -76,6 +76,7 @@ async def test_a_split_a_merge_and_a_new_leader_leave_no_gap_and_no_double(clust
     assert cluster.leader().partitions[1].state.spans == ()
 
 
+@pytest.mark.long
 @on_a_cluster
 async def test_while_the_store_is_away_writes_go_on_and_nothing_is_frozen(cluster, it):
     await it.archive_manager.set_recovery(it.table, 35)

@@ -87,6 +87,7 @@ def test_the_largest_item_is_read_and_no_larger_one(input_format):
     assert read_chunks([before, value.encode(), b"x", after], input_format)[0] == f"2: {TOO_LONG}"
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "input_format,compression", [(JSON, "GZIP"), ("ION", "ZSTD"), ("CSV", "ZSTD")]
 )

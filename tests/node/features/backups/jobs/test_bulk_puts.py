@@ -4,6 +4,8 @@ import asyncio
 import hashlib
 import json
 
+import pytest
+
 from stator_node.engine.object_store.bucket import StoreFailed
 from stator_node.features.backups.jobs import jobs
 from support.bulk_putting import (
@@ -115,6 +117,7 @@ async def started_in(region, count):
     return bulk
 
 
+@pytest.mark.long
 @in_regions
 async def test_a_replica_that_is_added_meanwhile_gets_every_record(west, east):
     bulk = await started_in(west, 4000)

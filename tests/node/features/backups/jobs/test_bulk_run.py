@@ -194,6 +194,7 @@ async def interrupted(records):
     return bulk, await bulk.overrule()
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("beside, hours", [({}, 0), ({}, 5 * 24), (IS_NEW, 1)])
 def test_a_repeat_after_a_restart_leaves_a_clients_later_writes(beside, hours):
     async def main():

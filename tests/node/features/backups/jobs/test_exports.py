@@ -156,6 +156,7 @@ def test_a_retained_point_without_its_job_is_let_go():
         assert list(harbour.node.archive_manager.retained_points) == ["other"]
 
 
+@pytest.mark.long
 def test_three_hundred_run_at_once():
     @in_a_harbour
     async def _(harbour):

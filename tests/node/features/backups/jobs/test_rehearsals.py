@@ -103,6 +103,7 @@ def test_a_damaged_object_is_named(part):
     run(story())
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("part", ["", "/slices/"])
 def test_a_store_that_stays_away_fails_it(part):
     async def refuse(_verb, name):
@@ -119,6 +120,7 @@ def test_a_store_that_stays_away_fails_it(part):
     run(story())
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("loses_job", [False, True])
 def test_a_crash_at_any_stage_leaves_no_scratch_table(loses_job):
     async def story(seconds):

@@ -78,6 +78,7 @@ async def test_without_indexes_items_keep_their_sizes_whether_from_base_or_chang
     assert stored("Copy") == stored("Music")
 
 
+@pytest.mark.long
 @with_music
 async def test_a_disk_that_fills_at_any_write_and_a_crash_there_only_delay_it(music):
     store = music.process.store

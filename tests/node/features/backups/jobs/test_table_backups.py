@@ -48,6 +48,7 @@ async def test_switching_recovery_off_prevents_it_and_frees_the_deletion(music):
     assert await system_backups(music) == []
 
 
+@pytest.mark.long
 @with_music
 async def test_it_expires_after_35_days_but_a_clock_that_jumps_destroys_nothing(music):
     await music.call("DeleteTable", TableName="Music")

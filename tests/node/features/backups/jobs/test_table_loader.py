@@ -35,6 +35,7 @@ def half_filled(story):
     return test
 
 
+@pytest.mark.long
 @half_filled
 async def test_no_client_reaches_it_and_it_is_filled_whatever_happens(cluster, music, free):
     table = music.tables["Copy"]
@@ -59,6 +60,7 @@ async def test_no_client_reaches_it_and_it_is_filled_whatever_happens(cluster, m
         await ClusterSink(cluster.partition_calls).write(table, [(bytes(12), b"{}", 0)])
 
 
+@pytest.mark.long
 @half_filled
 async def test_it_is_not_active_before_its_global_index_is_complete(cluster, music, free):
     async def not_yet(*_):
@@ -76,6 +78,7 @@ async def test_it_is_not_active_before_its_global_index_is_complete(cluster, mus
     await music.check_copy()
 
 
+@pytest.mark.long
 @half_filled
 async def test_it_is_taken_away_when_the_record_of_its_job_is_lost(cluster, music, free):
     await asyncio.sleep(1)
@@ -85,6 +88,7 @@ async def test_it_is_taken_away_when_the_record_of_its_job_is_lost(cluster, musi
     await music.until(lambda: list(music.tables) == ["Music"])
 
 
+@pytest.mark.long
 @half_filled
 async def test_it_is_given_up_half_filled_or_before_it_has_partitions(cluster, music, free):
     await music.restore("Early", BackupArn=music.arn)
@@ -95,6 +99,7 @@ async def test_it_is_given_up_half_filled_or_before_it_has_partitions(cluster, m
     assert list(music.tables) == list(cluster.view.tables) == ["Music"]
 
 
+@pytest.mark.long
 @half_filled
 async def test_one_of_unknown_size_has_no_partitions_lacks_none_and_can_go(cluster, music, free):
     music.archive.before = away

@@ -91,6 +91,7 @@ async def test_a_new_replica_begins_with_the_settings_of_its_source(west, east):
     assert bounds(there) == {"west": [(3, 30), (2, 20)], "east": [(1, 10), (2, 20)]}
 
 
+@pytest.mark.thorough
 @pytest.mark.long
 @in_regions
 async def test_the_busier_region_decides_the_write_units_and_nobody_fights(west, east):
@@ -111,6 +112,7 @@ async def test_the_busier_region_decides_the_write_units_and_nobody_fights(west,
     assert west.table.throughput.decreases_today == east.table.throughput.decreases_today == 1
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("demands", [(4, 5), (5, 4)])
 @in_regions
 async def test_of_two_raises_in_one_minute_the_greater_stays(west, east, demands):

@@ -46,6 +46,7 @@ async def test_a_table_gets_its_units_and_no_more_when_its_leader_dies_and_retur
     assert await written_in(cluster, 4) == pytest.approx(4 * UNITS, abs=UNITS)
 
 
+@pytest.mark.long
 @on(Cluster)
 async def test_without_a_supervisor_a_new_leader_gets_the_whole_rate(cluster):
     await after_the_burst(cluster, is_split=False)
@@ -71,6 +72,7 @@ async def test_so_do_nodes_that_start_without_one(cluster):
     assert await written_in(cluster, 4) == pytest.approx(4 * UNITS, abs=2 * COST)
 
 
+@pytest.mark.long
 @on(Cluster)
 async def test_units_hold_without_a_supervisor_and_the_next_gives_no_second_burst(cluster):
     await after_the_burst(cluster)

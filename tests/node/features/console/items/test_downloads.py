@@ -105,6 +105,7 @@ def test_a_download_in_any_format_uploads_as_equal_items(table):
     assert items_in(file_of(csv_pieces, schema.keys, pages, pages), schema) == items
 
 
+@pytest.mark.long
 def test_the_largest_item_comes_back_from_csv():
     item = {"pk": {"S": "a"}, "l": {"L": [{"S": '\x00"' * 204_000}]}}
 

@@ -82,6 +82,7 @@ def test_who_may_not_list_is_told_who_they_are_and_why(closed, ann):
     assert "ListUsers" in shown.link("Why was this refused?")
 
 
+@pytest.mark.thorough
 @pytest.mark.long
 def test_in_a_browser(closed, ann, open_tab):
     tab = open_tab(closed.url)

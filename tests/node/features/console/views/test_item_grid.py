@@ -177,6 +177,7 @@ def test_a_download_that_breaks_off_does_not_look_whole(start_stator, tmp_path):
     assert "Traceback" not in console.written
 
 
+@pytest.mark.thorough
 @pytest.mark.long
 def test_the_copied_code_finds_the_same_items(visitor, teams, tmp_path):
     query = {"mode": "query", "index": "ranks", "key0": HOSTILE, "descending": "on", "size": 25}

@@ -54,6 +54,7 @@ def test_the_guide_inserts_an_item_as_plain_json_then_queries_and_scans(tab, cre
     tab.shows("2 items")
 
 
+@pytest.mark.thorough
 def test_items_are_filtered_downloaded_deleted_and_uploaded(tab, create_table, connection):
     items = [each | {"pk": {"S": "a"}, "sk": each["n"]} for each in named(60)]
     items[3] = AWKWARD | items[3]
@@ -173,6 +174,7 @@ def test_an_edit_outlasts_a_server_that_is_away_and_another_s_change(
         console.stop()
 
 
+@pytest.mark.thorough
 def test_partiql_pages_and_remembers(tab, create_table, connection):
     put(connection, table := create_table(), *named(54, digits={"N": DIGITS}))
     tab.page.goto("/partiql")

@@ -39,6 +39,7 @@ def shown_of(answer, path="/pool", headers=None):
     return asyncio.run(run())
 
 
+@pytest.mark.long
 def test_a_large_pool_shows_the_worst_first_and_the_rest_in_pages():
     large = SurveyedPool(tables=60, partitions=3, pods=8)
     large.links.down.add("z2-7")
@@ -88,6 +89,7 @@ def zones(tmp_path):
     started.end()
 
 
+@pytest.mark.thorough
 @pytest.mark.long
 @pytest.mark.timeout(300)
 def test_the_page_shows_a_killed_process_and_that_it_heals(zones, open_tab):

@@ -104,6 +104,7 @@ def test_create_a_table_and_sample_data(tab, world):
     wait_for(lambda: "Users" not in world.client.list_tables()["TableNames"] or None, "no table")
 
 
+@pytest.mark.thorough
 def test_add_a_trigger_and_see_records_and_dead_letters(tab, world):
     visit(tab, world, "OrdersCDC", "triggers")
     tab.click("Enable stream")
@@ -152,6 +153,7 @@ def test_add_a_trigger_and_see_records_and_dead_letters(tab, world):
         assert functions.list_event_source_mappings()["EventSourceMappings"] == []
 
 
+@pytest.mark.thorough
 def test_switch_on_recovery_restore_a_second_and_export(tab, world):
     client, bucket = world.client, world.folder / "data/buckets/my-dynamodb-exports"
     bucket.mkdir(parents=True)
@@ -201,6 +203,7 @@ def test_switch_on_recovery_restore_a_second_and_export(tab, world):
     assert client.scan(TableName="Winter")["Count"] == 2
 
 
+@pytest.mark.thorough
 def test_make_a_global_table(tab, world):
     visit(tab, world, "Everywhere", "replicas")
     put(world, "Everywhere", "a")
@@ -224,6 +227,7 @@ def test_make_a_global_table(tab, world):
     assert replicas() == []
 
 
+@pytest.mark.thorough
 def test_make_a_strong_table(tab, world):
     visit(tab, world, "Strong", "replicas")
     tab.fill("Region", THERE)
@@ -245,6 +249,7 @@ def test_make_a_strong_table(tab, world):
     tab.shows(f"This table is only in {HERE}")
 
 
+@pytest.mark.thorough
 def test_set_auto_scaling_and_watch_metrics(tab, world):
     visit(tab, world, "Orders", "capacity")
     assert tab.page.locator("[name=read]").is_hidden()
@@ -287,6 +292,7 @@ def test_set_auto_scaling_and_watch_metrics(tab, world):
     assert alarm["AlarmActions"][0].endswith("function:orders")
 
 
+@pytest.mark.thorough
 def test_edit_a_policy_and_be_refused_by_it(tab, world):
     visit(tab, world, "Guarded", "policy")
     example = tab.page.locator("#example").text_content()

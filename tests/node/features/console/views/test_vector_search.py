@@ -125,6 +125,7 @@ def test_the_code_of_a_search_runs(visitor, table, tmp_path):
         assert re.findall("hat|shoe|boot", done.stdout) == ["hat", "shoe"], done.stderr
 
 
+@pytest.mark.thorough
 @pytest.mark.long
 def test_an_index_of_long_vectors_is_made_and_searched_in_chromium(tab, create_table, connection):
     vectors, page = random_vectors(12, 1536, seed=1), tab.page

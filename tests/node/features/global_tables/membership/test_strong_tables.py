@@ -2,6 +2,8 @@
 
 import asyncio
 
+import pytest
+
 from stator_core.clock import stamp_at
 from stator_core.model.replicas.agreement import Agreement
 from stator_node.features.global_tables.links.calls import RegionUnreachable
@@ -89,6 +91,7 @@ async def test_of_two_that_end_it_one_remains_with_every_write(west, east, south
     await until(lambda: south.table is None)
 
 
+@pytest.mark.long
 @in_regions
 async def test_one_goes_on_alone_only_when_told_and_deletes_nobody(west, east, south):
     await strongly_linked(west, east, south)

@@ -213,6 +213,7 @@ async def test_a_reported_record_is_sent_again_with_all_behind_it(music):
     assert music.function.batches == [[1, 2, 3], [2, 3], [2, 3]]
 
 
+@pytest.mark.long
 @in_one_process
 async def test_after_a_day_away_the_feed_is_trimmed_and_the_loss_is_counted(music):
     music.function.handler = lambda _: AWAY
