@@ -34,6 +34,7 @@ class Network:
     def __init__(self, zones: Zones) -> None:
         self._zones = zones
         self._cut: set[tuple[str, str]] = set()  # (from zone, to zone): nothing passes that way
+        self._blocked: set[tuple[str, str]] = set()  # nor on connections that are made that way
         self._closed = threading.Event()
         self._listeners: dict[tuple[str, str], socket.socket] = {}
         self._places: dict[str, Place] = {}
@@ -65,6 +66,15 @@ class Network:
             yield
         finally:
             self._cut.difference_update(wires)
+
+    @contextmanager
+    def block_calls(self, *wires: tuple[str, str]) -> Iterator[None]:
+        """As a firewall: the first zone of a pair cannot call the second, but answers its calls."""
+        self._blocked.update(wires)
+        try:
+            yield
+        finally:
+            self._blocked.difference_update(wires)
 
     def refresh(self) -> None:
         """Lay the wires, again where a node has become another one since."""
@@ -103,7 +113,8 @@ class Network:
                 near.close()
                 continue
             for source, sink, way in ((near, far, (own, other)), (far, near, (other, own))):
-                pumped = source, sink, lambda way=way: way in self._cut, self._closed
+                is_cut = lambda way=way: way in self._cut or pair in self._blocked
+                pumped = source, sink, is_cut, self._closed
                 threading.Thread(target=_pump, args=pumped, daemon=True).start()
 
 

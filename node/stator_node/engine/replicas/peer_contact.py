@@ -34,6 +34,15 @@ class PeerContact:
         It also moves `hosted.current_at` forward, which spares the next reads this call.
         """
         now, raft = self._host.now(), hosted.raft
+        self._note_currency(hosted, now)
+        if raft.quiesced and not raft.leads and raft.current_at(now) < now:
+            # It doubts, and its leader may know no reason for a round. A pre-vote brings one about.
+            raft.stay_awake(now)
+            self._host.keep_time(hosted)
+        return now - hosted.current_at
+
+    def _note_currency(self, hosted: HostedPartition, now: int) -> None:
+        raft = hosted.raft
         if raft.lease_valid(now):
             sure_at = now
         elif raft.quiesced and hosted.is_closed:
@@ -48,7 +57,6 @@ class PeerContact:
         else:
             sure_at = min(raft.current_at(now), self._contact_at(hosted, raft.leader, now))
         hosted.current_at = max(hosted.current_at, sure_at)
-        return now - hosted.current_at
 
     def _contact_at(self, hosted: HostedPartition, replica_id: int, now: int) -> int:
         if replica_id == hosted.replica_id:
@@ -88,7 +96,7 @@ class PeerContact:
                 self._doubt(hosted)
 
     def _doubt(self, hosted: HostedPartition) -> None:
-        self.age_of(hosted)  # What was sure until now stays so.
+        self._note_currency(hosted, self._host.now())  # What was sure until now stays so.
         hosted.raft.doubt()
 
     def _replicas_on(self, node_id: str) -> list[tuple[HostedPartition, int]]:

@@ -33,6 +33,15 @@ def test_quiet_replicas_stay_current_without_a_message_also_after_a_cut(run):
         assert node.product.items._age_of(hosted) < 2_000
 
 
+def test_a_follower_that_doubts_alone_has_its_leader_speak_when_it_is_read(run):
+    node, hosted = next(each for each in run.cluster.hosted() if not each[1].raft.leads)
+    hosted.raft.doubt()
+    assert node.product.items._age_of(hosted) > 5_000
+    run.cluster.run(2.0)
+
+    assert node.product.items._age_of(hosted) < 2_000
+
+
 def test_a_replica_that_is_cut_off_is_read_only_when_the_gateway_reaches_no_other(run):
     view = run.cluster.gateways["g1"].view
     run.network.partition(["n1"], ["n2", "n3"])
