@@ -106,7 +106,7 @@ class ArchiveRun:
         self.tables = catalog.tables
         describe = supervisor.descriptions.describe
         self.archive_manager = cluster_archive_manager(
-            node.disk, catalog, view, describe, self.store, node.clock, probes=False
+            node.disk, catalog, view, describe, self.store, node.time, probes=False
         )
         node.loop.create_task(self.archive_manager.run())
         self.restore.serve(node, catalog, view, supervisor)

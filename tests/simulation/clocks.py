@@ -31,9 +31,16 @@ class NodeClock:
         self._base_true = true_now()
         self._base = uptime
         self._uptime = uptime
+        self._least_offset = self._most_offset = offset
+        self.error = 0.0  # of the wall clock, by `wrong_clocks.py`
 
     def now(self) -> float:
-        return EPOCH_SECONDS + self.monotonic() - self._uptime + self._offset
+        return EPOCH_SECONDS + self.monotonic() - self._uptime + self._offset + self.error
+
+    def extremes(self) -> tuple[float, float]:
+        """What it would show without `error`, after its furthest jumps back and forwards."""
+        plain = EPOCH_SECONDS + self.monotonic() - self._uptime
+        return plain + self._least_offset, plain + self._most_offset
 
     def monotonic(self) -> float:
         return self._base + (self._true_now() - self._base_true) * self._rate / NANOSECONDS
@@ -41,6 +48,8 @@ class NodeClock:
     def jump(self, seconds: float) -> None:
         """Step the wall clock forwards or back; monotonic time goes on."""
         self._offset += seconds
+        self._least_offset = min(self._least_offset, self._offset)
+        self._most_offset = max(self._most_offset, self._offset)
 
     def drift(self, rate: float) -> None:
         """Run at another rate from now on. Raises ValueError unless it is positive."""

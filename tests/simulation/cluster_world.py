@@ -28,6 +28,7 @@ from stator_core.engine.placement.types import Configuration
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.table import Table
 from stator_core.raft.settings import Settings
+from stator_node.engine.cluster.agreed_clock import AgreedClock
 from stator_node.engine.cluster.partition_call import PartitionCalls
 from stator_node.engine.cluster.reports import identifiers_of
 from stator_node.engine.cluster.view import POLL_SECONDS, ClusterView
@@ -36,6 +37,7 @@ from stator_node.engine.replicas.hosted import HostedPartition
 from stator_node.engine.routing.router import ClusterRouter
 from stator_node.engine.routing.streams import ClusterStreams
 from stator_node.engine.storage_node import node as storage_node
+from stator_node.engine.storage_node.time_keeping import keep_time
 from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.engine.system.leadership import Leadership
 from stator_node.engine.tables.catalog import Catalog
@@ -183,16 +185,17 @@ class ClusterWorld:
     def _boot_storage(self, node: Node) -> storage_node.Node | None:
         store = ObservedDisk(node.disk, self.observer)
         hello = self._hello(node, self.identities[node.name], "node")
-        settings = self.shape.settings
+        settings, node.time = self.shape.settings, AgreedClock(node.clock, hello.sender_id)
         product = storage_node.build(
             store,
             hello,
-            node.clock,
+            node.time,
             settings,
             self._chance(),
             ttl_round_seconds=TTL_ROUND_SECONDS,
             thread=ExecutorSyncs,
         )
+        keep_time(product, node.time)
         product.host.on_changed = self.observer.changed
         features = Features()
         features.triggers.call = self.call
@@ -240,29 +243,32 @@ class ClusterWorld:
             view.join(identity, self.world.nodes[name].zone, Address(name, PORT))
 
     def _boot_gateway(self, node: Node) -> Gateway:
-        chance = self._chance()
-        links = Links(self._hello(node, node.name, "gateway"), node.clock, chance.random)
-        view = ClusterView(links, node.clock, node.zone)
+        chance, node.time = self._chance(), AgreedClock(node.clock)
+        links = Links(self._hello(node, node.name, "gateway"), node.time, chance.random)
+        view = ClusterView(links, node.time, node.zone)
+        node.time.follow(view, view.problems)
         self._introduce(view)
-        partition_calls = PartitionCalls(view, node.clock, chance.random)
-        streams = StreamOperations(ClusterStreams(view, partition_calls, view), node.clock)
+        partition_calls = PartitionCalls(view, node.time, chance.random)
+        streams = StreamOperations(ClusterStreams(view, partition_calls, view), node.time)
         router = ClusterRouter(view, partition_calls, streams.operations())
         polls = self.shape.poll_seconds
         number = list(self.world.nodes).index(node.name) - self.shape.nodes
         node.loop.create_task(_poll(view, polls[number % len(polls)]))
-        gateway = self.gateways[node.name] = Gateway(node.name, view, router, node.clock)
+        gateway = self.gateways[node.name] = Gateway(node.name, view, router, node.time)
         self.on_gateway(gateway)
         return gateway
 
     def _boot_supervisor(self, node: Node) -> Supervisor:
-        links = Links(self._hello(node, "supervisor", "gateway"), node.clock, self._chance().random)
-        view = ClusterView(links, node.clock, "")
+        node.time = AgreedClock(node.clock)
+        links = Links(self._hello(node, "supervisor", "gateway"), node.time, self._chance().random)
+        view = ClusterView(links, node.time, "")
+        node.time.follow(view, view.problems)
         catalog = Catalog(node.disk)
         for table in self.tables:
             if table.name not in catalog.tables:
                 catalog.save(table.changed(status="CREATING"))
         placement = replace(PLACEMENT, merges=self.shape.merges)
-        supervisor = Supervisor(Leadership(node.disk), catalog, view, node.clock, placement)
+        supervisor = Supervisor(Leadership(node.disk), catalog, view, node.time, placement)
         self._introduce(view)
         for lost in self.gone:
             self._give_up(supervisor, lost)

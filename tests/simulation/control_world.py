@@ -21,6 +21,7 @@ from stator_core.engine.system import records
 from stator_core.engine.system.head import HEAD_KEY
 from stator_core.engine.system.records import SYSTEM_PARTITION
 from stator_core.model.formats import item_format
+from stator_node.engine.cluster.agreed_clock import AgreedClock
 from stator_node.engine.cluster.partition_call import PartitionCalls
 from stator_node.engine.cluster.view import SUPERVISORS, ClusterView
 from stator_node.engine.routing.remote_tables import RemoteTables
@@ -161,6 +162,7 @@ class ControlWorld(ClusterWorld):
     # Supervisors.
 
     def _boot_candidate(self, node: Node) -> None:
+        node.time = AgreedClock(node.clock)
         node.loop.create_task(self._supervise(node))
 
     async def _supervise(self, node: Node) -> None:
@@ -168,23 +170,26 @@ class ControlWorld(ClusterWorld):
         while True:
             name = f"supervisor-{node.name}-{chance.getrandbits(32):08x}"
             hello = self._hello(node, name, "gateway")
-            links = SteppingLinks(hello, node.clock, chance.random)
+            links = SteppingLinks(hello, node.time, chance.random)
             links.step = lambda what: self.on_step(node, what)
-            view = ClusterView(links, node.clock, "")
+            view = ClusterView(links, node.time, "")
             pods = self._seeds(self.identities, links, view.met)
             looking = asyncio.create_task(pods.run())
+            following = node.time.follow(view, view.problems)
             around = Surroundings(LOST_SECONDS, unanswered=lambda pods=pods: pods.unanswered)
-            calls = PartitionCalls(view, node.clock, chance.random)
+            calls = PartitionCalls(view, node.time, chance.random)
             leadership = await Election(node.disk, calls, self.pool_key, around).lead()
             links.step = lambda _: None
             await self._lead(node, leadership, view, chance)
             looking.cancel()
+            following.cancel()
             links.close()
 
     async def _lead(
         self, node: Node, leadership: Leadership, view: ClusterView, chance: random.Random
     ) -> None:
-        store, clock = leadership.store, node.clock
+        await node.time.until_known()
+        store, clock = leadership.store, node.time
         catalog = Catalog(store)
         supervisor = Supervisor(leadership, catalog, view, clock, PLACEMENT)
         work = ClusterTableWork(catalog, view, supervisor)
@@ -229,9 +234,11 @@ class ControlWorld(ClusterWorld):
     # Gateways.
 
     def _boot_client(self, node: Node) -> ControlGateway:
-        chance, clock = self._chance(), node.clock
+        node.time = AgreedClock(node.clock)
+        chance, clock = self._chance(), node.time
         links = Links(self._hello(node, node.name, "gateway"), clock, chance.random)
         view, directory = ClusterView(links, clock, node.zone), AccountCache(clock)
+        clock.follow(view, view.problems)
         reading = TableReading(view.all_tables, view.statistics, clock, ACCOUNT)
         remote = RemoteTables(links, view.poll, reading, lambda: view.epoch)
         client = SystemClient(PartitionCalls(view, clock, chance.random))

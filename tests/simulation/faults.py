@@ -14,6 +14,7 @@ from dataclasses import dataclass
 from simulation.firewalls import Firewalls
 from simulation.network import LinkSettings
 from simulation.world import Node, World
+from simulation.wrong_clocks import WrongClocks
 
 # fault -> how often, beside the others. A scenario hands in its own choice of them.
 EVERYTHING: Mapping[str, float] = {
@@ -75,15 +76,23 @@ class Faults:
         self._firewalls = Firewalls(world)
         self._out_of_order: dict[str, Callable[[], None]] = {}  # node: how to put it right
         self._ended = False
+        self._wrong_clocks = WrongClocks(world)
+        self._jumps: list[tuple[Node, float]] = []
 
     def begin(self) -> None:
         """Let the faults begin."""
         self._ended = False
+        self._wrong_clocks.begin()
         self._plan()
 
     def end(self) -> None:
         """No more faults; everything is put right at once."""
         self._ended = True
+        self._wrong_clocks.end()
+        for node, seconds in self._jumps:
+            if node.time is not node.clock:  # Where no two clocks agree, nodes that start refuse.
+                node.clock.jump(-seconds)
+        self._jumps.clear()
         for name in list(self._out_of_order):
             self._put_right(name)
         self.world.network.calm()
@@ -134,7 +143,8 @@ class Faults:
         """Do it; gives what takes it back, or None if nothing needs to."""
         if kind == "clock jump":
             reach = CLOCK_JUMP_SECONDS_MAX
-            node.clock.jump(self.world.random.uniform(-reach, reach))
+            self._jumps.append((node, self.world.random.uniform(-reach, reach)))
+            node.clock.jump(self._jumps[-1][1])
             return None
         if kind == "clock drift":
             node.clock.drift(self.world.random.uniform(*CLOCK_RATES))

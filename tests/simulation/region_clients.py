@@ -56,7 +56,10 @@ class RegionClients:
 
     def read_clocks(self):
         """The earliest. To be called before and after any of them jumps."""
-        times = [node.clock.now() - EPOCH_SECONDS for node in self.world.nodes.values()]
+        nodes = self.world.nodes.values()
+        agreed = [n.time for n in nodes if n.time is not n.clock and n.time.known.is_set()]
+        shown = [*(n.clock.now() - n.clock.error for n in nodes), *(each.now() for each in agreed)]
+        times = [each - EPOCH_SECONDS for each in shown]
         self._latest = max(self._latest, max(times) + AHEAD_SECONDS)
         for write in self._under_way.values():
             write.earliest = min(write.earliest, *times)

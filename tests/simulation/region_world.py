@@ -85,7 +85,7 @@ class Region:
         return [node for node in self.stores if node.running]
 
     def _calls(self, node):
-        return RegionCalls(self.name, node.clock, node.world.random.random, is_private=bool)
+        return RegionCalls(self.name, node.time, node.world.random.random, is_private=bool)
 
     def _control(self, catalog, work, items, calls):
         self.catalog, self.region_logs, clock = catalog, items.region_logs, self.front.clock
@@ -104,7 +104,7 @@ class OneProcess(Region):
         super().__init__(name, endpoints, node, [node])
 
     def _boot(self, node):
-        disk, clock, calls = node.disk, node.clock, self._calls(node)
+        disk, clock, calls = node.disk, node.time, self._calls(node)
         disk.keep_batches(len(disk._batches))  # RocksDB flushes the log that it finds.
         catalog, counter = Catalog(disk), TableCounter(disk, clock)
         commit = GroupCommit(disk, node.loop, clock, sync=True, thread=ExecutorSyncs)
@@ -159,12 +159,12 @@ class ThreeZones(Region):
         product.items.handle = handle_or_refuse
 
     def _boot(self, node, catalog, view, supervisor):
-        partition_calls = PartitionCalls(view, node.clock, node.world.random.random)
+        partition_calls = PartitionCalls(view, node.time, node.world.random.random)
         work = ClusterTableWork(catalog, view, supervisor)
         life, own = self._control(
             catalog, work, ClusterReplication(partition_calls), self._calls(node)
         )
-        streams = StreamOperations(ClusterStreams(view, partition_calls, view), node.clock)
+        streams = StreamOperations(ClusterStreams(view, partition_calls, view), node.time)
         self.router = ClusterRouter(
             view, partition_calls, life.operations() | streams.operations() | own
         )

@@ -38,7 +38,7 @@ class RestoreRun:
 
     def serve(self, node, catalog, view, supervisor):
         """In each life of the supervisor."""
-        store, clock = MemoryStore(archive=self.archived.store), node.clock
+        store, clock = MemoryStore(archive=self.archived.store), node.time
         # The bank's tables have not got their identifiers from the catalog.
         next(each for each in catalog.identifiers() if each > FOLLOWED.indexes[-1].identifier)
         work = ClusterTableWork(catalog, view, supervisor)

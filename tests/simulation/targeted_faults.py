@@ -89,7 +89,8 @@ class TargetedFaults:
 
     def lag(self, moment: Moment) -> float:
         """A node's clock is behind, and its peers' entries do not tell it so."""
-        self._world.nodes[moment.node].clock.jump(-1)
+        node = self._world.nodes[moment.node]
+        node.time._time.offset -= 1  # as far as agreement allows; a wall clock's jump is not taken
         for other in self._bank.cluster.identities:
             self._world.network.clog(other, moment.node, 0.06)
         return 0.06

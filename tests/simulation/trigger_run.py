@@ -69,13 +69,13 @@ class TriggerRun:
 
     def _keep(self, node, catalog, view, supervisor):
         work = ClusterTableWork(catalog, view, supervisor)
-        life = TableLifecycle(catalog, work, node.clock, delay_seconds=0.0, account=CALLER.account)
-        data = ClusterData(view, PartitionCalls(view, node.clock, lambda: 0.5), supervisor, set)
+        life = TableLifecycle(catalog, work, node.time, delay_seconds=0.0, account=CALLER.account)
+        data = ClusterData(view, PartitionCalls(view, node.time, lambda: 0.5), supervisor, set)
         self.tables = catalog.tables
-        _, kept = control_role(node.disk, catalog, life, data, node.clock, self._call)
+        _, kept = control_role(node.disk, catalog, life, data, node.time, self._call)
         self.service = kept.service
         self.bank.start("s", self.service.run())
-        self.bank.start("s", self._administer(self.service, node.clock))
+        self.bank.start("s", self._administer(self.service, node.time))
 
     async def _administer(self, service, clock):
         chance = self.world.random

@@ -200,6 +200,7 @@ class Node:
             rate=1.0 + chance.uniform(-CLOCK_RATE, CLOCK_RATE),
             uptime=chance.uniform(0, 1000),
         )
+        self.time: Any = self.clock  # what its process goes by: in a cluster, an AgreedClock
         self.disk = SimulatedDisk(chance, disk, record=self._record_disk, busy=self._busy)
         self.loop = NodeLoop(self)
         self.loop.die()

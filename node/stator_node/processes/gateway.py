@@ -6,11 +6,13 @@ Invariant: it has nothing of its own on any disk, and needs only storage pods to
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import random
 from collections.abc import Mapping
 from functools import partial
 
 from stator_node.clock import SystemClock
+from stator_node.engine.cluster.agreed_clock import AgreedClock
 from stator_node.engine.cluster.partition_call import PartitionCalls
 from stator_node.engine.cluster.view import ClusterView
 from stator_node.engine.operations.streams import StreamOperation, StreamOperations
@@ -34,6 +36,9 @@ from stator_node.roles.gateway import ControlLink, GatewayRole
 from stator_node.roles.role import CannotStart
 from stator_node.roles.settings import GatewaySettings
 
+# So long a gateway waits for the cluster's time before it listens. Then it answers by its own.
+TIME_SECONDS_MAX = 1.0
+
 
 def run(settings: GatewaySettings) -> int:
     """Serve until told to stop. Returns the exit code."""
@@ -47,7 +52,7 @@ async def _serve(settings: GatewaySettings) -> int:
     except TlsRefused as error:
         raise CannotStart(str(error)) from error
     health, health_server = await process.open_health(settings.health_port, settings.telemetry)
-    clock, chance = SystemClock(), random.Random()
+    clock, chance = AgreedClock(SystemClock()), random.Random()
     # A pool is ready when its gateways have found the supervisor, and a cache node is none of them.
     name = process.process_name("gateway" if settings.cache is None else "cache")
     hello = Hello(settings.cluster_id, name, "gateway", settings.zone)
@@ -81,7 +86,10 @@ async def _serve(settings: GatewaySettings) -> int:
     cuts = LinkCuts(links, view.problems)
     background = [asyncio.create_task(each.run()) for each in (pods, supervisor, view, cuts)]
     background += renewing(settings.tls, links)
+    background.append(clock.follow(view, view.problems))
     try:
+        with contextlib.suppress(TimeoutError):
+            await asyncio.wait_for(clock.until_known(), TIME_SECONDS_MAX)
         async with serving(role, features, router) as servers:
             await pods.look()  # A pod that has not been met may know of tables that no other does.
             await view.first_reports(lambda: not stopped.is_set())

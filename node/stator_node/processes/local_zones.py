@@ -23,6 +23,7 @@ from stator_core.engine.placement.types import Configuration, NodeState
 from stator_core.model.formats.item_format import Damaged
 from stator_core.model.formats.log_format import LogDamaged
 from stator_node.clock import SystemClock
+from stator_node.engine.cluster.agreed_clock import AgreedClock
 from stator_node.engine.cluster.clock import ClusterClock
 from stator_node.engine.cluster.partition_call import PartitionCalls
 from stator_node.engine.cluster.view import ClusterView
@@ -74,7 +75,7 @@ def run(settings: LocalSettings) -> int:
 
 
 async def _serve(settings: LocalSettings) -> int:
-    clock = SystemClock()
+    clock = AgreedClock(SystemClock())
     _check_not_of_one_process(settings.folder)
     features = Features(settings)
     try:
@@ -193,12 +194,13 @@ class LostNodes:
 
 
 async def _start(
-    processes: NodeProcesses, view: ClusterView, election: Election, clock: SystemClock
+    processes: NodeProcesses, view: ClusterView, election: Election, clock: AgreedClock
 ) -> Leadership:
     """Start the nodes and hear them: they listen soon, but without news no table is known."""
     await processes.start()
     leadership, begun = await election.lead(), clock.monotonic()
     await view.first_reports(lambda: clock.monotonic() - begun < NEWS_SECONDS_MAX)
+    await clock.until_known()
     return leadership
 
 
@@ -206,7 +208,7 @@ async def _serve_cluster(
     settings: LocalSettings,
     store: DiskStore,
     folder: DataFolder,
-    clock: SystemClock,
+    clock: AgreedClock,
     features: Features,
 ) -> int:
     """Start the nodes, serve, end them."""
@@ -236,12 +238,14 @@ async def _serve_cluster(
     process.stop_on_signals(stopped)
     around = Surroundings(CONFIGURATION.dead_node_seconds, True, before_move=folder.mark_copy)
     calls = PartitionCalls(view, clock, chance.random)
+    following = clock.follow(view, view.problems)
     try:
         election = Election(store, calls, PoolKey(settings.pool_key), around)
         if leadership := await process.unless(stopped, _start(processes, view, election, clock)):
             parts = leadership, view, record, lost, processes, features
             code = await _serve_clients(settings, *parts, stopped)
     finally:
+        following.cancel()
         await processes.stop()
         links.close()
     store.flush()
@@ -259,7 +263,7 @@ async def _serve_clients(
     stopped: asyncio.Event,
 ) -> int:
     """Run the control and gateway roles. Returns the exit code."""
-    clock = MovableClock(SystemClock()) if settings.test_clock else SystemClock()
+    clock = MovableClock(view.links.clock) if settings.test_clock else view.links.clock
     placement = CONFIGURATION
     if settings.split_operations is not None:  # Nodes report every operation as a read unit.
         rate, rest = settings.split_operations, SPLIT_REST_SECONDS

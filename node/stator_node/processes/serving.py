@@ -84,7 +84,7 @@ async def serve_locally(
         operations,
         partition_calls,
         control.sources,
-        SystemClock(),
+        SystemClock() if control.view is None else control.view.links.clock,
         control.problems,
     )
     health = Health(Metrics(settings.telemetry), control.problems)

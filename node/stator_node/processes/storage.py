@@ -21,6 +21,7 @@ from stator_core.problems import Cause, Problem
 from stator_core.raft.settings import Settings
 from stator_node.clock import SystemClock
 from stator_node.engine.cluster import metrics
+from stator_node.engine.cluster.agreed_clock import AgreedClock
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.cluster.view import RESOURCES
 from stator_node.engine.object_store.bucket import Store
@@ -35,6 +36,7 @@ from stator_node.engine.storage_node.fence import Fence
 from stator_node.engine.storage_node.metrics import storage_families
 from stator_node.engine.storage_node.node import Node, build
 from stator_node.engine.storage_node.resource_use import ResourceUse
+from stator_node.engine.storage_node.time_keeping import keep_time
 from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import Address
 from stator_node.engine.transport.seeds import Seeds
@@ -112,9 +114,8 @@ async def _serve_folder(
     settings: NodeSettings, health: Health, stopped: asyncio.Event, fence: Fence
 ) -> int:
     """Serve what is in the folder until there is a reason not to. Returns the exit code."""
-    clock: Clock = MovableClock(SystemClock()) if settings.test_clock else SystemClock()
     try:
-        folder = DataFolder(settings.folder, create=True, now=clock.now())
+        folder = DataFolder(settings.folder, create=True, now=SystemClock().now())
     except FolderRefused as error:
         raise CannotStart(str(error)) from error
     try:
@@ -132,7 +133,8 @@ async def _serve_folder(
         folder.close()
         raise CannotStart(str(error)) from error
     try:
-        objects = open_store(settings.store)
+        objects, agreed = open_store(settings.store), AgreedClock(SystemClock(), folder.folder_id)
+        clock: Clock = MovableClock(agreed) if settings.test_clock else agreed
         node = build(
             store,
             Hello(settings.cluster_id, folder.folder_id, "node", settings.zone),
@@ -144,6 +146,7 @@ async def _serve_folder(
             ttl_round_seconds=settings.ttl_round_seconds,
             enforce_capacity=settings.enforce_capacity,
         )
+        keep_time(node, agreed)
         node.requests.reported[RESOURCES] = ResourceUse(folder.path, clock).report
         rocks.failures.on_damage = _damage_watch(node, folder.path).met
         role = storage_role(features, node, objects, settings.regions, folder.path)

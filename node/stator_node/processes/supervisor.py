@@ -19,6 +19,7 @@ from stator_core.exposition import Family, one
 from stator_core.model.formats.item_format import Damaged
 from stator_core.model.formats.log_format import LogDamaged
 from stator_node.clock import SystemClock
+from stator_node.engine.cluster.agreed_clock import AgreedClock
 from stator_node.engine.cluster.partition_call import PartitionCalls
 from stator_node.engine.cluster.view import ClusterView
 from stator_node.engine.storage.control_store import ControlStore
@@ -99,6 +100,7 @@ class _Supervising:
         self._health = health
         self._pool_key = PoolKey(settings.pool_key)
         self._stopped = asyncio.Event()
+        self._clock = AgreedClock(SystemClock())
         self._role: Role | None = None
         self._stands_by = self._has_led = False
 
@@ -111,7 +113,7 @@ class _Supervising:
 
     async def _stand_by_and_lead(self) -> None:
         """Under a new name with new links, so that nothing of an earlier epoch can go out."""
-        settings, clock, chance = self._settings, SystemClock(), random.Random()
+        settings, clock, chance = self._settings, self._clock, random.Random()
         of_folder, is_first = f"-{self._folder.folder_id[:8]}", not self._has_led
         name = f"{process.process_name('supervisor')}-{secrets.token_hex(2)}{of_folder}"
         hello = Hello(settings.cluster_id, name, "gateway", "")
@@ -130,6 +132,7 @@ class _Supervising:
         election = Election(self._store, calls, self._pool_key, around)
         looking, renewals = asyncio.create_task(pods.run()), renewing(settings.tls, links)
         watching = asyncio.create_task(LinkCuts(links, view.problems).run())
+        following = clock.follow(view, view.problems)
         try:
             leadership = await process.unless(self._stopped, election.lead())
             for task in renewals:
@@ -139,6 +142,7 @@ class _Supervising:
         finally:
             looking.cancel()
             watching.cancel()
+            following.cancel()
             links.close()
 
     def _load_code(self, view: ClusterView) -> None:
@@ -148,7 +152,9 @@ class _Supervising:
 
     async def _lead(self, leadership: Leadership, view: ClusterView) -> None:
         settings, self._stands_by, self._has_led = self._settings, False, True
-        parts = settings, self._features, leadership, view, Configuration(), SystemClock()
+        # The node that granted the lease knows the time, so this takes one round trip at most.
+        await process.unless(self._stopped, self._clock.until_known())
+        parts = settings, self._features, leadership, view, Configuration(), self._clock
         control = cluster_control(*parts)
         role, server = control.role, control.server
         role.at_start(partial(_listen, settings, server))

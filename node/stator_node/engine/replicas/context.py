@@ -60,6 +60,7 @@ class ReplicaContext(Protocol[Hosted_contra]):
     store: ItemStore
     sync: SyncLoop
     stamps: HybridClock
+    knows_time: bool  # False until the pod has learned the cluster's time
     settings: Settings
     random_below: Callable[[int], int]
     is_unfit: bool  # whether the pod should lead only what no other can

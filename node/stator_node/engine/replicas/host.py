@@ -90,6 +90,7 @@ class PartitionHost:
         self.settings = settings
         self.random_below = random_below
         self.stamps = HybridClock()
+        self.knows_time = True  # `time_keeping.py` clears it while the pod starts
         self.problems = Problems()
         self.meters = Meters(clock)
         self.node_id = links.hello.sender_id

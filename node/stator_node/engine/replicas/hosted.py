@@ -93,11 +93,12 @@ class HostedPartition:
 
     @property
     def may_propose(self) -> bool:
-        """Whether it leads, and all of the past is applied."""
+        """Whether it leads, all of the past is applied, and the time of its stamps is sure."""
         return (
             self.raft.leads
             and 0 < self._proposing.term_start <= self.log.applied
             and not self.rebuilding
+            and (self._around.knows_time or len(self.configuration.voters) == 1)
         )
 
     @property

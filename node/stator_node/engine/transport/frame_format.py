@@ -8,7 +8,8 @@ it).
     HELLO     JSON: protocol, cluster_id, sender_id, receiver_id (or null), role, zone, instance,
               a leading supervisor's epoch, and for detours relays, via and origin
     REFUSED   JSON: reason
-    PING      sender's monotonic milliseconds u64          PONG   the same u64
+    PING      sender's monotonic milliseconds u64 | ASKS_TIME, if it does
+    PONG      the PING's payload | a node's time, if asked (`agreed_clock.py`); a release adds none
     RAFT      partition_id u64 | message (`raft_message_format.py`)
     REQUEST   request_id u64 | partition_id u64 | flags u8 | operation u8 | body
     ANSWER    request_id u64 | status u8 | body
@@ -37,6 +38,7 @@ REQUEST_HEADER = Struct(">QQBB")
 ANSWER_HEADER = Struct(">QB")
 PARTITION_HEADER = Struct(">Q")
 CLOCK = Struct(">Q")
+ASKS_TIME: Final = b"t"
 # Bound once: a method of an imported name is bound anew at every call.
 read_frame_header = FRAME_HEADER.unpack_from
 request_header, read_request_header = REQUEST_HEADER.pack, REQUEST_HEADER.unpack_from

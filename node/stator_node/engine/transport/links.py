@@ -26,6 +26,7 @@ from stator_node.engine.transport.detours import Detours
 from stator_node.engine.transport.frame_format import (
     ANSWER,
     ANSWER_BODY,
+    ASKS_TIME,
     CLOCK,
     RAFT,
     REQUEST,
@@ -149,7 +150,11 @@ class Link:
             seconds = SILENT_SWEEPS_MAX * SWEEP_SECONDS * self.links.patience
             connection.abort(f"silent for {seconds:g} s")
         elif pings:
-            connection.send(Kind.PING, CLOCK.pack(int(now * 1000)))
+            self._ping(now)
+
+    def _ping(self, now: float) -> None:
+        asks = b"" if self.links.on_time is None else ASKS_TIME
+        self.send(Kind.PING, CLOCK.pack(int(now * 1000)), asks)
 
     def close(self) -> None:
         """Give the node up. What is under way ends as lost, now."""
@@ -210,6 +215,8 @@ class Link:
         """The other side has said who it is: the link is up."""
         self.is_up, self.peer = True, peer
         self.refused = None
+        if self.links.on_time is not None:  # A process that starts waits for the time.
+            self._ping(self.links.clock.monotonic())
         if self.via is None:
             self.links.complaints.well(f"node {self.node_id}")
         else:
@@ -254,8 +261,11 @@ class Link:
 
     def ponged(self, payload: bytes) -> None:
         """Raises struct.error."""
-        self.answered_at = CLOCK.unpack(payload)[0] / 1000
+        self.answered_at = CLOCK.unpack_from(payload)[0] / 1000
         self.round_trip_ms = (self.links.clock.monotonic() - self.answered_at) * 1000
+        if self.links.on_time is not None:
+            told = payload[CLOCK.size + len(ASKS_TIME) :]
+            self.links.on_time(self.node_id, self.answered_at, told)
 
     def _settle(self, number: int, status: Status, body: bytes) -> None:
         waiting = self._requests.pop(number, None)
@@ -356,6 +366,8 @@ class Links:
         self.on_down: Callable[[str, str], None] = lambda _node, _reason: None
         # Another connection has been made to a node that is up, or has taken over.
         self.on_rerouted: Callable[[str], None] = lambda _: None
+        # Is given the node, when it was asked, and the time that it told. None: nobody is asked.
+        self.on_time: Callable[[str, float, bytes], None] | None = None
         # Answers what is asked of this node itself; None: it is not asked.
         self.own: Callable[[int, int, int, bytes], Pending[Answer]] | None = None
         self._links: dict[str, Link] = {}  # the direct ones

@@ -21,6 +21,8 @@ from stator_node import open_files
 from stator_node.engine.transport.connection import FrameConnection
 from stator_node.engine.transport.frame_format import (
     ANSWER,
+    ASKS_TIME,
+    CLOCK,
     RAFT,
     RAFT_MESSAGE,
     REQUEST,
@@ -131,6 +133,7 @@ class FrameServer:
         # Who has connected and may speak; whoever keeps links is notified.
         self.on_greeted: Callable[[Hello], None] = lambda _: None
         self.on_left: Callable[[Hello], None] = lambda _: None
+        self.tell_time: Callable[[], bytes] = bytes
         if tls is not None:
             log_failed_handshakes(tls, self.complaints)
         self._tls = tls
@@ -301,7 +304,8 @@ class _InboundOwner:
         elif sender is None:
             self._greet(connection, kind, payload)
         elif kind == Kind.PING:
-            connection.send(Kind.PONG, payload)
+            told = self._server.tell_time() if payload[CLOCK.size :] == ASKS_TIME else b""
+            connection.send(Kind.PONG, payload + told)
         else:
             raise FrameRefused(f"frame kind {kind} is not expected here")
 

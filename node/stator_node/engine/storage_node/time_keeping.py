@@ -1,0 +1,28 @@
+"""Has a storage node tell its time, follow the agreed one, and propose nothing before that."""
+
+from __future__ import annotations
+
+import asyncio
+
+from stator_node.engine.cluster.agreed_clock import AgreedClock
+from stator_node.engine.replicas.host import PartitionHost
+from stator_node.engine.storage_node.node import Node
+
+
+def keep_time(node: Node, clock: AgreedClock) -> None:
+    """Call this before the node starts. The node's own clock must read `clock`."""
+    node.host.knows_time = False
+    node.server.tell_time = clock.told
+    node.background.append(clock.follow(node.partition_calls.view, node.host.problems))
+    node.background.append(asyncio.get_running_loop().create_task(_begin(node.host, clock)))
+
+
+async def _begin(host: PartitionHost, clock: AgreedClock) -> None:
+    """A replica that was elected before the time was known begins its work only now."""
+    await clock.known.wait()
+    host.knows_time = True
+    for hosted in tuple(host.partitions.values()):
+        if hosted.may_propose:
+            host.changed(hosted)
+            host.followed(hosted)
+            host.process_soon(hosted)

@@ -1,0 +1,133 @@
+"""Which time a process takes, and when its clock is named. The right offset is 0 throughout."""
+
+from __future__ import annotations
+
+import pytest
+
+from stator_core.engine.agreed_time import AgreedTime, Bounds, Certainty, Reading
+
+ZONES = {"a": "z1", "b": "z2", "c": "z3"}
+DAY = 86_400.0
+RELEASE = "release"
+
+
+class Process:
+    def __init__(self, wall=0.0, own="a", zones=ZONES):
+        self.now, self.zones = 0.0, zones
+        self.time = AgreedTime(0.0, wall, own)
+
+    def look(self, wall, seconds=0.5, **told):
+        """Each node tells its wall clock, or that and its agreed time, or is a RELEASE."""
+        for _ in range(round(seconds / 0.5)):
+            self.now += 0.5
+            readings = {node: self._reading(each) for node, each in told.items()}
+            self.time.look(self.now, wall, self.zones, readings)
+        return self.time
+
+    def _reading(self, told):
+        clocks = () if told == RELEASE else told if isinstance(told, tuple) else (told,)
+        return Reading(self.now, *(Bounds(each - 0.001, each + 0.001) for each in clocks))
+
+
+def running(own="a"):
+    process = Process(own=own)
+    assert process.look(0, a=0, b=0, c=0).certainty is Certainty.AGREED
+    return process
+
+
+@pytest.mark.parametrize("own", ["a", None])
+@pytest.mark.parametrize("error", [3, -3, 2 * DAY, -3650 * DAY])
+def test_a_step_of_its_own_clock_is_named_and_not_taken(own, error):
+    process = running(own)
+    time = process.look(error, 3, a=error, b=0, c=0)
+    assert time.offset == 0
+    assert f"{abs(error):,.1f} s {'ahead of' if error > 0 else 'behind'}" in time.wrong
+    assert process.look(0, a=0, b=0, c=0).wrong is None
+
+
+def test_a_node_that_hears_nobody_keeps_its_time():
+    time = running().look(DAY, 60)
+    assert (time.offset, time.certainty) == (0, Certainty.AGREED)
+    assert time.wrong
+
+
+@pytest.mark.parametrize("others", [{"b": 0, "c": 0}, {"b": 0}, {}])
+def test_a_drifting_wall_clock_carries_nobody_away(others):
+    process = running()
+    for step in range(200):
+        time = process.look(step * 0.01, **others)
+    assert abs(time.offset) < 0.02
+    assert time.wrong
+
+
+def test_a_drifting_monotonic_clock_is_corrected_without_a_step():
+    process = running()
+    for step in range(200):
+        right = -step * 0.02
+        assert process.look(0, b=right, c=right).offset == pytest.approx(right, abs=0.03)
+
+
+def test_a_step_of_all_clocks_is_taken_at_once_and_nobody_is_named():
+    time = running().look(-DAY, b=-DAY, c=-DAY)
+    assert (time.offset, time.wrong) == (-DAY, None)
+
+
+def test_a_step_of_most_clocks_is_taken_when_it_lasts():
+    process = running()
+    assert process.look(DAY, 2, b=DAY, c=0).offset == 0
+    assert process.look(0, b=0, c=0).offset == 0
+    time = process.look(DAY, 3, b=DAY, c=0)
+    assert (time.offset, time.wrong) == (DAY, None)
+
+
+def test_a_zone_has_one_vote_however_many_nodes_it_has():
+    process = Process(DAY, zones=ZONES | {"a2": "z1", "a3": "z1", "a4": "z1"})
+    wrong = {"a2": DAY, "a3": DAY, "a4": DAY}
+    assert process.look(DAY, **wrong).certainty is Certainty.UNKNOWN
+    assert process.look(DAY, 5, **wrong, b=0, c=0).offset == pytest.approx(0, abs=0.002)
+
+
+def test_nodes_of_a_single_zone_vote_each():
+    process = Process(zones=dict.fromkeys(ZONES, "z"))
+    assert process.look(0, b=0).certainty is Certainty.AGREED
+
+
+@pytest.mark.parametrize("told", [{"b": 0, "c": 0}, {"b": (0, 0)}, {"b": (-DAY, 0)}])
+def test_a_start_with_a_wrong_clock_takes_the_time_of_the_others(told):
+    process = Process(DAY)
+    time = process.look(DAY, 30)
+    assert (time.certainty, time.wrong) == (Certainty.UNKNOWN, None)
+    assert process.look(DAY, **told).certainty is Certainty.AGREED
+    assert time.offset == pytest.approx(0, abs=0.002)
+
+
+def test_two_that_start_and_disagree_do_not_guess():
+    time = Process(DAY).look(DAY, 60, b=0)
+    assert time.certainty is Certainty.UNKNOWN
+    assert "86,400.0 s ahead of that of node b" in time.wrong
+
+
+def test_an_old_reading_has_no_vote():
+    time = AgreedTime(0, 0, "a")
+    time.look(10, 0, ZONES, {"b": Reading(5, Bounds(0, 0))})
+    assert time.certainty is Certainty.UNKNOWN
+
+
+def test_beside_a_release_a_node_assumes_its_clock_until_it_knows_better():
+    process = Process(5)
+    assert process.look(5, b=RELEASE, c=RELEASE).certainty is Certainty.ASSUMED
+    assert process.look(DAY, 3, b=RELEASE, c=RELEASE).offset == 5
+    assert process.look(5, b=0, c=0).offset == pytest.approx(0, abs=0.002)
+
+
+def test_beside_a_release_a_node_waits_briefly_for_one_that_may_know():
+    process = Process()
+    assert process.look(0, b=RELEASE).certainty is Certainty.UNKNOWN
+    assert process.look(0, 1, b=RELEASE).certainty is Certainty.ASSUMED
+
+
+@pytest.mark.parametrize(("own", "certainty"), [("a", "unknown"), (None, "assumed")])
+def test_a_dispute_beside_a_release_stops_a_node_and_no_supervisor(own, certainty):
+    time = Process(DAY, own).look(DAY, 5, b=0, c=RELEASE)
+    assert time.certainty is Certainty(certainty)
+    assert time.wrong

@@ -1,0 +1,64 @@
+"""The time goes over real links, from nodes of this version and past those of a release."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import asynccontextmanager
+
+import pytest
+
+from stator_core.problems import Cause
+from stator_node.engine.cluster.agreed_clock import AgreedClock
+from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.transport.frame_format import Hello
+from stator_node.engine.transport.links import Address, Links
+from stator_node.engine.transport.server import FrameServer
+from support.archived_node import SetClock
+from support.virtual_hosts import run
+
+DAY = 86_400
+
+
+@asynccontextmanager
+async def gateway_beside(nodes, *, tell_time):
+    """Its clock is a day ahead. Gives its agreed clock and its problems."""
+    machine = SetClock()
+    machine.ahead = DAY
+    clock = AgreedClock(machine)
+    view = ClusterView(Links(Hello("c", "g", "gateway", ""), clock, lambda: 0.5), clock, "")
+    clock.follow(view, view.problems)
+    servers = []
+    for name in nodes:
+        server = FrameServer(Hello("c", name, "node", name), None)
+        if tell_time:  # Else it sends a PING's payload back, as a release does.
+            server.tell_time = AgreedClock(SetClock(), name).told
+        servers.append(server)
+        await server.start("127.0.0.1", 0)
+        view.join(name, name, Address("127.0.0.1", server.port))
+    yield clock, view.problems
+    view.links.close()
+    await asyncio.sleep(0.1)
+    for server in servers:
+        await server.stop()
+    await asyncio.sleep(0.1)
+
+
+def test_a_gateway_has_the_nodes_time_after_one_round_trip_and_is_named():
+    async def story():
+        async with gateway_beside("abc", tell_time=True) as (clock, problems):
+            await asyncio.wait_for(clock.until_known(), 0.02)
+            assert clock.now() == pytest.approx(SetClock().now(), abs=0.005, rel=0)
+            await asyncio.sleep(3)
+            assert Cause.CLOCK_WRONG in problems
+
+    run(story())
+
+
+@pytest.mark.parametrize(("nodes", "tell_time", "seconds"), [("abc", False, 0.02), ("a", True, 1)])
+def test_a_release_or_a_single_node_holds_nobody_up(nodes, tell_time, seconds):
+    async def story():
+        async with gateway_beside(nodes, tell_time=tell_time) as (clock, _):
+            await asyncio.wait_for(clock.until_known(), seconds)
+            assert clock.now() == pytest.approx(SetClock().now() + DAY, abs=0.005, rel=0)
+
+    run(story())

@@ -1,0 +1,112 @@
+"""A node with a wrong clock deletes no live item and stamps nothing ahead, also at its start."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import asynccontextmanager
+
+import pytest
+
+from stator_core.clock import milliseconds_of
+from stator_core.problems import Cause
+from stator_node.engine.cluster.agreed_clock import AgreedClock
+from stator_node.engine.storage_node.time_keeping import keep_time
+from support import small_cluster
+from support.archived_node import SetClock
+from support.small_cluster import Pod, SmallCluster
+from support.virtual_hosts import run
+
+DAY = 86_400
+KEY = {"pk": {"S": "session"}}
+
+
+@pytest.fixture
+def machines(monkeypatch):
+    """The clock of each pod's machine. Each life of a pod agrees on the time anew."""
+    clocks = {f"n{number}": SetClock() for number in range(3)}
+    start, add_features = Pod.start, small_cluster.storage_role
+
+    async def start_agreeing(pod):
+        pod.clock = AgreedClock(clocks[pod.node_id], pod.node_id)
+        await start(pod)
+
+    def storage_role(features, node, *more):
+        keep_time(node, node.host.clock)
+        return add_features(features, node, *more)
+
+    monkeypatch.setattr(Pod, "start", start_agreeing)
+    monkeypatch.setattr(small_cluster, "storage_role", storage_role)
+    return clocks
+
+
+@asynccontextmanager
+async def with_item_until_tomorrow():
+    async with SmallCluster() as cluster:
+        await cluster.create_table()
+        expiry = {"Enabled": True, "AttributeName": "ends"}
+        await cluster.execute("UpdateTimeToLive", TableName="Music", TimeToLiveSpecification=expiry)
+        ends = {"ends": {"N": str(int(cluster.clock.now()) + DAY)}}
+        await cluster.execute("PutItem", TableName="Music", Item=KEY | ends)
+        await asyncio.sleep(0.5)
+        yield cluster
+
+
+async def has_item(cluster):
+    return "Item" in await cluster.execute("GetItem", TableName="Music", Key=KEY)
+
+
+def named(cluster):
+    running = (pod for pod in cluster.pods if pod.node)
+    return [pod for pod in running if Cause.CLOCK_WRONG in pod.node.host.problems]
+
+
+def stamps_ahead(cluster):
+    newest = max(pod.node.host.stamps.last for pod in cluster.pods if pod.node)
+    return milliseconds_of(newest) / 1000 - cluster.clock.now()
+
+
+def test_a_leaders_step_deletes_nothing_and_a_step_of_all_does(machines):
+    async def story():
+        async with with_item_until_tomorrow() as cluster:
+            hurt = cluster.leader()
+            machines[hurt.node_id].ahead = 2 * DAY
+            await cluster.execute("PutItem", TableName="Music", Item={"pk": {"S": "other"}})
+            await asyncio.sleep(3.5)
+            assert await has_item(cluster)
+            assert stamps_ahead(cluster) < 0.1
+            assert named(cluster) == [hurt]
+
+            for machine in machines.values():
+                machine.ahead = 2 * DAY
+            await asyncio.sleep(2)
+            assert not await has_item(cluster)
+            assert not named(cluster)
+
+    run(story())
+
+
+def test_two_that_start_and_disagree_serve_reads_and_write_only_when_the_third_is_back(machines):
+    async def story():
+        async with with_item_until_tomorrow() as cluster:
+            *two, third = cluster.pods
+            for pod in cluster.pods:
+                await pod.node.stop()
+                pod.node = None
+            machines["n0"].ahead, machines["n1"].ahead = 2 * DAY, 3 * DAY
+            for pod in two:
+                await pod.start()
+            await asyncio.sleep(3.5)
+            assert any(pod.partitions[1].raft.leads for pod in two)
+            assert not cluster.has_leader()
+            assert await has_item(cluster)
+            assert named(cluster) == two
+
+            machines["n1"].ahead = 0
+            await third.start()
+            await cluster.execute("PutItem", TableName="Music", Item={"pk": {"S": "other"}})
+            await asyncio.sleep(1)
+            assert await has_item(cluster)
+            assert stamps_ahead(cluster) < 0.1
+            assert named(cluster) == two[:1]
+
+    run(story())
