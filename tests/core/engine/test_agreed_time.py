@@ -126,7 +126,7 @@ def test_beside_a_release_a_node_waits_briefly_for_one_that_may_know():
     assert process.look(0, 1, b=RELEASE).certainty is Certainty.ASSUMED
 
 
-@pytest.mark.parametrize(("own", "certainty"), [("a", "unknown"), (None, "assumed")])
+@pytest.mark.parametrize("own, certainty", [("a", "unknown"), (None, "assumed")])
 def test_a_dispute_beside_a_release_stops_a_node_and_no_supervisor(own, certainty):
     time = Process(DAY, own).look(DAY, 5, b=0, c=RELEASE)
     assert time.certainty is Certainty(certainty)

@@ -54,7 +54,7 @@ def test_a_gateway_has_the_nodes_time_after_one_round_trip_and_is_named():
     run(story())
 
 
-@pytest.mark.parametrize(("nodes", "tell_time", "seconds"), [("abc", False, 0.02), ("a", True, 1)])
+@pytest.mark.parametrize("nodes, tell_time, seconds", [("abc", False, 0.02), ("a", True, 1)])
 def test_a_release_or_a_single_node_holds_nobody_up(nodes, tell_time, seconds):
     async def story():
         async with gateway_beside(nodes, tell_time=tell_time) as (clock, _):

@@ -35,6 +35,7 @@ from stator_core.features.backups.archive.timelines import (
     RetainedPoint,
     Timeline,
 )
+from stator_core.features.backups.archive.unsure_times import Unsure
 from stator_core.model.tables import table
 
 VERSION: Final = 1
@@ -152,14 +153,16 @@ def encode_timeline(timeline: Timeline) -> bytes:
         "earliest": timeline.earliest,
         "days": timeline.days,
     }
+    if timeline.unsure:  # A release passes over this member.
+        head["unsure"] = [list(each) for each in timeline.unsure]
     return encode(TIMELINES + timeline.name, head)
 
 
 def read_timeline(name: str, stored: bytes) -> Timeline:
     head, _ = read(name, stored)
-    return Timeline(
-        name[len(TIMELINES) :], table.from_json(head["table"]), head["earliest"], head["days"]
-    )
+    described = table.from_json(head["table"])
+    unsure = tuple(Unsure(*each) for each in head.get("unsure", ()))
+    return Timeline(name[len(TIMELINES) :], described, head["earliest"], head["days"], unsure)
 
 
 def encode_retained_point(point: RetainedPoint) -> bytes:

@@ -16,6 +16,7 @@ from stator_core.features.backups.archive.pool_objects import PoolRecord
 from stator_core.features.backups.archive.timelines import Timeline, Window
 from stator_core.features.backups.requests.backup import Backup
 from stator_core.features.backups.requests.members import in_milliseconds, shown_time
+from stator_core.features.backups.requests.recovery import why_unsure
 from stator_core.model.tables.table import Table
 
 SCRATCH: Final = "stator-rehearsal-"  # and its own TableId: a name that no client can choose
@@ -23,6 +24,10 @@ SCRATCH: Final = "stator-rehearsal-"  # and its own TableId: a name that no clie
 IDLE: Final = stamp_at(10_000)
 LATE: Final = stamp_at(60_000)
 EMPTY: Final = "it has neither point-in-time recovery nor a backup: it is made empty"
+MISDATED: Final = (
+    "a clock was wrong, so it comes back in its latest state: transactions with other tables may "
+    "be torn"
+)
 UNARCHIVED: Final = (
     "its recovery had no first copy yet, or was switched off since, and it has no backup: it is "
     "made empty"
@@ -144,6 +149,12 @@ def _of_table(
 ) -> TablePlan:
     """As of the instant; else its last state before, or its first after."""
     name = table.name
+    for window in windows:
+        if instant <= window.latest and (why := why_unsure(window, instant, name)):
+            if not is_latest:
+                raise InvalidRestoreTimeException(why)
+            if window.line == table.archive_line and instant < window.latest:
+                return TablePlan(name, window.line, window.latest, message=MISDATED)
     found = [TablePlan(name, w.line, min(max(instant, w.earliest), w.latest)) for w in windows]
     if exact := next((each for each in found if each.stamp == instant), None):
         return exact

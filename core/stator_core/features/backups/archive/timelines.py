@@ -9,6 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
+from stator_core.features.backups.archive.unsure_times import Spans
 from stator_core.model.tables.table import Table
 
 
@@ -20,12 +21,17 @@ class Moment(NamedTuple):
 
 
 class Window(NamedTuple):
-    """The first and the last stamp that can be restored."""
+    """The first and the last stamp that can be restored.
+
+    `present` is the clock's stamp if `latest` is ahead of it, and else 0.
+    """
 
     line: str
     earliest: int
     latest: int
     days: int
+    unsure: Spans = ()
+    present: int = 0
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,6 +42,10 @@ class Timeline:
     table: Table
     earliest: int
     days: int
+    unsure: Spans = ()
+
+    def window_until(self, latest: int) -> Window:
+        return Window(self.name, self.earliest, latest, self.days, self.unsure)
 
 
 @dataclass(frozen=True, slots=True)

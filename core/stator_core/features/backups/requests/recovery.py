@@ -1,6 +1,7 @@
 """DescribeContinuousBackups, UpdateContinuousBackups, and the times of a window.
 
-Invariant: both times that a client is shown can be restored, also with their fractions cut off.
+Invariant: both times that a client is shown can be restored, also with their fractions cut off,
+unless a wrong clock has made them unsure. Neither is in the future.
 """
 
 from __future__ import annotations
@@ -8,6 +9,7 @@ from __future__ import annotations
 from stator_core.clock import last_stamp_at, milliseconds_of
 from stator_core.errors import InvalidRestoreTimeException, PointInTimeRecoveryUnavailableException
 from stator_core.features.backups.archive.timelines import Moment, Window
+from stator_core.features.backups.archive.unsure_times import span_around
 from stator_core.features.backups.requests.members import (
     Members,
     in_milliseconds,
@@ -72,9 +74,31 @@ def shown(window: Window) -> Members:
 
 
 def times_of(window: Window) -> tuple[int, float]:
-    earliest = milliseconds_of(window.earliest) // 1000
-    has_moved = window.latest > window.earliest
-    return earliest, milliseconds_of(window.latest) / 1000 if has_moved else earliest
+    latest = _latest_time(window)
+    earliest = min(milliseconds_of(window.earliest), latest) // 1000
+    return earliest, latest / 1000 if window.latest > window.earliest else earliest
+
+
+def _latest_time(window: Window) -> int:
+    """In milliseconds."""
+    return milliseconds_of(min(window.latest, window.present or window.latest))
+
+
+def why_unsure(window: Window, stamp: int, table_name: str) -> str | None:
+    """Why this moment of a window cannot be restored, if a wrong clock has made it unsure."""
+    if (span := span_around(window.unsure, stamp)) is None:
+        return None
+    since, until = (shown_time(milliseconds_of(each) / 1000) for each in span[:2])
+    times = f"between '{since}' and '{until}'" if span.since else f"before '{until}'"
+    return (
+        f"A clock was wrong, so it is not known when the writes to table '{table_name}' {times} "
+        "were made. Choose another time, the latest restorable time, or a backup"
+    )
+
+
+def seconds_of(window: Window | None, moment: Moment) -> float:
+    """The time that a restore of the latest state shows."""
+    return (milliseconds_of(moment.stamp) if window is None else _latest_time(window)) / 1000
 
 
 def holds(window: Window, seconds: float) -> bool:
@@ -96,4 +120,6 @@ def moment_in(window: Window | None, seconds: float | None, table_name: str) -> 
             f"LatestRestorableDateTime '{latest}' for table '{table_name}'"
         )
     stamp = last_stamp_at(in_milliseconds(seconds))
+    if why := why_unsure(window, stamp, table_name):
+        raise InvalidRestoreTimeException(why)
     return Moment(window.line, min(max(stamp, window.earliest), window.latest))

@@ -17,6 +17,7 @@ from stator_core.errors import (
     ValidationException,
 )
 from stator_core.features.backups.archive.timelines import Moment, Window
+from stator_core.features.backups.requests.recovery import why_unsure
 from stator_core.features.backups.transfers.members import (
     PREFIX_CHARACTERS_MAX,
     Members,
@@ -155,6 +156,8 @@ def needed(shown: Members, table: Table, window: Window | None) -> tuple[Moment,
         )
 
     def before(milliseconds: int) -> int:
+        if why := why_unsure(window, stamp_at(milliseconds) - 1, table.name):
+            raise InvalidExportTimeException(why)
         return max(stamp_at(milliseconds) - 1, window.earliest)
 
     if period:

@@ -10,6 +10,7 @@ from typing import Final
 
 from stator_core.clock import stamp_at
 from stator_core.features.backups.archive.timelines import Window
+from stator_core.features.backups.archive.unsure_times import span_around
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,6 +27,8 @@ class Rules:
         if window is None or not self.recovery_lag_seconds:
             return window
         lagging = stamp_at(int((now - self.recovery_lag_seconds) * 1000))
+        if span_around(window.unsure, lagging):
+            return window  # Only the order of its writes is known, and not what it held then.
         return window._replace(latest=max(window.earliest, min(window.latest, lagging)))
 
 

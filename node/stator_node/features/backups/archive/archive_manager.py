@@ -18,6 +18,7 @@ from typing import Any
 
 from stator_core.errors import ServiceUnavailable
 from stator_core.exposition import Family
+from stator_core.features.backups.archive import unsure_times
 from stator_core.features.backups.archive.timelines import (
     Moment,
     NotRestorable,
@@ -100,7 +101,12 @@ class ArchiveManager:
         if kept is None or not kept.began:
             return Window(timeline, now, now, days)
         latest = max(kept.earliest, work.latest if work else 0)
-        return Window(timeline, min(max(kept.earliest, now - days * DAY), latest), latest, days)
+        # The clock may have been set back since the last round.
+        unsure = unsure_times.with_future(self._record.unsure.get(timeline, ()), latest, now)
+        if work and any(each.is_open for each in unsure):
+            latest = max(latest, work.newest)  # The least stamp would leave out writes of others.
+        earliest = min(max(kept.earliest, now - days * DAY), latest)
+        return Window(timeline, earliest, latest, days, unsure, now if latest > now else 0)
 
     async def set_recovery(self, table: Table, days: int) -> None:
         if days and not self._existing(table).recovery_days:

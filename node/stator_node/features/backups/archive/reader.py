@@ -17,8 +17,9 @@ from functools import partial
 from pathlib import Path
 from typing import IO, TypeVar
 
+from stator_core.clock import stamp_at
 from stator_core.engine.partitions.archive_coverage import ALL_HASHES, Cover, Hashes, Reach
-from stator_core.features.backups.archive import objects, retention
+from stator_core.features.backups.archive import objects, retention, unsure_times
 from stator_core.features.backups.archive.timelines import (
     Moment,
     NotRestorable,
@@ -26,7 +27,8 @@ from stator_core.features.backups.archive.timelines import (
     Timeline,
     Window,
 )
-from stator_core.model.formats.change_format import Change
+from stator_core.features.backups.archive.unsure_times import Spans, SureUntil
+from stator_core.model.formats.change_format import Change, partition_of, stamp_of
 from stator_core.model.keys.key_format import segment_bounds
 from stator_node.engine.object_store.bucket import ReadableObjects
 from stator_node.engine.object_store.retries import RetriedObjects
@@ -77,6 +79,43 @@ class Reader:
 
     async def window(self, timeline: Timeline) -> Window | None:
         """How far a timeline has come in the store. None: no moment of it is whole."""
+        return (await self._window_and_newest(timeline))[0]
+
+    async def dated_window(self, timeline: Timeline, seconds: float) -> Window | None:
+        """The window at this present time, with stamps from the future that nobody has noticed."""
+        window, newest = await self._window_and_newest(timeline)
+        if window is None:
+            return None
+        now = stamp_at(int(seconds * 1000))
+        spans = unsure_times.with_future(timeline.unsure, newest, now)
+        unsure = await self.with_beginnings(timeline.name, spans)
+        return window._replace(unsure=unsure, present=now if window.latest > now else 0)
+
+    async def with_beginnings(self, timeline: str, spans: Spans) -> Spans:
+        """Find where each unsure span begins, if that is not known yet."""
+        return tuple(
+            [
+                each._replace(since=each.since or await self._sure_until(timeline, each.noticed))
+                for each in spans
+            ]
+        )
+
+    async def _sure_until(self, timeline: str, noticed: int) -> int:
+        bases = await self._numbers(objects.bases_of(timeline))
+        sure = max((began for began, _ in bases if began <= noticed), default=0)
+        if not sure:
+            return 1  # All of the timeline has stamps from the future.
+        found, goal = SureUntil(sure, noticed), Reach(0, retention.FOREVER)
+
+        def take_key(key: bytes) -> None:
+            found.note(partition_of(key), stamp_of(key))
+
+        await Walk(self._known, timeline, sure, goal, take_key=take_key).run(
+            by_watermarks=self._by_watermarks
+        )
+        return found.result()
+
+    async def _window_and_newest(self, timeline: Timeline) -> tuple[Window | None, int]:
         for began, ended in reversed(await self._numbers(objects.bases_of(timeline.name))):
             walk = Walk(self._known, timeline.name, began, Reach(0, retention.FOREVER))
             await walk.run(by_watermarks=self._by_watermarks)
@@ -84,8 +123,8 @@ class Reader:
             if walk.damage and any(each.after > until for each in walk.covers):
                 raise NotRestorable(walk.damage)
             if until >= ended and watermark >= max(began, timeline.earliest):
-                return Window(timeline.name, timeline.earliest, watermark, timeline.days)
-        return None
+                return timeline.window_until(watermark), max(each.until for each in walk.covers)
+        return None, 0
 
     async def whole_at(self, moment: Moment) -> int:
         """The last stamp that a moment needs, if the store has all of it."""

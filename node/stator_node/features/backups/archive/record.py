@@ -4,6 +4,7 @@
     archive/claims       the last claim of each recent run, and how long removal still waits
     archive/lines/LINE   a `TimelineRecord`
     archive/pins/NAME    a `RetainedPoint`, or the name of its copy in the store, which is to go
+    archive-unsure/LINE  a timeline's unsure spans, kept apart so that a release passes over them
 
 Each is JSON in the item format. Invariant: what is in memory is on disk. Every change raises
 StorageFailed where the disk refuses.
@@ -18,6 +19,7 @@ import orjson
 
 from stator_core.features.backups.archive.objects import RETAINED_POINTS, retained_point_name
 from stator_core.features.backups.archive.timelines import Moment, RetainedPoint
+from stator_core.features.backups.archive.unsure_times import Spans, Unsure
 from stator_core.model.formats import item_format
 from stator_core.model.tables import table
 from stator_core.model.tables.table import Table
@@ -26,6 +28,8 @@ from stator_node.interfaces import ItemStore
 VERSION = 1
 PREFIX = b"archive/"
 END = b"archive0"
+UNSURE_PREFIX = b"archive-unsure/"
+UNSURE_END = b"archive-unsure0"
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,10 +62,12 @@ class ArchiveRecord:
         self.lines: dict[str, TimelineRecord] = {}
         self.retained_points: dict[str, RetainedPoint] = {}
         self.unpinned: dict[str, str] = {}  # by the name of the copy
+        self.unsure: dict[str, Spans] = {}  # by timeline
+        for key, stored in store.cursor("meta", UNSURE_PREFIX, UNSURE_END):
+            members = _read(key, stored)
+            self.unsure[members["name"]] = tuple(Unsure(*each) for each in members["spans"])
         for key, stored in store.cursor("meta", PREFIX, END):
-            members = orjson.loads(item_format.payload_of(key, stored))
-            if members.pop("version", None) != VERSION:
-                raise ValueError(f"{key.decode()} is not of version {VERSION}")
+            members = _read(key, stored)
             if "owner" in members:
                 self.owner, self.is_lost = members["owner"], members["is_lost"]
                 continue
@@ -95,7 +101,14 @@ class ArchiveRecord:
     def change_line(self, name: str, **changes: Any) -> None:
         self.save_timeline(replace(self.lines[name], **changes))
 
+    def save_unsure(self, name: str, spans: Spans) -> None:
+        if self.unsure.get(name, ()) != spans:
+            self._write(name, {"name": name, "spans": spans} if spans else None, UNSURE_PREFIX)
+            self.unsure[name] = spans
+
     def remove_timeline(self, name: str) -> None:
+        self.save_unsure(name, ())
+        self.unsure.pop(name, None)
         self._write(f"lines/{name}", None)
         del self.lines[name]
 
@@ -117,12 +130,19 @@ class ArchiveRecord:
             self._write(f"pins/{name}", None)
         self.unpinned.pop(copy, None)
 
-    def _write(self, name: str, members: dict[str, Any] | None) -> None:
-        key, value = PREFIX + name.encode(), None
+    def _write(self, name: str, members: dict[str, Any] | None, prefix: bytes = PREFIX) -> None:
+        key, value = prefix + name.encode(), None
         if members is not None:
             payload = orjson.dumps({"version": VERSION, **members}, default=list)
             value = item_format.encode(key, payload, len(payload), 0)
         self._store.write([("meta", key, value)], sync=True)
+
+
+def _read(key: bytes, stored: bytes) -> dict[str, Any]:
+    members: dict[str, Any] = orjson.loads(item_format.payload_of(key, stored))
+    if members.pop("version", None) != VERSION:
+        raise ValueError(f"{key.decode()} is not of version {VERSION}")
+    return members
 
 
 def _members(kept: TimelineRecord | RetainedPoint) -> dict[str, Any]:

@@ -67,4 +67,5 @@ async def _find_timeline(record: ArchiveRecord, archive: Objects, name: str, now
         based=max(ends, default=0),
         has_changed=True,
     )
+    record.save_unsure(timeline.name, timeline.unsure)
     record.save_timeline(found)

@@ -14,7 +14,7 @@ from dataclasses import dataclass, field
 from stator_core.clock import stamp_at
 from stator_core.engine.partitions.archive_coverage import Cover, reach
 from stator_core.engine.partitions.state import place_key
-from stator_core.features.backups.archive import objects, retention
+from stator_core.features.backups.archive import objects, retention, unsure_times
 from stator_core.features.backups.archive.objects import Slice
 from stator_core.features.backups.archive.timelines import NotRestorable, Timeline
 from stator_core.model.keys.key_format import HASH_SPACE
@@ -38,6 +38,7 @@ DAY = stamp_at(86_400_000)
 RETRY_SECONDS = 2.0
 SILENT_SECONDS = 10.0  # then a partition may be lost, and only what the store has counts
 TIDY_SECONDS = 3600.0
+STORED_SECONDS = 5.0  # A store that works has every change by then.
 # Removal follows a clock that has jumped, or a long stop, only this much faster than time passes.
 AGING_RATE_MAX = 1.1
 BASE_WEIGHT_MIN = 64 << 20
@@ -86,6 +87,7 @@ class TimelineMaintenance:
     def __init__(self, name: str, shared: TimelineContext) -> None:
         self.name = name
         self.latest = 0
+        self.newest = 0  # the greatest stamp that any of its partitions has reported
         self.watermark = 0  # of its segments
         self.moved = 0  # all its partitions should come up to here
         self.moved_at = -math.inf
@@ -102,6 +104,8 @@ class TimelineMaintenance:
         self._base_due = asyncio.Event()
         self._copied: Timeline | None = None
         self._aged_at = self._received_at = shared.clock.monotonic()
+        self._clock_watch = unsure_times.ClockWatch(shared.now(), self._aged_at)
+        self._unsure_at = self._aged_at  # when a span without a beginning was last added
         self._has_read_window = False
         self._emptied_at: float | None = None
 
@@ -139,6 +143,7 @@ class TimelineMaintenance:
             self.latest = max(self.latest, latest)
         self.lag_seconds = max([now - self._received_at, *(each.lag_seconds for each in reports)])
         self.partitions = len(reports)
+        self._watch_clock(reports)
         if (moved := max((each.moved for each in reports), default=0)) > self.moved:
             self.moved, self.moved_at = moved, now
         self._weight += sum(each.size for each in reports)
@@ -150,6 +155,30 @@ class TimelineMaintenance:
         if not kept.based or (kept.days and (is_heavy or is_old)):
             self._base_due.set()
         self.news.set()
+
+    @property
+    def unsure(self) -> unsure_times.Spans:
+        return self._record.unsure.get(self.name, ())
+
+    def _watch_clock(self, reports: list[Progress]) -> None:
+        """Record the times that stamps from the future make unsure. Raises StorageFailed."""
+        shared, now = self._shared, self._shared.clock.monotonic()
+        stamps = (max(each.latest, each.moved) for each in reports)
+        self.newest = max(self.newest, self.kept.earliest, *stamps)
+        spans = self._clock_watch.look(self.unsure, self.newest, shared.now(), now)
+        is_held_up = any(each.trouble for each in reports)
+        if is_held_up or sum(not s.since for s in spans) > sum(not s.since for s in self.unsure):
+            self._unsure_at = now
+        self._record.save_unsure(self.name, unsure_times.joined(spans, self.kept.earliest))
+
+    async def _find_beginnings(self) -> None:
+        """Until a span's beginning is known, every earlier time is refused too."""
+        lacking = tuple(each for each in self.unsure if not each.since)
+        if lacking and self._shared.clock.monotonic() - self._unsure_at >= STORED_SECONDS:
+            found = await Reader(self._shared.archive).with_beginnings(self.name, lacking)
+            since = {each.noticed: each.since for each in found}
+            spans = (s._replace(since=s.since or since.get(s.noticed, 0)) for s in self.unsure)
+            self._record.save_unsure(self.name, unsure_times.joined(spans, self.kept.earliest))
 
     async def begin(self, table: Table) -> None:
         """Find from where on all partitions feed it. Raises DynamoDBError, StorageFailed."""
@@ -206,6 +235,7 @@ class TimelineMaintenance:
             except Exception:
                 self.is_untidy = True
                 raise
+        await self._find_beginnings()
 
     async def _read_window(self) -> None:
         if self._copied is not None and not self._has_read_window:
@@ -232,7 +262,7 @@ class TimelineMaintenance:
 
     async def _copy(self) -> None:
         kept = self.kept
-        timeline = Timeline(self.name, kept.table, kept.earliest, kept.days)
+        timeline = Timeline(self.name, kept.table, kept.earliest, kept.days, self.unsure)
         if kept.began and timeline != self._copied:
             shared, name = self._shared, objects.TIMELINES + self.name
             async with shared.tidying:

@@ -52,7 +52,10 @@ class Known:
 
 
 class Walk:
-    """`take` gets the changes after `after`: in any order, maybe twice, and of other hashes too."""
+    """`take` gets the changes after `after`: in any order, maybe twice, and of other hashes too.
+
+    `take_key` gets the keys of those and of some earlier ones, which are not decoded for it.
+    """
 
     def __init__(
         self,
@@ -62,6 +65,7 @@ class Walk:
         goal: Reach,
         take: Callable[[list[Change]], None] | None = None,
         hashes: Hashes = ALL_HASHES,
+        take_key: Callable[[bytes], None] | None = None,
     ) -> None:
         self.damage = ""  # of a bundle, which may have been any table's
         self._known = known
@@ -70,6 +74,7 @@ class Walk:
         self._after = after
         self._goal = goal
         self._take = take
+        self._take_key = take_key
         self._hashes = hashes
         self._of_segments = Covers()
         self._of_pool: list[Cover] = []
@@ -113,7 +118,9 @@ class Walk:
         index = known.bundles.setdefault(self._owner, BundleIndex(known.store, self._owner))
         with _as_not_restorable():
             bundled = await index.read(
-                self._timeline, self._take and take, lambda it: self._meets(it.start, it.end)
+                self._timeline,
+                (self._take or self._take_key) and take,
+                lambda it: self._meets(it.start, it.end),
             )
         self._of_pool += bundled.covers
         self.damage = next(iter(index.damaged), "")
@@ -164,10 +171,13 @@ class Walk:
         return start < self._hashes[1] and self._hashes[0] < end
 
     async def _hand_over(self, name: str, records: Iterable[Entry]) -> None:
-        if self._take is not None:
-            for batch in _batches(records):
+        for batch in _batches(records) if self._take or self._take_key else ():
+            if self._take is not None:
                 self._take([each for each in _changes(name, batch) if each.stamp > self._after])
-                await asyncio.sleep(0)
+            if self._take_key is not None:
+                for key, _ in batch:
+                    self._take_key(key)
+            await asyncio.sleep(0)
 
 
 async def get_object(store: ReadableObjects, name: str) -> bytes:

@@ -37,6 +37,7 @@ class PoolSources:
     def __init__(self, context: BackupContext) -> None:
         self._archive = context.store.archive
         self._reader = context.reader
+        self._clock = context.clock
         self._manager = context.archive_manager
 
     async def plan(self, owner: str | None, asked: int | None) -> tuple[PoolPlan, PoolRecord]:
@@ -118,12 +119,12 @@ class PoolSources:
     ) -> dict[str, list[Window]]:
         async def window_of(timeline: Timeline) -> Window | None:
             try:
-                return await self._reader.window(timeline)
+                return await self._reader.dated_window(timeline, self._clock.now())
             except NotRestorable:
                 if asked is None or asked < timeline.earliest:
                     raise
                 # Its end cannot be read. `_try` finds out whether that time can.
-                return Window(timeline.name, timeline.earliest, asked, timeline.days)
+                return timeline.window_until(asked)
 
         windows: dict[str, list[Window]] = {each.table_id: [] for each in record.tables}
         its = [each for each in timelines if each.days and each.table.table_id in windows]

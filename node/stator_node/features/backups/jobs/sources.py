@@ -11,7 +11,7 @@ import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from stator_core.clock import last_stamp_at, milliseconds_of
+from stator_core.clock import last_stamp_at
 from stator_core.errors import BackupNotFoundException, TableNotFoundException, ValidationException
 from stator_core.features.backups.archive.timelines import Moment, NotRestorable, Window
 from stator_core.features.backups.requests import backup, recovery
@@ -41,7 +41,7 @@ def of_backup(found: Backup) -> Source:
 
 def in_window(table: Table, window: Window | None, seconds: float | None) -> Source:
     moment = recovery.moment_in(window, seconds, table.name)
-    return Source(table, moment, seconds or milliseconds_of(moment.stamp) / 1000)
+    return Source(table, moment, seconds or recovery.seconds_of(window, moment))
 
 
 class Sources:
@@ -131,7 +131,7 @@ class Sources:
             if _is_meant(table, name, table_id)
             and (window := self._context.archive_manager.window(table))
         ]
-        fed = {window.line for _, window in found}
+        fed, now = {window.line for _, window in found}, self._context.clock.now()
         for timeline in timelines:
             if (
                 timeline.days
@@ -139,18 +139,13 @@ class Sources:
                 and _is_meant(timeline.table, name, table_id)
             ):
                 try:
-                    if window := await self._reader.window(timeline):
+                    if window := await self._reader.dated_window(timeline, now):
                         found.append((timeline.table, window))
                 except NotRestorable as error:
                     unreadable.append(str(error))
                     end = last_stamp_at(in_milliseconds(seconds or 0))
                     if end >= timeline.earliest:
-                        found.append(
-                            (
-                                timeline.table,
-                                Window(timeline.name, timeline.earliest, end, timeline.days),
-                            )
-                        )
+                        found.append((timeline.table, timeline.window_until(end)))
         return found, unreadable
 
     async def _deleted(self, name: str, table_id: str | None, seconds: float | None) -> Source:

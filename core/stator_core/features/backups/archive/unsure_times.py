@@ -1,0 +1,121 @@
+"""Finds the times of a timeline that its stamps cannot be trusted for.
+
+Stamps never go back. Once a clock has been ahead, or has been set back, writes are stamped just
+above the newest stamp until the clock reaches it. Their stamps keep their order, but no longer say
+when they were made, so a restore to a time among them would be wrong. Such a span is recorded, and
+restores to a time in it are refused. Backups and the latest state need only the order.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Final, NamedTuple
+
+from stator_core.clock import last_stamp_at, milliseconds_of, stamp_at
+
+TOLERANCE: Final = stamp_at(1_000)  # The processes of a cluster may differ by this much.
+
+
+class Unsure(NamedTuple):
+    """Moments after `since` and before `until` cannot be restored. All three times are stamps.
+
+    `noticed` is when stamps were first seen ahead of the clock. `since` is 0 until it is found
+    from the changes before that. A span `is_open`, and has no end, until the clock has caught up.
+    """
+
+    since: int
+    until: int
+    noticed: int
+    is_open: bool = True
+
+
+Spans = tuple[Unsure, ...]
+
+
+def span_around(spans: Iterable[Unsure], stamp: int) -> Unsure | None:
+    return next((s for s in spans if s.since < stamp and (s.is_open or stamp < s.until)), None)
+
+
+def with_future(spans: Spans, newest: int, now: int) -> Spans:
+    """The spans, with an open one that reaches the newest stamp if that is ahead of the clock."""
+    if newest <= now + TOLERANCE:
+        return spans
+    until = last_stamp_at(milliseconds_of(newest))
+    if not any(each.is_open and each.noticed <= now + TOLERANCE for each in spans):
+        spans = (*spans, Unsure(0, until, now))
+    return tuple(s._replace(until=max(s.until, until)) if s.is_open else s for s in spans)
+
+
+def joined(spans: Iterable[Unsure], earliest: int) -> Spans:
+    """In order, without those before the window, and with those that overlap made one."""
+    kept: list[Unsure] = []
+    for span in sorted(each for each in spans if each.is_open or each.until > earliest):
+        if kept and (last := kept[-1]).since and span.since <= last.until:
+            until, noticed = max(last.until, span.until), min(last.noticed, span.noticed)
+            kept[-1] = Unsure(last.since, until, noticed, last.is_open or span.is_open)
+        else:
+            kept.append(span)
+    return tuple(kept)
+
+
+class _Step(NamedTuple):
+    before: int
+    size: int
+
+    def is_undone_by(self, size: int) -> bool:
+        return self.size != 0 and abs(self.size + size) <= TOLERANCE + abs(size) // 10
+
+
+class ClockWatch:
+    """Watches one timeline's newest stamp, and the steps of the clock."""
+
+    def __init__(self, now: int, monotonic: float) -> None:
+        self._now, self._monotonic = now, monotonic
+        self._last_step = _Step(0, 0)
+
+    def look(self, spans: Spans, newest: int, now: int, monotonic: float) -> Spans:
+        expected = self._now + stamp_at(int((monotonic - self._monotonic) * 1000))
+        step = _Step(self._now, now - expected)
+        self._now, self._monotonic = now, monotonic
+        if abs(step.size) > TOLERANCE:
+            spans = self._after_step(spans, step, max(newest, expected), now)
+        return tuple(
+            each._replace(until=now, is_open=False) if each.is_open and each.until < now else each
+            for each in with_future(spans, newest, now)
+        )
+
+    def _after_step(self, spans: Spans, step: _Step, newest: int, now: int) -> Spans:
+        """A step that undoes the last one shows that the clock was wrong between the two.
+
+        A step forwards alone is taken as true: a machine that was paused makes one.
+        """
+        earlier, self._last_step = self._last_step, step
+        if not earlier.is_undone_by(step.size):
+            return with_future(spans, newest, now) if step.size < 0 else spans
+        self._last_step = _Step(0, 0)
+        since = min(earlier.before, earlier.before + earlier.size) - TOLERANCE
+        return (*spans, Unsure(since, last_stamp_at(milliseconds_of(max(newest, now))), now))
+
+
+class SureUntil:
+    """Finds how far the stamps are sure, from the changes after a stamp that is.
+
+    A change with a stamp from the future was made at some time after its partition's last change
+    with a sound stamp, and nothing tells when.
+    """
+
+    def __init__(self, sure: int, noticed: int) -> None:
+        self._sure = sure
+        self._noticed = noticed
+        self._last_sound: dict[int, int] = {}
+        self._misdated: set[int] = set()
+
+    def note(self, partition_id: int, stamp: int) -> None:
+        if stamp > self._noticed:
+            self._misdated.add(partition_id)
+        else:
+            self._last_sound[partition_id] = max(self._last_sound.get(partition_id, 0), stamp)
+
+    def result(self) -> int:
+        lasts = (max(self._sure, self._last_sound.get(each, 0)) for each in self._misdated)
+        return min(lasts, default=self._noticed)

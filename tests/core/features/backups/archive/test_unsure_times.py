@@ -1,0 +1,103 @@
+"""Which moments a wrong clock makes unsure. Times are given in seconds."""
+
+from __future__ import annotations
+
+import pytest
+
+from stator_core.clock import stamp_at
+from stator_core.errors import InvalidExportTimeException, InvalidRestoreTimeException
+from stator_core.features.backups.archive import objects, pool_plan
+from stator_core.features.backups.archive.pool_objects import PoolRecord
+from stator_core.features.backups.archive.timelines import Timeline, Window
+from stator_core.features.backups.archive.unsure_times import (
+    ClockWatch,
+    SureUntil,
+    Unsure,
+    joined,
+    span_around,
+)
+from stator_core.features.backups.transfers import export_table
+from stator_core.features.capacity.strict.rules import STRICT
+from support.scripted_links import music
+
+
+def at(seconds):
+    return stamp_at(int(seconds * 1000))
+
+
+def spans_after(*errors):
+    """The clock starts at 1,000 s, and is off by each of these for 100 s. Stamps follow it."""
+    watch, spans, newest = ClockWatch(at(1000 + errors[0]), 0), (), 0
+    for passed in range(100 * len(errors)):
+        now = at(1000 + passed + errors[passed // 100])
+        newest = max(newest, now)
+        spans = joined(watch.look(spans, newest, now, passed), 0)
+    return spans
+
+
+def refused(spans, *moments):
+    return [each for each in moments if span_around(spans, at(each))]
+
+
+def test_small_steps_and_a_step_forwards_make_nothing_unsure():
+    assert spans_after(0, 0.5, -0.3, 500) == ()
+
+
+def test_a_clock_that_was_ahead_makes_all_since_its_step_unsure_until_it_has_caught_up():
+    spans = spans_after(0, 30, 0, 0)
+    assert refused(spans, 1090, 1105, 1150, 1225, 1235) == [1105, 1150, 1225]
+
+
+def test_a_clock_that_was_behind_makes_all_unsure_until_it_is_right_again():
+    spans = spans_after(0, -500, 0)
+    assert refused(spans, 1100, 1190, 1205) == [1100, 1190]
+
+
+def test_a_span_has_no_end_while_the_stamps_are_ahead():
+    assert refused(spans_after(500, 0), 1, 1150, 9999) == [1, 1150, 9999]
+
+
+def test_spans_that_overlap_are_joined_and_old_ones_dropped():
+    spans = [Unsure(1, 5, 4, False), Unsure(10, 30, 20, False), Unsure(25, 40, 35)]
+    assert joined(spans, 6) == (Unsure(10, 40, 20),)
+
+
+def test_stamps_are_sure_until_the_last_sound_change_of_a_misdated_partition():
+    found = SureUntil(sure=10, noticed=100)
+    assert found.result() == 100
+    for partition_id, stamp in ((1, 20), (2, 900), (2, 50), (2, 40), (3, 70), (3, 901)):
+        found.note(partition_id, stamp)
+    assert found.result() == 50
+    found.note(4, 902)
+    assert found.result() == 10
+
+
+SPANS = (Unsure(at(2000), at(9000), at(3000)),)
+AHEAD = Window("o/a", at(1000), at(9000), 35, SPANS, at(3000))
+
+
+def test_the_store_keeps_the_spans_with_the_timeline():
+    timeline = Timeline("o/a", music(), 1, 35, SPANS)
+    assert objects.read_timeline("lines/o/a", objects.encode_timeline(timeline)) == timeline
+
+
+def test_an_export_of_an_unsure_time_is_refused():
+    assert export_table.needed({"ExportTime": 1500}, music(), AHEAD)
+    with pytest.raises(InvalidExportTimeException, match="A clock was wrong"):
+        export_table.needed({"ExportTime": 2500}, music(), AHEAD)
+
+
+def test_the_strict_lag_does_not_put_the_latest_state_at_an_unsure_time():
+    assert STRICT.restorable(AHEAD, 3000) == AHEAD
+
+
+def test_a_pool_is_refused_at_an_unsure_time_and_its_latest_state_has_all_writes():
+    ahead = music().changed(archive_line="o/a")
+    sound = music(2).changed(name="Sound", table_id="sound", archive_line="o/s")
+    record = PoolRecord("o", 1, (ahead, sound))
+    windows = {ahead.table_id: [AHEAD], "sound": [Window("o/s", at(1000), at(3000), 35)]}
+
+    with pytest.raises(InvalidRestoreTimeException, match="A clock was wrong"):
+        pool_plan.plan(record, windows, [], at(2500))
+    stamps = [each.stamp for each in pool_plan.plan(record, windows, [], None).tables]
+    assert stamps == [at(9000), at(3000)]
