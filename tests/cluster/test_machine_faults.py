@@ -19,7 +19,7 @@ from cluster.load import under_load
 from cluster.machine_faults import MachineFaults, NoCompiler
 from cluster.zones import TABLE, ZONES, Zones
 from stator_node.clock import SystemClock
-from support.blackbox import Stator, boto3_client, boto3_streams
+from support.blackbox import Stator, boto3_client, boto3_streams, wait_for
 from support.plain_table import create_table
 from support.stream_reader import StreamReader
 
@@ -188,6 +188,7 @@ def test_wall_clocks_that_jump_change_nothing(
         ahead = hurt.leader_zone()
         faults.wall_clock(ahead, HOUR)
         load.wait_for_success(count=MORE)
+        wait_for(lambda: "ClockWrong" in hurt.written or None, "the node to be named")
         partition_id = hurt.partitions()[0]["partition_id"]
         behind = hurt.follower_zone()
         faults.wall_clock(behind, -HOUR)
@@ -201,8 +202,8 @@ def test_wall_clocks_that_jump_change_nothing(
         load.wait_for_success(count=MORE)
     times = [each["dynamodb"]["ApproximateCreationDateTime"] for each in records_of(hurt)]
     assert times == sorted(times)
-    assert times[0].timestamp() < time.time() + 60
-    assert times[-1].timestamp() > time.time() + HOUR / 2, "nobody's clock was ahead"
+    assert times[-1].timestamp() < time.time() + 60
+    assert "s ahead of the cluster's time" in hurt.written, "nobody's clock was ahead"
 
 
 def records_of(zones: Zones) -> list[dict[str, Any]]:
