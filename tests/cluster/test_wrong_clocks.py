@@ -19,6 +19,7 @@ pytestmark = [pytest.mark.long, pytest.mark.thorough, pytest.mark.timeout(400)]
 
 HOUR, DAY = 3_600, 86_400
 NAMES = [f"item-{number}" for number in range(24)]
+seeds = iter(range(63, 70))
 APP = """
 import json, os
 
@@ -77,7 +78,7 @@ def started(tmp_path_factory):
 def pool(started, tmp_path):
     zones = started.zones
     zones.wait_until_whole()
-    with under_load(zones, tmp_path, seed=63) as load:
+    with under_load(zones, tmp_path, seed=next(seeds)) as load:
         yield started
         started.faults.end()
         load.wait_for_success()
