@@ -28,11 +28,15 @@ class WrongClocks:
         self._is_on = False
 
     def begin(self):
+        if self._chance.random() < 0.5 and not self._is_on:
+            self._is_on = True
+            self._world.after(LOOK_SECONDS, self._choose_zone)  # All processes have started then.
+
+    def _choose_zone(self):
         agreeing = [node for node in self._world.nodes.values() if node.time is not node.clock]
-        if agreeing and self._chance.random() < 0.5 and not self._is_on:
+        if agreeing:
             zone = self._chance.choice(agreeing).zone
             self._hurt = [node for node in agreeing if node.zone == zone]
-            self._is_on = True
             self._change()
             self._look()
 
