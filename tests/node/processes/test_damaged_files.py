@@ -49,13 +49,29 @@ def test_only_damage_counts_and_its_file_is_named(error, file):
         assert detail.startswith(f"the file /d/{file} is damaged. Do this. (")
 
 
-def test_a_read_names_the_file_until_the_replica_is_rebuilt(tmp_path):
+def damaged_table_file(tmp_path):
     store = RocksItemStore(tmp_path / "rocksdb")
     store.write([("items", b"%05d" % n, b"%d" % n**9) for n in range(2_000)], sync=False)
     store.flush()
     (name,) = store.table_files()
     store.close()
     flip(tmp_path / "rocksdb" / name, 100)
+    return name
+
+
+def test_a_write_that_is_refused_after_a_compaction_met_damage_names_the_file(tmp_path):
+    name, store = damaged_table_file(tmp_path), RocksItemStore(tmp_path / "rocksdb")
+    store.write([("items", b"00001", b"newer")], sync=False)
+    store.compact(b"", b"\xff")
+    with pytest.raises(StorageFailed) as refused:
+        store.write([("items", b"00002", b"newer")], sync=True)
+    store.close()
+
+    assert f"{name} is damaged" in explained(damage_in(refused.value), tmp_path, "").detail
+
+
+def test_a_read_names_the_file_until_the_replica_is_rebuilt(tmp_path):
+    name = damaged_table_file(tmp_path)
 
     async def story():
         store, problems, mended = RocksItemStore(tmp_path / "rocksdb"), Problems(), []
