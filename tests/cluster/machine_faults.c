@@ -19,7 +19,7 @@
 #include <unistd.h>
 
 struct faults {
-    volatile int64_t sync_microseconds;
+    volatile int64_t sync_microseconds;  /* below 0: syncs wait until it is not */
     volatile int64_t ahead_nanoseconds;  /* of the wall clock */
     volatile int64_t write_microseconds; /* of each write to a log or a table file */
     volatile int64_t tables_hang;        /* writes to table files wait until it is 0 */
@@ -53,13 +53,18 @@ static void take_longer(int64_t left) {
     if (left > 0) nanosleep(&pause, NULL);
 }
 
-int fsync(int file) {
+static void delay_sync(void) {
+    while (faults->sync_microseconds < 0) take_longer(10000);
     take_longer(faults->sync_microseconds);
+}
+
+int fsync(int file) {
+    delay_sync();
     return (int)syscall(SYS_fsync, file);
 }
 
 int fdatasync(int file) {
-    take_longer(faults->sync_microseconds);
+    delay_sync();
     return (int)syscall(SYS_fdatasync, file);
 }
 

@@ -63,6 +63,10 @@ class MachineFaults:
         """Every sync takes so much longer from now on; 0 ends it."""
         self._set(zone, "sync", int(seconds * 1_000_000))
 
+    def hang_disk(self, zone: str) -> None:
+        """No sync returns until `end`."""
+        self._set(zone, "sync", -1)
+
     def slow_writes(self, zone: str, seconds: float) -> None:
         """The same of every write to a log or a table file: the disk takes no pages."""
         self._set(zone, "write", int(seconds * 1_000_000))

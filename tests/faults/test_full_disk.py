@@ -10,6 +10,7 @@ import random
 import subprocess
 import time
 from collections.abc import Iterator
+from contextlib import closing
 from pathlib import Path
 from typing import Any
 
@@ -33,6 +34,8 @@ DISK_BYTES = 72 * 1024 * 1024
 BALLAST_BYTES = 52 * 1024 * 1024
 NOISE_BYTES = 100_000
 COUNTER = 30_000
+NO_RESERVE = "--disk-reserve=0"  # as if another program took the last bytes all at once
+REFILLED_ITEMS = 90
 TABLE = "Filling"
 CREATE_TABLE = {
     "TableName": TABLE,
@@ -113,7 +116,7 @@ def test_a_full_disk_refuses_writes_serves_reads_and_is_forgiven(
     disk: Path, start_stator: Start
 ) -> None:
     data = disk / "data"
-    server = start_stator(data=data)
+    server = start_stator(NO_RESERVE, data=data)
     connection = Connection(server.url)
     create(connection)
     acknowledged = fill(connection, put_two)
@@ -156,7 +159,7 @@ def test_a_full_disk_refuses_writes_serves_reads_and_is_forgiven(
 def test_a_stream_is_read_from_a_full_disk_and_shows_what_is_stored(
     disk: Path, start_stator: Start
 ) -> None:
-    server = start_stator(data=disk / "data")
+    server = start_stator(NO_RESERVE, data=disk / "data")
     connection = Connection(server.url)
     stream = {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}
     arn = create(connection, StreamSpecification=stream)["LatestStreamArn"]
@@ -181,6 +184,42 @@ def test_a_stream_is_read_from_a_full_disk_and_shows_what_is_stored(
     assert "Traceback" not in server.written
     streams.close()
     connection.close()
+
+
+@pytest.mark.long
+def test_writes_are_refused_before_the_disk_is_full_and_deleting_makes_room(
+    disk: Path, start_stator: Start
+) -> None:
+    os.truncate(disk / "ballast", DISK_BYTES // 2)  # A quarter is the reserve, a quarter is room.
+    server = start_stator(data=disk / "data")
+    with closing(Connection(server.url)) as connection:
+        create(connection)
+        stored = 0
+        while (answer := put(connection, stored)).status == 200:
+            stored += 1
+        assert (answer.status, answer.error) == (503, "ServiceUnavailable")
+        assert stored > 50
+    server.kill()
+    assert "DiskFull: The volume of" in server.written
+
+    server = start_stator(data=disk / "data")
+    with closing(Connection(server.url)) as connection:
+        assert get(connection, stored - 1) is not None
+        # Each round writes most of the room anew, so together they need what was deleted.
+        for number in range(stored):
+            call(connection, "DeleteItem", {"TableName": TABLE, "Key": {"pk": {"N": f"{number}"}}})
+        put_when_there_is_room(connection, range(stored, stored + REFILLED_ITEMS))
+        call(connection, "DeleteTable", {"TableName": TABLE})
+        wait_for(lambda: not call(connection, "ListTables", {})["TableNames"] or None, "no table")
+        create(connection)
+        put_when_there_is_room(connection, range(REFILLED_ITEMS))
+    assert server.stop() == 0
+    assert "storage failed" not in server.written
+
+
+def put_when_there_is_room(connection: Connection, numbers: range) -> None:
+    for number in numbers:
+        wait_for(lambda n=number: put(connection, n).status == 200 or None, "room", 60)
 
 
 def test_a_start_on_a_full_disk_says_so(disk: Path, start_stator: Start) -> None:

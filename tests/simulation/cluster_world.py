@@ -20,6 +20,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from simulation.cluster_observer import ClusterObserver, ObservedDisk
+from simulation.disk import HangingSyncs
 from simulation.encrypted_disk import EncryptedDisk, is_sealed
 from simulation.network import LinkSettings
 from simulation.world import Node, World
@@ -48,7 +49,6 @@ from stator_node.processes.features import Features
 from stator_node.processes.storage import storage_role
 from support.encrypted_stores import Encryption
 from support.memory_store import MemoryStore
-from support.virtual_hosts import ExecutorSyncs
 
 CLUSTER_ID = "simulated"
 PORT = 7000
@@ -193,7 +193,7 @@ class ClusterWorld:
             settings,
             self._chance(),
             ttl_round_seconds=TTL_ROUND_SECONDS,
-            thread=ExecutorSyncs,
+            thread=HangingSyncs,
         )
         keep_time(product, node.time)
         product.host.on_changed = self.observer.changed

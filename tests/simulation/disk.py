@@ -17,7 +17,9 @@ from zlib import crc32
 
 from stator_node.interfaces import FAMILIES, Family, Operation, StorageFailed
 from stator_node.memory import MemoryItemStore
+from support.virtual_hosts import ExecutorSyncs
 
+HANG_LOOK_SECONDS = 0.1
 FULL = "IO error: No space left on device"
 OFF = "the power is off"
 
@@ -32,6 +34,17 @@ class DiskSettings:
     slowness: float = 1.0  # all times are multiplied by it
     write_failure: float = 0.0
     sync_failure: float = 0.0
+    hangs: bool = False  # No sync of a `HangingSyncs` thread begins meanwhile.
+
+
+class HangingSyncs(ExecutorSyncs):
+    """The sync thread of a storage node, which waits for as long as the node's disk hangs."""
+
+    def begin(self) -> None:
+        if self._loop.node.disk.settings.hangs:
+            self._loop.call_later(HANG_LOOK_SECONDS, self.begin)
+        else:
+            super().begin()
 
 
 class SimulatedDisk(MemoryItemStore):

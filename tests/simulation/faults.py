@@ -8,6 +8,7 @@ back, so that checks of liveness have a healthy cluster before them. Each fault 
 
 from __future__ import annotations
 
+import random
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
 
@@ -35,6 +36,7 @@ EVERYTHING: Mapping[str, float] = {
     "clock drift": 1,
 }
 BAD_LINKS = LinkSettings(loss=0.05, duplicate=0.05, reorder=0.1, reset=0.001)
+HANG_SECONDS = (1.0, 6.0)
 CLOCK_JUMP_SECONDS_MAX = 30.0
 CLOCK_RATES = (0.98, 1.02)
 
@@ -74,6 +76,9 @@ class Faults:
         self._rhythm = rhythm or Rhythm()
         self._down_max = down_max
         self._firewalls = Firewalls(world)
+        # In half of the seeds, half of the slow disks hang.
+        self._hangs = random.Random(f"hanging disks {world.seed}")
+        self._hang_share = self._hangs.choice((0.0, 0.5))
         self._out_of_order: dict[str, Callable[[], None]] = {}  # node: how to put it right
         self._ended = False
         self._wrong_clocks = WrongClocks(world)
@@ -99,6 +104,7 @@ class Faults:
         for node in self.world.nodes.values():
             node.disk.fail_with = None
             node.disk.settings.slowness = 1.0
+            node.disk.settings.hangs = False
             node.disk.settings.sync_failure = 0.0
             node.clock.drift(1.0)
             node.thaw()
@@ -129,6 +135,9 @@ class Faults:
             return
         self._out_of_order[node.name] = put_right
         seconds = chance.expovariate(1.0 / self._rhythm.fault_seconds)
+        if kind == "slow disk" and self._hangs.random() < self._hang_share:
+            self.world.record("faults", "hanging disk", node.name)
+            node.disk.settings.hangs, seconds = True, self._hangs.uniform(*HANG_SECONDS)
         self.world.after(seconds, self._put_right_if, node.name, put_right)
 
     def _put_right_if(self, name: str, put_right: Callable[[], None]) -> None:
@@ -176,6 +185,7 @@ class Faults:
 
         def put_right() -> None:
             settings.slowness = 1.0
+            settings.hangs = False
             settings.sync_failure = 0.0
             node.disk.fail_with = None
             # A product that has given up over its disk ends itself; its keeper starts it again.

@@ -25,6 +25,7 @@ from simulation import (
     cache_run,
     cluster_run,
     control_run,
+    hanging_disk_run,
     link_run,
     region_run,
     strong_run,
@@ -42,6 +43,7 @@ RUNS = {
     "triggers": trigger_run.run,
     "cache": cache_run.run,
     "links": link_run.run,
+    "disks": hanging_disk_run.run,
 }
 SAY_SECONDS = 10.0
 REASON_CHARACTERS = 400

@@ -105,6 +105,7 @@ def add_local(parser: argparse.ArgumentParser) -> None:
         help="for tests: let POST /_stator/clock move the clock forward",
     )
     options.add_memory(parser)
+    options.add_disk_reserve(parser)
     options.add_port(
         parser, topics.MONITORING, "--metrics-port", "HTTP port of /metrics, for Prometheus (none)"
     )
@@ -182,6 +183,7 @@ def add_node(parser: argparse.ArgumentParser) -> None:
         "--with-parent", action="store_true", help="stop when standard input ends"
     )
     options.add_memory(parser)
+    options.add_disk_reserve(parser)
     options.add_seeds(parser, required=False)
     group(parser, topics.CLUSTER).add_argument(
         "--fence-file",

@@ -245,6 +245,16 @@ def add_memory(parser: argparse.ArgumentParser) -> None:
     )
 
 
+def add_disk_reserve(parser: argparse.ArgumentParser) -> None:
+    group(parser, topics.DATA).add_argument(
+        "--disk-reserve",
+        type=lambda text: 0 if text == "0" else size_of(text, MIB, "a disk"),
+        metavar="SIZE",
+        help="refuse writes that add data when the disk has less than this free, such as 2Gi; 0 "
+        "never does (256Mi to 1Gi, and at most a quarter of the volume)",
+    )
+
+
 def add_encryption_key(parser: argparse.ArgumentParser) -> None:
     group(parser, topics.ENCRYPTION).add_argument(
         "--encryption-key",
@@ -402,12 +412,12 @@ def _operations(text: str) -> int:
     return int(text)
 
 
-def size_of(text: str, bytes_min: int) -> int:
+def size_of(text: str, bytes_min: int, of: str = "memory") -> int:
     found = re.fullmatch(r"(\d{1,15}(?:\.\d+)?)([MG]i?|)", text)
     size = int(float(found[1]) * SIZE_UNITS[found[2]]) if found else 0
     if not bytes_min <= size < 2**50:
         raise argparse.ArgumentTypeError(
-            f"{text} is no size of memory: write 512Mi or 4Gi, {bytes_min // MIB}Mi at least"
+            f"{text} is no size of {of}: write 512Mi or 4Gi, {bytes_min // MIB}Mi at least"
         )
     return size
 

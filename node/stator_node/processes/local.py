@@ -24,6 +24,7 @@ from stator_node.engine.operations.streams import StreamOperation, StreamOperati
 from stator_node.engine.storage.folder import DataFolder, FolderRefused
 from stator_node.engine.storage.memory_budget import MemoryBudget, allowance
 from stator_node.engine.storage.rocksdb import RocksItemStore
+from stator_node.engine.storage.space_watch import SpaceWatch
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.statistics import TableCounter
 from stator_node.engine.transactions import memo_sweep
@@ -70,6 +71,10 @@ async def _serve(settings: LocalSettings) -> int:
         below.failures.on_damage = damaged_files.DamageWatch(
             control.problems, folder.path, damaged_files.OF_ONE_PROCESS, is_mended=lambda: False
         ).met
+        tell = partial(setattr, data.commit, "space")
+        watch = SpaceWatch(data.volume, below, control.problems, tell)
+        watch.look()
+        control.run(watch.run)
         router = partial(_router, control, data)
         await serve_locally(settings, features, control, router, asyncio.Event())
         await _flush(data.commit, store)
@@ -90,7 +95,7 @@ def local_control(
     streams, counter = LocalStreams(catalog, commit, of_tables), TableCounter(store, clock)
     meters = Meters(clock, enforces=settings.enforce_capacity)
     replica = Replica(commit, loop, of_tables, commit.stamps, counter.writes, meters=meters)
-    data = LocalData(commit, replica, streams, meters, settings.folder)
+    data = LocalData(commit, replica, streams, meters, settings.folder, settings.disk_reserve)
     work = LocalTableWork(catalog, replica, counter)
     role = control_role(settings, features, store, catalog, work, data, of_tables)
     role.operations |= role.life.answered_when_done(role.operations.copy())

@@ -16,6 +16,8 @@ def node_flags(settings: LocalSettings) -> tuple[str, ...]:
     memory = allowance(settings.memory, processes=settings.zones + 1)
     flags = ["--ttl-round-seconds", str(settings.ttl_round_seconds), "--memory", str(memory)]
     flags += ["--enforce-capacity"] if settings.enforce_capacity else []
+    if settings.disk_reserve is not None:
+        flags += ["--disk-reserve", str(settings.disk_reserve)]
     flags += key_flags(settings)
     flags += telemetry_flags(settings.telemetry)
     if settings.regions is not None:

@@ -11,12 +11,14 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import logging
+import os
 import random
 from collections.abc import Callable, Coroutine
 from functools import partial
 from pathlib import Path
 from typing import Any
 
+from stator_core.engine.hanging_disk import LATE_SECONDS
 from stator_core.problems import Cause, Problem
 from stator_core.raft.settings import Settings
 from stator_node.clock import SystemClock
@@ -32,6 +34,8 @@ from stator_node.engine.storage.memory_budget import MemoryBudget, allowance
 from stator_node.engine.storage.node_identity import NodeIdentity
 from stator_node.engine.storage.queued_store import QueuedStore
 from stator_node.engine.storage.rocksdb import RocksItemStore
+from stator_node.engine.storage.space_watch import SpaceWatch
+from stator_node.engine.storage.volume import Volume
 from stator_node.engine.storage_node.fence import Fence
 from stator_node.engine.storage_node.metrics import storage_families
 from stator_node.engine.storage_node.node import Node, build
@@ -55,6 +59,10 @@ from stator_node.roles.storage import StorageRole
 logger = logging.getLogger(__name__)
 
 LEFTOVER_SECONDS = 0.1
+PROBE_SECONDS = (
+    5.0  # An idle node syncs this often, so it learns of a hanging disk before a client.
+)
+LAST_SYNC_SECONDS = 15.0
 # Peers and gateways find a storage pod also while it is not ready, so this takes no service away.
 UNREADY_WITH = frozenset((Cause.CLOCK_WRONG, Cause.DISK_HANGING))
 
@@ -149,8 +157,10 @@ async def _serve_folder(
         keep_time(node, agreed)
         node.requests.reported[RESOURCES] = ResourceUse(folder.path, clock).report
         rocks.failures.on_damage = _damage_watch(node, folder.path).met
+        _watch_space(node, Volume(folder.path, settings.disk_reserve), queued.database)
         role = storage_role(features, node, objects, settings.regions, folder.path)
         node.background.append(asyncio.create_task(_sync_leftovers(queued, node)))
+        node.background.append(asyncio.create_task(_probe_idle_disk(node)))
         await _serve_until(settings, role, health, stopped, fence)
         if damage := damaged_files.damage_in(node.failure):
             raise damage
@@ -226,8 +236,19 @@ async def _serve_until(
     await _first(node.ended.wait(), stopped.wait(), fence.goes_up())
     health.ends()
     await node.stop()
+    if not node.failed and not await _has_working_disk(node):
+        # Closing the database would wait for the disk for ever. What was answered is durable.
+        logger.critical("this pod ends without closing its database: its disk hangs")
+        os._exit(1)
     await tracing.close()
     await role.stop()
+
+
+def _watch_space(node: Node, volume: Volume, database: RocksItemStore) -> None:
+    spaces = node.spaces
+    watch = SpaceWatch(volume, database, node.host.problems, spaces.measured, spaces.shorten_logs)
+    node.reserve_bytes = node.requests.reported["reserve_bytes"] = lambda: watch.reserve_bytes
+    node.background.append(asyncio.create_task(watch.run()))
 
 
 async def _sync_leftovers(store: QueuedStore, node: Node) -> None:
@@ -236,6 +257,24 @@ async def _sync_leftovers(store: QueuedStore, node: Node) -> None:
         await asyncio.sleep(LEFTOVER_SECONDS)
         if store.has_unsynced:
             node.host.sync.append((), lambda: None)
+
+
+async def _probe_idle_disk(node: Node) -> None:
+    sync = node.host.sync
+    while True:
+        begun = sync.times.begun
+        await asyncio.sleep(PROBE_SECONDS)
+        if sync.times.begun == begun and not sync.times.is_syncing:
+            sync.probe(lambda: None)
+
+
+async def _has_working_disk(node: Node) -> bool:
+    """Whether one more sync ends, well or not. A disk that is known to hang gets little time."""
+    synced = asyncio.Event()
+    node.host.sync.append((), synced.set)
+    seconds = LATE_SECONDS if Cause.DISK_HANGING in node.host.problems else LAST_SYNC_SECONDS
+    await _first(synced.wait(), node.ended.wait(), asyncio.sleep(seconds))
+    return synced.is_set() or node.failed
 
 
 async def _become_ready(node: Node, health: Health) -> None:

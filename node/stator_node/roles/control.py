@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shutil
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from pathlib import Path
@@ -16,6 +15,7 @@ from stator_node.engine.commit.replica import Replica
 from stator_node.engine.local.streams import LocalStreams
 from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.storage.pool_key import PoolKey, PoolKeyRefused
+from stator_node.engine.storage.volume import Volume
 from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.engine.system.leadership import Leadership
 from stator_node.engine.tables.catalog import Catalog
@@ -37,9 +37,17 @@ class LocalData:
     streams: LocalStreams
     meters: Meters
     folder: Path
+    disk_reserve: int | None = None
+
+    @property
+    def volume(self) -> Volume:
+        return Volume(self.folder, self.disk_reserve)
 
     def free_bytes(self) -> int:
-        return shutil.disk_usage(self.folder).free
+        return self.volume.free_bytes()
+
+    def room_bytes(self) -> int:
+        return self.volume.room_bytes()
 
 
 @dataclass(frozen=True, slots=True)

@@ -78,6 +78,7 @@ class LocalSettings:
     tls: TlsFiles | None = None
     https: CertificateFiles | None = None
     memory: int | None = None  # bytes; None: by the container's limit
+    disk_reserve: int | None = None  # bytes; None: by the sizes of the volume and of the data
     deduplicate_retries: bool = False
     cors_origins: tuple[str, ...] | None = None  # None: any, and the first foreign one is logged
     metrics_port: int | None = None  # None: nobody scrapes
@@ -118,6 +119,7 @@ class NodeSettings:
     seeds: tuple[Seed, ...] = ()
     fence_file: Path | None = None  # None: nobody can keep it out
     memory: int | None = None  # bytes; None: by the container's limit
+    disk_reserve: int | None = None  # bytes; None: by the sizes of the volume and of the data
     store: StoreSettings | None = None  # None: there is no archive
     regions: RegionSettings | None = None
     enforce_capacity: bool = False

@@ -8,6 +8,7 @@ Invariant: the newest list received is the one on the disk.
 
 from __future__ import annotations
 
+from collections.abc import Callable, Sequence
 from typing import Any
 
 import orjson
@@ -16,7 +17,7 @@ from stator_core.model.formats import log_format
 from stator_node.engine.cluster.view import ClusterView
 from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import Address
-from stator_node.interfaces import ItemStore
+from stator_node.interfaces import ItemStore, Operation
 
 MEMBERS_KEY = b"members"
 
@@ -24,9 +25,14 @@ MEMBERS_KEY = b"members"
 class ClusterMembers:
     """The known pods by node id."""
 
-    def __init__(self, store: ItemStore, view: ClusterView) -> None:
-        """Take up the list that the disk holds. Raises log_format.LogDamaged."""
-        self._store = store
+    def __init__(
+        self, store: ItemStore, view: ClusterView, write: Callable[[Sequence[Operation]], None]
+    ) -> None:
+        """Take up the list that the disk holds. Raises log_format.LogDamaged.
+
+        `write` stores a new list.
+        """
+        self._write = write
         self._view = view
         self.known: dict[str, dict[str, Any]] = {}
         stored = store.get_from("meta", MEMBERS_KEY)
@@ -38,7 +44,7 @@ class ClusterMembers:
         if members == self.known:
             return
         sealed = log_format.with_checksum(MEMBERS_KEY, orjson.dumps(members))
-        self._store.write([("meta", MEMBERS_KEY, sealed)], sync=True)
+        self._write([("meta", MEMBERS_KEY, sealed)])
         self._connect(members)
 
     def met(self, found: Hello, address: Address) -> None:

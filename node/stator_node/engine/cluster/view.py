@@ -30,7 +30,7 @@ from stator_core.model.feeds.stream_shards import Shards
 from stator_core.model.tables.description import IndexStatistics, TableStatistics
 from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Table
-from stator_core.problems import Problem
+from stator_core.problems import Cause, Problem
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.cluster.problem_notes import NOTE, ProblemNotes, of_running
 from stator_node.engine.cluster.reports import ReportedReplica, parse_replica, replicas_in
@@ -88,6 +88,10 @@ class NodeView:
     book: list[Any] | None = None  # how much of its reports has been read
     members: dict[str, dict[str, Any]] = field(default_factory=dict)
     holds_report: bool = False  # it was asked for one, and answers when it has news
+
+    @property
+    def has_hanging_disk(self) -> bool:
+        return any(each.cause is Cause.DISK_HANGING for each in self.problems)
 
     @property
     def problems(self) -> list[Problem]:

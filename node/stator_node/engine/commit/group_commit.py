@@ -20,6 +20,7 @@ import logging
 from collections.abc import Callable, Iterator, Sequence
 from typing import Protocol, TypeVar
 
+from stator_core.engine.full_disk import Space
 from stator_core.errors import DynamoDBError, InternalServerError
 from stator_core.model.keys.key_format import PREFIX_BYTES
 from stator_node.engine.commit.open_records import OpenRecords
@@ -88,6 +89,7 @@ class Commit(Protocol):
     syncing: Group | None  # its writes are stored and not yet durable: reads of them wait
     failed: str | None
     reads_failed: bool
+    space: Space  # of the disks that a write needs
 
     def item(self, key: bytes) -> bytes | None: ...
 
@@ -135,6 +137,7 @@ class GroupCommit:
         self.is_shared: Callable[[], bool] = lambda: False  # by tables that are owed fairness
         self.collecting = Group()
         self.syncing: Group | None = None
+        self.space = Space.AMPLE
         self.failed: str | None = None  # the store's own message, while it refuses
         self.reads_failed = False  # the store holds writes whose sync failed: do not show them
         self.reopenings = 0  # after each, the store may lack what `on_written` was told

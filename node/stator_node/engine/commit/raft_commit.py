@@ -21,6 +21,7 @@ import zlib
 from collections import Counter, deque
 from collections.abc import Callable, Sequence
 
+from stator_core.engine.full_disk import Space
 from stator_core.errors import DynamoDBError, InternalServerError
 from stator_core.model.formats.entry_format import StoredWrite
 from stator_node.engine.commit.group_commit import Group, WaitObserver
@@ -62,6 +63,7 @@ class RaftCommit:
         self._propose_soon = propose_soon
         self._has_lease = has_lease
         self.syncing: Group | None = None  # What is applied is durable at a quorum.
+        self.space = Space.AMPLE
         self.failed: str | None = None
         self.reads_failed = False
         self.collecting = Group()

@@ -18,6 +18,7 @@ from typing import Protocol
 
 from stator_core.capacity import read_units
 from stator_core.clock import HybridClock, stamp_at
+from stator_core.engine.full_disk import check_writes
 from stator_core.engine.partitions.partition import (
     NOTHING,
     View,
@@ -115,6 +116,8 @@ class Replica:
         commit = self.commit
         if commit.failed is not None:
             raise InternalServerError(STORAGE_FAILED)
+        if commit.space and not by_service:
+            check_writes(commit.space, ((table, request),))
         if table.strong is not None:
             return self.strong_items.write(table, request)
         timestamp = self._stamps.next(int(self._clock.now() * 1000))
@@ -155,6 +158,8 @@ class Replica:
         Fails, when all have ended, as one of them did; with InternalServerError where some of the
         others are written, so that nobody takes it for not begun.
         """
+        if self.commit.space:
+            check_writes(self.commit.space, writes)  # before any of them is begun
         every: Pending[list[bytes]] = Pending()
         answers = [b""] * len(writes)
         errors: list[BaseException] = []

@@ -9,6 +9,7 @@ outside the range is not touched, and then none of its batch.
 
 from __future__ import annotations
 
+from stator_core.engine.full_disk import check_following_write
 from stator_core.engine.partitions.partition import NOTHING
 from stator_core.errors import InternalServerError
 from stator_core.model.feeds import index_entries
@@ -41,6 +42,7 @@ class IndexWrites:
             raise InternalServerError(TOO_LATE)
         if self._commit.failed is not None:
             raise InternalServerError(STORAGE_FAILED)
+        check_following_write(self._commit.space)
         for entry in entries:
             self._fence.check(entry.key)
         commit = self._commit

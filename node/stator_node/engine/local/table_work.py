@@ -97,7 +97,9 @@ class LocalTableWork:
         for start, end in keys.scan_bounds(table, None, 0, 1):
             position: bytes | None = start
             while position is not None:
-                before, position = position, await self._fill_slice(name, index, position, end)
+                before = position
+                if not self._replica.commit.space:  # On a full disk the backfill waits.
+                    position = await self._fill_slice(name, index, position, end)
                 await asyncio.sleep(STALL_SECONDS_MAX if position == before else 0)
                 if self._is_deleting(name, index.name):
                     return

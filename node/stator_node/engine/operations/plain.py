@@ -19,8 +19,9 @@ import orjson
 
 from stator_core.capacity import write_units
 from stator_core.clock import HybridClock
+from stator_core.engine.full_disk import FULL
 from stator_core.engine.partitions.partition import NOTHING, View, evaluate_plain_put
-from stator_core.errors import InternalServerError, ResourceNotFoundException
+from stator_core.errors import InternalServerError, ResourceNotFoundException, ServiceUnavailable
 from stator_core.model.formats import item_format
 from stator_core.model.keys.key_format import identifier_of
 from stator_core.model.tables.table import Table
@@ -95,6 +96,8 @@ class PlainOperations:
         commit = self._commit
         if commit.failed is not None:
             raise InternalServerError(STORAGE_FAILED)
+        if commit.space:
+            raise ServiceUnavailable(FULL)
         meter, timestamp = self._meter_of(table), self._stamps.next(int(self._clock.now() * 1000))
         try:
             if table.is_plain:

@@ -278,6 +278,10 @@ class Applying(Generic[Hosted]):
             self._around.store.delete_range("expiries", start, end)
         return [each for each in operations if each[0] != "expiries"]
 
+    def shorten_log(self) -> None:
+        """Keep as few entries as a table that is being filled does."""
+        self._compact(self._hosted.log.applied, is_being_filled=True)
+
     def _compact(self, applied: int, *, is_being_filled: bool) -> None:
         """Forget entries that nobody in reach needs."""
         hosted = self._hosted

@@ -17,6 +17,7 @@ from collections.abc import Callable
 from typing import Protocol, TypeVar, TypeVarTuple
 
 from stator_core.clock import HybridClock
+from stator_core.engine.full_disk import Space
 from stator_core.engine.partitions.changes import KINDS as OF_THE_PARTITION
 from stator_core.engine.partitions.state import PartitionState
 from stator_core.model.formats import raft_message_format
@@ -113,6 +114,7 @@ class PartitionHost:
         self._state_asking = SnapshotRequests(links, self._peer_nodes)
         self._stopped = False
         self.is_ending = False  # what is led here is handed over, and nothing is to be led again
+        self.space = Space.AMPLE  # of its own disk
         self.is_unfit = False  # it has a problem with which it should not lead
         self.may_lead: Callable[[str], bool] = links.is_up  # whether a peer may be given a lead
         self.problems.listen(self._problems_changed)
@@ -171,7 +173,7 @@ class PartitionHost:
             return
         logger.error("partition %d: this replica is rebuilt from its peers", hosted.partition_id)
         self._timed.add(hosted.partition_id)
-        self.store.write(hosted.begin_rebuilding(hosted.lacks_from), sync=True)
+        self.sync.write_now(hosted.begin_rebuilding(hosted.lacks_from))
         self.on_changed(hosted)
 
     def adopt(self, partition_id: int, record: ReplicaRecord) -> HostedPartition:

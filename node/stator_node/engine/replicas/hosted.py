@@ -76,6 +76,7 @@ class HostedPartition:
         self.current_at = LONG_AGO  # It was current then, and maybe later: see `peer_contact.py`.
         self.scrubbed: Scrubbed | None = None  # the newest digest of what is held here
         self.stopped = False
+        self.lacks_room = False  # It stands still, as it is, until its disk has room again.
         self.bundled = 0  # The archive has its changes up to here, though its cursor is behind.
         self.on_stored: dict[str, Callable[[list[Operation]], None]] = {}  # by feature
         self.writing = 0  # Ready writes under way
@@ -134,7 +135,7 @@ class HostedPartition:
 
     def step(self, message: Message) -> None:
         """A message of a peer has arrived."""
-        if self.rebuilding:
+        if self.rebuilding or self.lacks_room:
             return
         try:
             self.raft.step(self._around.now(), message)
@@ -153,7 +154,7 @@ class HostedPartition:
         """Time has passed."""
         now = self._around.now()
         self.commit.tick(now)
-        if not self.rebuilding:
+        if not (self.rebuilding or self.lacks_room):
             self.raft.tick(now)
             self._around.process_soon(self)
 

@@ -11,6 +11,7 @@ import asyncio
 import logging
 from collections.abc import Callable
 from dataclasses import replace
+from functools import partial
 from typing import Protocol
 
 from stator_core.engine.partitions.changes import first_configuration
@@ -102,11 +103,10 @@ class ReplicaLifecycle:
         record = ReplicaRecord(member.replica_id, state, first_configuration(state.descriptor))
         if known is not None:
             if is_blank(known, member.replica_id):
-                records = first_records(partition_id, record, known.log.promised)
-                self._store.write(records, sync=True)
-                del self._partitions[partition_id]
-                self._host.adopt(partition_id, record)
-            done()
+                # Filling it makes the event loop wait for the disk, so see first that it works.
+                self._host.sync.append((), partial(self._fill_blank, known, record, done))
+            else:
+                done()
             return
 
         def durable() -> None:
@@ -120,6 +120,16 @@ class ReplicaLifecycle:
 
         self._coming.add(partition_id)
         self._host.sync.append(first_records(partition_id, record), durable)
+
+    def _fill_blank(
+        self, blank: HostedPartition, record: ReplicaRecord, done: Callable[[], None]
+    ) -> None:
+        partition_id = blank.partition_id
+        if self._partitions.get(partition_id) is blank and is_blank(blank, record.replica_id):
+            self._store.write(first_records(partition_id, record, blank.log.promised), sync=True)
+            del self._partitions[partition_id]
+            self._host.adopt(partition_id, record)
+        done()
 
     def check_identifiers(self, state: PartitionState) -> None:
         """Raises ValueError for a partition whose id or identifier is another table's here."""
@@ -148,7 +158,7 @@ class ReplicaLifecycle:
         nothing before, since nothing of it is on the disk.
         """
         record = ReplicaRecord(replica_id, None, Configuration())
-        self._store.write([replica_operation(partition_id, record)], sync=True)
+        self._host.sync.write_now([replica_operation(partition_id, record)])
         return self._host.adopt(partition_id, record)
 
     def destroy(self, partition_id: int, replica_id: int, done: Callable[[], None]) -> None:

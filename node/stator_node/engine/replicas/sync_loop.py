@@ -59,6 +59,15 @@ class SyncLoop:
             # one or by a flush in the next must reach the peers first: their disks work meanwhile.
             self._loop.call_soon(self._loop.call_soon, self._commit)
 
+    def write_now(self, operations: Sequence[Operation]) -> None:
+        """Write for readers at once, and sync soon. Raises StorageFailed.
+
+        The event loop does not wait for the disk, which may hang. Whatever is written later is
+        durable no earlier than this.
+        """
+        self._store.write(operations, sync=False)
+        self.append((), lambda: None)
+
     def probe(self, done: Done) -> None:
         """Call `done` once the disk has made a small write durable."""
         self.append([("meta", b"probe", b"")], done)

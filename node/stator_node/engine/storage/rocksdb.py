@@ -15,6 +15,7 @@ from __future__ import annotations
 import gc
 import logging
 import os
+import shutil
 from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import Any
@@ -43,10 +44,16 @@ from stator_node.interfaces import FAMILIES, Family, Operation, StorageDamaged, 
 
 logger = logging.getLogger(__name__)
 
-WRITE_BUFFER_BYTES_MAX = 64 * 1024 * 1024
 WRITE_BUFFERS_MAX = 4
-WAL_BYTES_MAX = 512 * 1024 * 1024
-INFO_LOG_BYTES_MAX = 4 * 1024 * 1024  # of each of the files LOG and LOG.old.*
+# Flushes and compactions must fit into the reserve of a full disk (`full_disk.py`). So logs, levels
+# and compactions are sized in table files, and those are smaller on a volume of less than 8 GiB.
+TABLE_FILE_BYTES_MAX = 64 * 1024 * 1024
+TABLE_FILE_BYTES_MIN = 512 * 1024
+TABLE_FILES_IN_A_VOLUME = 128
+WAL_FILES = 8
+BASE_LEVEL_FILES = 4
+COMPACTION_FILES = 12
+INFO_LOGS_IN_A_FILE = 16  # for the size of each of the files LOG and LOG.old.*
 INFO_LOGS_MAX = 4
 BUFFERED_LOG_OPTIONS = Path(__file__).with_name("buffered_log")
 LOG_BUFFER_BYTES = 8 * 1024 * 1024  # what a buffered log gets beyond it is written in place
@@ -63,7 +70,21 @@ _COLUMN_OF: dict[Family, Family] = {name: name for name in FAMILIES} | {"transac
 COLUMNS = tuple(dict.fromkeys(_COLUMN_OF.values()))
 
 
-def database_options(*, create: bool, strict_log: bool, buffered_log: bool) -> Options:
+def table_file_bytes(path: Path) -> int:
+    """The size of table files for a database at `path`, which need not exist yet."""
+    existing = next(each for each in (path, *path.absolute().parents) if each.exists())
+    share = shutil.disk_usage(existing).total // TABLE_FILES_IN_A_VOLUME
+    # Some file systems say that they have no size.
+    return (
+        min(max(share, TABLE_FILE_BYTES_MIN), TABLE_FILE_BYTES_MAX)
+        if share
+        else TABLE_FILE_BYTES_MAX
+    )
+
+
+def database_options(
+    *, create: bool, strict_log: bool, buffered_log: bool, file_bytes: int = TABLE_FILE_BYTES_MAX
+) -> Options:
     """The options of the database. `strict_log` refuses an incomplete last record too."""
     if buffered_log:
         options, _ = Options.load_latest(str(BUFFERED_LOG_OPTIONS))
@@ -73,8 +94,8 @@ def database_options(*, create: bool, strict_log: bool, buffered_log: bool) -> O
     options.create_if_missing(create)
     options.create_missing_column_families(True)
     options.set_max_background_jobs(BACKGROUND_JOBS_MAX)
-    options.set_max_total_wal_size(WAL_BYTES_MAX)
-    options.set_max_log_file_size(INFO_LOG_BYTES_MAX)
+    options.set_max_total_wal_size(WAL_FILES * file_bytes)
+    options.set_max_log_file_size(file_bytes // INFO_LOGS_IN_A_FILE)
     options.set_keep_log_file_num(INFO_LOGS_MAX)
     options.set_bytes_per_sync(1024 * 1024)
     # A log record cut short at the very end was never acknowledged; any other damage in the log is
@@ -88,7 +109,9 @@ def database_options(*, create: bool, strict_log: bool, buffered_log: bool) -> O
     return options
 
 
-def family_options(cache: Cache, budget: MemoryBudget) -> Options:
+def family_options(
+    cache: Cache, budget: MemoryBudget, file_bytes: int = TABLE_FILE_BYTES_MAX
+) -> Options:
     """The options of one column family; all share one block cache."""
     blocks = BlockBasedOptions()
     blocks.set_block_cache(cache)
@@ -101,9 +124,10 @@ def family_options(cache: Cache, budget: MemoryBudget) -> Options:
     options = Options(raw_mode=True)
     options.set_block_based_table_factory(blocks)
     options.set_compression_type(DBCompressionType.lz4())
-    options.set_write_buffer_size(
-        min(WRITE_BUFFER_BYTES_MAX, budget.write_buffers_bytes // len(COLUMNS))
-    )
+    options.set_write_buffer_size(min(file_bytes, budget.write_buffers_bytes // len(COLUMNS)))
+    options.set_target_file_size_base(file_bytes)
+    options.set_max_bytes_for_level_base(BASE_LEVEL_FILES * file_bytes)
+    options.set_max_compaction_bytes(COMPACTION_FILES * file_bytes)
     options.set_max_write_buffer_number(WRITE_BUFFERS_MAX)
     options.set_level_compaction_dynamic_level_bytes(True)
     return options
@@ -225,6 +249,7 @@ class RocksItemStore:
         self._buffers = WriteBufferManager(self._budget.write_buffers_bytes * 2 // 3, False)
         self._waiting = _write_options(no_slowdown=False)
         self._at_once = _write_options(no_slowdown=True)
+        self.deletions = 0  # of keys and ranges, since the process began
         self._database: Any = None  # None: closed
         self._handles: dict[Family, Any] = {}
         self._families: dict[Family, Any] = {}
@@ -251,9 +276,13 @@ class RocksItemStore:
         cache = Cache(self._budget.cache_bytes)
         access = AccessType.read_only(False) if self._read_only else AccessType.read_write()
         create = self._create and not _holds_data(self.path)
+        file_bytes = table_file_bytes(self.path)
         try:
             options = database_options(
-                create=create, strict_log=self._strict_log, buffered_log=self._buffered_log
+                create=create,
+                strict_log=self._strict_log,
+                buffered_log=self._buffered_log,
+                file_bytes=file_bytes,
             )
             options.set_write_buffer_manager(self._buffers)
             if self._forgetful:
@@ -261,7 +290,9 @@ class RocksItemStore:
             database = Rdict(
                 str(self.path),
                 options,
-                column_families={name: family_options(cache, self._budget) for name in COLUMNS},
+                column_families={
+                    name: family_options(cache, self._budget, file_bytes) for name in COLUMNS
+                },
                 access_type=access,
             )
         except Exception as error:  # rocksdict raises bare Exception with RocksDB's text.
@@ -332,6 +363,7 @@ class RocksItemStore:
         for family, key, value in operations:
             if value is None:
                 batch.delete(key, handles[family])
+                self.deletions += 1
             else:
                 batch.put(key, value, handles[family])
         return batch
@@ -339,6 +371,7 @@ class RocksItemStore:
     def _deletion(self, family: Family, start: bytes, end: bytes) -> WriteBatch:
         batch = self._batch(())
         batch.delete_range(start, end, self._handles[family])
+        self.deletions += 1
         return batch
 
     def _write(self, batch: WriteBatch, options: WriteOptions) -> bool:
@@ -364,13 +397,14 @@ class RocksItemStore:
         stays open as it is, so that reads go on.
         """
         if self._database is not None:
-            self._check_disk_space()
+            self.check_room_to_flush()
             self.close()
         # RocksDB keeps its lock while a cursor lives, be it in the traceback of some past error.
         gc.collect()
         self._open()
 
-    def _check_disk_space(self) -> None:
+    def check_room_to_flush(self) -> None:
+        """Raises StorageFailed unless what the logs hold would fit into table files too."""
         try:
             disk = os.statvfs(self.path)
             logs = sum(path.stat().st_size for path in self.path.iterdir() if path.suffix == ".log")
@@ -394,10 +428,15 @@ class RocksItemStore:
         files = self._database.live_files()
         return {each["name"].lstrip("/"): (each["start_key"], each["end_key"]) for each in files}
 
-    def compact(self, first: bytes, last: bytes) -> None:
-        """Write the table files with such keys anew, without what is deleted. For a thread."""
-        options = CompactOptions()
-        options.set_bottommost_level_compaction(BottommostLevelCompaction.force_optimized())
+    def compact(self, first: bytes, last: bytes, *, rewrites_last_level: bool = True) -> None:
+        """Write the table files with such keys anew, without what is deleted. For a thread.
+
+        Without `rewrites_last_level`, a file there stays unless newer files touch its keys.
+        """
+        options, level = CompactOptions(), BottommostLevelCompaction
+        options.set_bottommost_level_compaction(
+            level.force_optimized() if rewrites_last_level else level.skip()
+        )
         options.set_exclusive_manual_compaction(False)
         try:
             for family in [self._families[name] for name in COLUMNS]:

@@ -41,6 +41,7 @@ from stator_node.engine.storage_node.item_requests import ItemRequests
 from stator_node.engine.storage_node.node_requests import NodeRequests
 from stator_node.engine.storage_node.partition_load import PartitionLoads
 from stator_node.engine.storage_node.partition_requests import PartitionRequests
+from stator_node.engine.storage_node.partition_spaces import PartitionSpaces
 from stator_node.engine.storage_node.peer_health import PeerHealth
 from stator_node.engine.storage_node.unfit_leader import UnfitLeader
 from stator_node.engine.transactions.lock_resolver import LockResolver
@@ -83,9 +84,15 @@ class Node:
     ended: asyncio.Event  # the pod must end: its disk refuses
     free_bytes: Callable[[], int]  # of its volume
     peers: PeerHealth
+    spaces: PartitionSpaces
+    reserve_bytes: Callable[[], int] = lambda: 0  # of its volume
     sources: Sources = field(default_factory=Sources)  # what it counts
     failed: bool = False
     failure: StorageFailed | None = None  # what its disk refused with
+
+    def room_bytes(self) -> int:
+        """What may be added before its disk counts as full."""
+        return max(0, self.free_bytes() - self.reserve_bytes())
 
     async def hand_over(self) -> None:
         """Lead nothing any more, and let gateways hear of it; nothing else changes.
@@ -167,15 +174,12 @@ def build(
     host.on_feed_changed = feeder.wake
     contact = PeerContact(host, Contacts(links))
     items = PartitionRequests(host, loads, feeder, lock_resolver, contact.age_of)
-    members = ClusterMembers(store, view)
+    members = ClusterMembers(store, view, sync.write_now)
     expiries = ClusterExpiries(host, feeder, items.writes, clock, round_seconds=ttl_round_seconds)
     requests = NodeRequests(host, items, loads, members, feeder, expiries)
     items.register(ItemRequests(host, items.writes, items.read_positions).kinds())
     for kinds in (replica_requests, member_requests, range_requests):
         requests.register(kinds.handlers(host))
-    peers = PeerHealth(host, view)
-    host.may_lead = peers.may_lead
-    requests.register({OperationCode.NODE_HEALTH: peers.answer})
     items.register(system_requests.kinds(clock))
     host.meters = Meters(clock, enforces=enforce_capacity, nodes=max(ZONES, len(view.nodes)))
     links.own = requests.own
@@ -186,8 +190,6 @@ def build(
         loop.create_task(tombstone_sweep.run(host.partitions, clock)),
         loop.create_task(FeedMaintenance(host.partitions, clock).run()),
         loop.create_task(expiries.run()),
-        loop.create_task(sync_watch.run(host, peers)),
-        loop.create_task(UnfitLeader(host, peers).run()),
         *transaction_requests.register(host, items, requests, lock_resolver),
     ]
     server = _server(host, requests, contact.contacts, tls, background)
@@ -195,10 +197,24 @@ def build(
     ended = asyncio.Event()
     parts = host, feeder, server, links, requests, items, members
     looking = PartitionCalls(view, clock, chance.random, lock_resolver.look)
-    node = Node(
-        *parts, partition_calls, looking, catching_up, background, ended, loads.free_bytes, peers
-    )
+    disks = loads.free_bytes, *_watch_disks(host, view, requests, background)
+    node = Node(*parts, partition_calls, looking, catching_up, background, ended, *disks)
     return node
+
+
+def _watch_disks(
+    host: PartitionHost,
+    view: ClusterView,
+    requests: NodeRequests,
+    background: list[asyncio.Task[None]],
+) -> tuple[PeerHealth, PartitionSpaces]:
+    """What deals with disks that hang or fill, here and at peers. Its tasks join `background`."""
+    peers = PeerHealth(host, view)
+    host.may_lead = peers.may_lead
+    requests.register({OperationCode.NODE_HEALTH: peers.answer})
+    background.append(host.loop.create_task(sync_watch.run(host, peers)))
+    background.append(host.loop.create_task(UnfitLeader(host, peers).run()))
+    return peers, PartitionSpaces(host, peers)
 
 
 def _server(

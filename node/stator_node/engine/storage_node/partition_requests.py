@@ -146,7 +146,7 @@ class PartitionRequests:
             return
         if self._host.keys is not None and self._lacks_key(self._host.keys, hosted, request):
             return
-        if hosted.rebuilding or hosted.stopped or hosted.state is None:
+        if hosted.rebuilding or hosted.stopped or hosted.lacks_room or hosted.state is None:
             request.answer(Status.UNAVAILABLE, b"")
             return
         if request.flags & EVENTUAL and request.operation in self._reads:

@@ -1,18 +1,20 @@
 """Asks the other nodes how they are, and answers that question for this one.
 
-A node asks only while it needs to know: when it must hand over what it leads, or when one of its
-syncs is late. A node answers only after it has synced a small write, so an answer also proves that
-its disk works now.
+A node asks only while it needs to know: when it must hand over what it leads, when one of its
+syncs is late, or when a disk is full. A node answers only after it has synced a small write, so an
+answer also proves that its disk works now. Question and answer both tell the sender's space.
 """
 
 from __future__ import annotations
 
+from collections.abc import Callable, Container
 from dataclasses import dataclass
 from functools import partial
 
 import orjson
 
 from stator_core import problems
+from stator_core.engine.full_disk import Space
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.cluster.view import ClusterView
 from stator_node.engine.replicas.host import PartitionHost
@@ -39,21 +41,23 @@ class PeerHealth:
         self._view = view
         self._answers: dict[str, _Answer] = {}
         self._asked: set[str] = set()
+        self.full: dict[str, Space] = {}  # the peers that last said that they lack room
+        self.on_space_changed: Callable[[], None] = lambda: None
 
     def in_reach(self) -> list[str]:
         own, links = self._host.node_id, self._host.links
         return [each for each in self._view.nodes if each != own and links.is_up(each)]
 
-    def ask(self) -> None:
-        """Ask each peer that has no question open and has not answered a moment ago."""
-        links = self._host.links
+    def ask(self, seconds: float = ASK_SECONDS, only: Container[str] | None = None) -> None:
+        """Ask each peer that has no question open and has not answered within these seconds."""
+        host, code = self._host, OperationCode.NODE_HEALTH
+        body = orjson.dumps({"node_id": host.node_id, "space": host.space})
         for node_id in self.in_reach():
-            if node_id not in self._asked and self._answer_of(node_id, ASK_SECONDS) is None:
+            is_due = node_id not in self._asked and self._answer_of(node_id, seconds) is None
+            if is_due and (only is None or node_id in only):
                 self._asked.add(node_id)
                 answered = partial(self._answered, node_id)
-                links.ask(
-                    node_id, 0, OperationCode.NODE_HEALTH, 0, b"", ANSWER_SECONDS_MAX, answered
-                )
+                host.links.ask(node_id, 0, code, 0, body, ANSWER_SECONDS_MAX, answered)
 
     def has_synced(self, node_id: str) -> bool:
         """Whether the peer has just answered, and so could store a vote."""
@@ -71,17 +75,28 @@ class PeerHealth:
 
     def answer(self, request: Request) -> None:
         """Handle a peer's question."""
-        host = self._host
+        host, asked = self._host, orjson.loads(request.body)
+        self._note_space(asked["node_id"], Space(asked["space"]))
 
         def synced() -> None:
             said = {
                 "problems": problems.to_json(host.problems),
+                "space": host.space,
                 "ending": host.is_ending,
                 "sync_seconds": host.sync.times.slowest_seconds,
             }
             request.answer(Status.RESULT, orjson.dumps(said))
 
         host.sync.probe(synced)
+
+    def _note_space(self, node_id: str, space: Space) -> None:
+        if self.full.get(node_id, Space.AMPLE) is space:
+            return
+        if space is Space.AMPLE:
+            del self.full[node_id]
+        else:
+            self.full[node_id] = space
+        self.on_space_changed()
 
     def _answer_of(self, node_id: str, seconds: float = BELIEVED_SECONDS) -> _Answer | None:
         answer = self._answers.get(node_id)
@@ -96,6 +111,7 @@ class PeerHealth:
             is_unfit = problems.forbid_leading(problems.from_json(said["problems"]))
             may_lead = not (is_unfit or said["ending"])
             self._answers[node_id] = _Answer(now, may_lead, said["sync_seconds"])
+            self._note_space(node_id, Space(said["space"]))
         elif status is Status.UNAVAILABLE and self._host.links.is_up(node_id):
             # An earlier release does not know the question. It is taken to be well.
             self._answers[node_id] = _Answer(now, may_lead=True, sync_seconds=0.0)

@@ -10,11 +10,13 @@ from functools import partial
 
 import orjson
 
+from stator_core.engine.full_disk import Space
+from stator_core.engine.hanging_disk import OVERDUE_SECONDS
 from stator_core.engine.partitions import state as partition_state
 from stator_core.model.formats.entry_format import EntryKind
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.replicas.host import PartitionHost
-from stator_node.engine.replicas.snapshot_transfer import ALL_HERE, decode_chunk
+from stator_node.engine.replicas.snapshot_transfer import ALL_HERE, ChunkRefused, decode_chunk
 from stator_node.engine.storage_node.control_requests import OK, Handler, led
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.server import Request
@@ -79,9 +81,13 @@ class _Chunks:
 
     def receive(self, request: Request) -> None:
         """Now and then the answer waits for a sync: a sender is no faster than this disk."""
-        wanted = self._host.snapshots.chunk_received(
-            request.partition_id, decode_chunk(request.body)
-        )
+        host, chunk = self._host, decode_chunk(request.body)
+        if host.sync.times.waited_seconds >= OVERDUE_SECONDS:
+            raise ChunkRefused("a sync of this node's disk is overdue")
+        # The first chunk deletes what the replica held, which may be what fills the disk.
+        if host.space is Space.EXHAUSTED and chunk.sequence > 0:
+            raise ChunkRefused("this node's disk is full")
+        wanted = host.snapshots.chunk_received(request.partition_id, chunk)
         answer = partial(request.answer, Status.RESULT, OK if wanted else ALL_HERE)
         self._unsynced_chunk_bytes += len(request.body)
         if self._unsynced_chunk_bytes <= UNSYNCED_CHUNK_BYTES_MAX:

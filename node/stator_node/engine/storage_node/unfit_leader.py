@@ -3,6 +3,8 @@
 A transfer of leadership needs nothing from the old leader's disk. A lead is given away only where
 a well peer can win the election, so partitions keep their leaders when a majority has a problem.
 The other half of the rule is in Raft: such a node is slow to campaign (`Raft.set_reluctant`).
+
+A node whose disk is full hands over too, where a majority has room: a leader cannot stand still.
 """
 
 from __future__ import annotations
@@ -10,6 +12,8 @@ from __future__ import annotations
 import asyncio
 from dataclasses import dataclass
 
+from stator_core.engine.full_disk import Space
+from stator_core.engine.system.records import SYSTEM_PARTITION
 from stator_core.problems import Cause
 from stator_node.engine.replicas.host import PartitionHost
 from stator_node.engine.replicas.hosted import HostedPartition
@@ -43,8 +47,8 @@ class UnfitLeader:
     async def run(self) -> None:
         while True:
             self._changed.clear()
-            while self._host.is_unfit:
-                led = [each for each in self._host.partitions.values() if each.raft.leads]
+            while self._host.is_unfit or Cause.DISK_FULL in self._host.problems:
+                led = [each for each in self._host.partitions.values() if self._must_go(each)]
                 if led:
                     self._peers.ask()
                 for hosted in led:
@@ -52,6 +56,14 @@ class UnfitLeader:
                 await asyncio.sleep(LOOK_SECONDS)
             self._attempts.clear()
             await self._changed.wait()
+
+    def _must_go(self, hosted: HostedPartition) -> bool:
+        if not hosted.raft.leads:
+            return False
+        is_spared = (
+            hosted.partition_id != SYSTEM_PARTITION and hosted.commit.space < self._host.space
+        )
+        return self._host.is_unfit or is_spared
 
     def _hand_over(self, hosted: HostedPartition) -> None:
         host, term = self._host, hosted.raft.term
@@ -83,6 +95,7 @@ class UnfitLeader:
             node_id
             for replica_id, node_id in synced.items()
             if peers.may_lead(node_id) and raft.is_keeping_up(replica_id)
+            if host.is_unfit or peers.full.get(node_id, Space.AMPLE) < host.space
         ]
         # Each partition begins with another peer, so that the leads are spread over them.
         first = hosted.partition_id % len(able) if able else 0

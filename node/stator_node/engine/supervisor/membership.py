@@ -94,7 +94,8 @@ class Membership:
         used = sum(each.said["size_bytes"] for each in node.replicas.values())
         free = node.report.get("free_bytes", 0)
         replaced = node.node_id in self.replaced
-        unfit = problems.forbid_leading(problems.from_json(node.report.get("problems", ())))
+        is_full = any(each.cause is problems.Cause.DISK_FULL for each in node.problems)
+        unfit = is_full or problems.forbid_leading(node.problems)
         if unfit and state is NodeState.ALIVE:  # When it is well again, it must settle first.
             self._node_since[node.node_id] = state, now
         return Node(node.node_id, node.zone, state, before[1], free + used, free, replaced, unfit)

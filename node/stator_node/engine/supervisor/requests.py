@@ -188,7 +188,7 @@ class SupervisorRequests:
         node = self._node(members["node"])
         state = self._supervisor.membership.states()[node.node_id]
         held = len(node.replicas)
-        if state is not NodeState.DEAD and held:
+        if state is not NodeState.DEAD and held and not node.has_hanging_disk:
             raise NotPossible(
                 f"node {node.node_id} is {state.name} and holds {held} replicas: "
                 "drain it first, or stop it if it must be given up"

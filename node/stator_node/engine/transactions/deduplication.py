@@ -12,6 +12,7 @@ from typing import Any, Final
 
 import orjson
 
+from stator_core.engine.full_disk import check_writes
 from stator_core.engine.partitions.partition import WriteRequest
 from stator_core.engine.transactions import steps
 from stator_core.engine.transactions.evaluation import WriteView
@@ -65,6 +66,8 @@ class Repeatable:
                 return memo.answer  # Whoever holds the item by now.
             if fence is not None:
                 fence.check(self.key)
+            if replica.commit.space:
+                check_writes(replica.commit.space, ((self.table, self.request),))
             writes, answer = steps.write_and_remember(
                 self.table, self.request, memo_key, write_view
             )

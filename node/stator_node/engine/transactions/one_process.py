@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from stator_core.engine.full_disk import check_writes
 from stator_core.engine.transactions import steps
 from stator_core.engine.transactions.evaluation import WriteView
 from stator_core.engine.transactions.messages import NO_VOTES, Outcome
@@ -29,6 +30,8 @@ class OneProcess:
         self._replica = replica
 
     def write(self, actions: Sequence[Action], token: Token | None) -> Pending[Written]:
+        if space := self._replica.commit.space:
+            check_writes(space, ((each.table, each.request) for each in actions))
         written: Written
 
         def decide(write_view: WriteView) -> bytes:

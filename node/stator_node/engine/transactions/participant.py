@@ -13,6 +13,7 @@ from collections.abc import Callable
 import orjson
 
 from stator_core.clock import HybridClock
+from stator_core.engine.full_disk import check_writes
 from stator_core.engine.transactions import messages, steps
 from stator_core.engine.transactions.evaluation import WriteView
 from stator_core.engine.transactions.messages import ABORTED, Outcome, Verdict
@@ -176,6 +177,8 @@ class Participant:
             for request in requests
         ]
         self._fence.check_all([each.key for each in actions])
+        if self._commit.space:
+            check_writes(self._commit.space, ((table, request) for request in requests))
         return actions
 
     def _table(self) -> Table:

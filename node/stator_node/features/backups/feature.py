@@ -81,7 +81,7 @@ class Backups(Feature):
         from stator_node.features.backups.jobs import bulk_requests, fill_requests, task_requests
 
         node = role.node
-        node.items.register(fill_requests.kinds(node.free_bytes))
+        node.items.register(fill_requests.kinds(node.room_bytes))
         bulk_requests.register(node)
         objects = role.objects and WatchedStore(role.objects, role.problems)
         if objects is not None:
@@ -118,7 +118,7 @@ def _by_data(
             catalog, data.commit, data.streams, archive, clock, data.free_bytes
         )
         scan = ItemOperations(catalog.serving, data.replica).by_name()["Scan"]
-        sink = LocalSink(data.replica, data.free_bytes, catalog.serving)
+        sink = LocalSink(data.replica, data.room_bytes, catalog.serving)
         return local, sink, lambda body, _: scan(body)
     parts = role.store, catalog, data.view, data.supervisor.descriptions.describe, archive, clock
     remote = cluster_archive_manager(*parts, probes=isinstance(role.settings, SupervisorSettings))

@@ -197,7 +197,7 @@ class OperatorRequests:
         node = self._node(request.path[1])
         held = len(node.replicas)
         state = self._supervisor.membership.states()[node.node_id]
-        if state is not NodeState.DEAD and held:
+        if state is not NodeState.DEAD and held and not node.has_hanging_disk:
             raise Refused(
                 HTTPStatus.CONFLICT,
                 "NodeHoldsReplicas",

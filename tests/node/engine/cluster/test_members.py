@@ -21,7 +21,7 @@ def member(port: int) -> dict[str, Any]:
 
 def members(store: MemoryItemStore, links: ScriptedLinks) -> ClusterMembers:
     view = ClusterView(links, ManualClock(), "z")  # type: ignore[arg-type]
-    return ClusterMembers(store, view)
+    return ClusterMembers(store, view, lambda operations: store.write(operations, sync=True))
 
 
 def ports(links: ScriptedLinks) -> dict[str, int]:

@@ -146,7 +146,9 @@ def test_a_replica_that_is_asked_for_its_vote_before_it_is_made_votes_and_stands
             await cluster.until(lambda: host.partitions[2].log.hard_state().vote == candidate)
 
             state = replace(known, descriptor=replace(known.descriptor, partition_id=2))
-            host.lives.create(state, lambda: None)
+            created = asyncio.Event()
+            host.lives.create(state, created.set)
+            await created.wait()
             assert host.partitions[2].state == state
             assert host.partitions[2].log.hard_state() == HardState(9, candidate, BOOTSTRAP_INDEX)
 

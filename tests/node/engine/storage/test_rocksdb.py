@@ -8,7 +8,12 @@ from pathlib import Path
 
 import pytest
 
-from stator_node.engine.storage.rocksdb import INFO_LOG_BYTES_MAX, WALK_ENTRIES, RocksItemStore
+from stator_node.engine.storage.rocksdb import (
+    INFO_LOGS_IN_A_FILE,
+    WALK_ENTRIES,
+    RocksItemStore,
+    table_file_bytes,
+)
 from stator_node.interfaces import FAMILIES, ItemStore, StorageFailed
 from stator_node.memory import MemoryItemStore
 from support.damaged_files import copy_of, crashed_database, flip, log_of, manifest_of
@@ -288,4 +293,6 @@ def test_what_the_system_refuses_is_a_failure_of_the_storage(store: RocksItemSto
 
 def test_the_info_log_is_bounded(store: RocksItemStore) -> None:
     in_force = max(store.path.glob("OPTIONS-*")).read_text().split()
-    assert {f"max_log_file_size={INFO_LOG_BYTES_MAX}", "keep_log_file_num=4"} <= set(in_force)
+    bytes_max = table_file_bytes(store.path) // INFO_LOGS_IN_A_FILE
+    assert bytes_max <= 4 << 20
+    assert {f"max_log_file_size={bytes_max}", "keep_log_file_num=4"} <= set(in_force)

@@ -161,7 +161,7 @@ class ArchiveRequests:
         owner, requests, *may_begin = orjson.loads(request.body)
         if owner != self._owner:
             with suppress(StorageFailed):  # It is told again.
-                self._host.store.write([("meta", OWNER_KEY, owner.encode())], sync=True)
+                self._host.sync.write_now([("meta", OWNER_KEY, owner.encode())])
                 self._owner = owner
         told = self.archivers.progress(
             {line: CheckpointRequest(*each) for line, each in requests.items()},

@@ -22,7 +22,7 @@ from stator_node.features.backups.jobs.item_sinks import (
 def register(node: Node) -> None:
     def of(hosted: HostedPartition, replica: Replica, fence: Fence) -> dict[int, OfBytes]:
         def put(body: bytes) -> Answer:
-            check_disk_space(node.free_bytes())
+            check_disk_space(node.room_bytes())
             table = served_table(hosted)()
             request = writes.decode(table, body)
             fence.check_all([each.key for each in request.puts])

@@ -151,7 +151,8 @@ class _Assignment:
         """A leader knows only its own disk."""
         view, table = self._workers.view, self._task.fills
         for node in view.fresh() if view and table is not None else ():
-            if node.report["free_bytes"] < SPARED_MEBIBYTES << 20 and _has_any_of(node, table):
+            room = node.report["free_bytes"] - node.report.get("reserve_bytes", 0)
+            if room < SPARED_MEBIBYTES << 20 and _has_any_of(node, table):
                 said = f"The disk of {node.node_id} has less than {SPARED_MEBIBYTES} MiB left"
                 return {"waits_for": f"{said}: make room."}
         return None

@@ -9,6 +9,7 @@ from dataclasses import replace
 import orjson
 
 from stator_core.clock import milliseconds_of
+from stator_core.engine.full_disk import check_following_write
 from stator_core.engine.transactions.evaluation import WriteView
 from stator_core.exposition import Family
 from stator_core.features.global_tables import batches
@@ -40,6 +41,7 @@ class BatchApplier:
     ) -> Pending[bytes]:
         """The numbers of the winners, in JSON. Raises, or fails with, DynamoDBError."""
         _, replication = batches.admitted(table, head)
+        check_following_write(replica.commit.space)
         own, now = region_number(replication.region), self._clock.now()
         conflicts: list[Conflict] = []
 

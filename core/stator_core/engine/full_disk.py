@@ -1,0 +1,73 @@
+"""Decides when a disk counts as full, and which writes are refused then.
+
+A reserve of each disk is kept from writes that add data. Elections, deletes, the control store and
+RocksDB's own flushes and compactions need it, and without them nobody could make room again.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from enum import IntEnum
+
+from stator_core.errors import ServiceUnavailable
+from stator_core.model.tables.table import Table
+from stator_core.requests.items.delete_item import DeleteItem
+from stator_core.requests.transactions.actions import ConditionCheck
+
+RESERVE_BYTES_MIN = 256 << 20  # unless the volume is small
+RESERVE_BYTES_MAX = 1 << 30
+FULL = (
+    "The disk is full, so writes that add data are refused. Nothing was written. "
+    "Delete items or a table, or enlarge the volume."
+)
+EXHAUSTED = (
+    "The disk is so full that it has no room for index entries or records of changes. "
+    "Nothing was written. Delete a table, or enlarge the volume."
+)
+
+
+class Space(IntEnum):
+    """How much a disk has left. The numbers travel between nodes."""
+
+    AMPLE = 0
+    FULL = 1  # less than its reserve
+    EXHAUSTED = 2  # less than half of its reserve
+
+
+def reserve_bytes(volume_bytes: int, stored_bytes: int) -> int:
+    """A database needs no more room for compacting than it stores, and never a share of a large
+    volume: a pool with gigabytes left must not be refused."""
+    return min(volume_bytes // 4, RESERVE_BYTES_MAX, max(RESERVE_BYTES_MIN, stored_bytes))
+
+
+def space_of(free_bytes: int, reserve: int, before: Space) -> Space:
+    """A full disk must gain an eighth of its reserve, so that it does not go in and out."""
+    if free_bytes < reserve // 2:
+        return Space.EXHAUSTED
+    limit = reserve if before is Space.AMPLE else reserve + reserve // 8
+    return Space.FULL if free_bytes < limit else Space.AMPLE
+
+
+def space_of_majority(reachable: Sequence[Space], voters: int) -> Space:
+    """The space of a partition: a write needs a majority of its voters, and the best ones count."""
+    return max(sorted(reachable)[: voters // 2 + 1], default=Space.AMPLE)
+
+
+def check_writes(space: Space, writes: Iterable[tuple[Table, object]]) -> None:
+    """Raises ServiceUnavailable unless all of a client's writes have room."""
+    for table, request in writes:
+        if space is Space.AMPLE or isinstance(request, ConditionCheck):
+            continue
+        if not isinstance(request, DeleteItem):
+            raise ServiceUnavailable(FULL)
+        if not table.is_plain:  # Its deletes may leave records, as large as the items were.
+            check_following_write(space)
+
+
+def check_following_write(space: Space) -> None:
+    """Raises ServiceUnavailable unless there is room for what follows from another write.
+
+    Index entries and the writes of other Regions carry deletes too, so they may use the reserve.
+    """
+    if space is Space.EXHAUSTED:
+        raise ServiceUnavailable(EXHAUSTED)

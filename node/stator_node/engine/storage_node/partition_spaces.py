@@ -1,0 +1,77 @@
+"""Works out, from the space of this node's disk and of its peers', what each partition may take.
+
+A partition takes writes for as long as a majority of its voters has room. A follower whose own disk
+is exhausted stands still if the others can do without it, so that its node does not run out of
+space and end. The system partition is small, and always takes part.
+"""
+
+from __future__ import annotations
+
+from stator_core.engine.full_disk import Space, space_of_majority
+from stator_core.engine.system.records import SYSTEM_PARTITION
+from stator_node.engine.replicas.host import PartitionHost
+from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.storage_node.peer_health import PeerHealth
+
+ASK_SECONDS = 1.0  # between the questions by which nodes tell each other of a full disk
+# A replica that has stood still this long may lack more than its disk can take, so it waits for
+# room even when it is needed again. Nodes that filled together have heard of each other by then.
+FAR_BEHIND_SECONDS = 5.0
+
+
+class PartitionSpaces:
+    """Driven by `storage/space_watch.py`. It costs nothing while no disk is full."""
+
+    def __init__(self, host: PartitionHost, peers: PeerHealth) -> None:
+        self._host = host
+        self._peers = peers
+        self._was_any_full = False
+        self._still_since: dict[int, float] = {}  # by partition
+        peers.on_space_changed = self._update
+
+    def measured(self, space: Space) -> None:
+        """This node's disk has been measured."""
+        has_changed, self._host.space = space is not self._host.space, space
+        if has_changed or space is not Space.AMPLE:
+            self._peers.ask(0.0 if has_changed else ASK_SECONDS)
+        elif self._peers.full:
+            self._peers.ask(ASK_SECONDS, only=self._peers.full)
+        self._update()
+
+    def shorten_logs(self) -> None:
+        """Logs hold a second copy of the latest writes, which a full disk has no room for."""
+        for hosted in tuple(self._host.partitions.values()):
+            if hosted.state is not None and not hosted.rebuilding:
+                self._host.guard(hosted, hosted.applying.shorten_log)
+
+    def _update(self) -> None:
+        is_peer_full = any(map(self._host.links.is_up, self._peers.full))
+        is_any_full = is_peer_full or self._host.space is not Space.AMPLE
+        if is_any_full or self._was_any_full:
+            for hosted in self._host.partitions.values():
+                if hosted.partition_id != SYSTEM_PARTITION:
+                    self._update_one(hosted)
+        self._was_any_full = is_any_full
+
+    def _update_one(self, hosted: HostedPartition) -> None:
+        own, voters = self._host.space, hosted.configuration.voters
+        others = [
+            self._peers.full.get(node_id, Space.AMPLE)
+            for replica_id in voters - {hosted.replica_id}
+            if (node_id := hosted.node_of(replica_id)) and self._host.links.is_up(node_id)
+        ]
+        hosted.commit.space = space_of_majority([own, *others], len(voters))
+        is_spared = 2 * sum(each is not Space.EXHAUSTED for each in others) > len(voters)
+        now = self._host.clock.monotonic()
+        is_far_behind = now - self._still_since.get(hosted.partition_id, now) > FAR_BEHIND_SECONDS
+        lacks_room = (
+            own is Space.EXHAUSTED and not hosted.raft.leads and (is_spared or is_far_behind)
+        )
+        if lacks_room:
+            self._still_since.setdefault(hosted.partition_id, now)
+        else:
+            self._still_since.pop(hosted.partition_id, None)
+        if hosted.lacks_room and not lacks_room:
+            hosted.raft.stay_awake(self._host.now())
+            self._host.keep_time(hosted)
+        hosted.lacks_room = lacks_room
