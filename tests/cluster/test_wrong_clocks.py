@@ -101,6 +101,15 @@ def test_a_clock_two_days_ahead_deletes_no_item_that_expires_tomorrow(pool):
     assert len(pool.scan("Sessions")) == len(NAMES)
 
 
+def test_the_gateway_and_the_supervisor_keep_the_time_of_the_nodes(pool):
+    said = pool.zones.written.count("ClockWrong: ")
+    pool.faults.wall_clock("local", -400 * DAY)
+    wait_for(lambda: pool.zones.written.count("ClockWrong: ") > said or None, "it to be named")
+    pool.zones.create_table("Dated")
+    table = surely(pool.client.describe_table, TableName="Dated")["Table"]
+    assert abs(table["CreationDateTime"].timestamp() - time.time()) < HOUR
+
+
 def test_a_clock_that_was_an_hour_ahead_leaves_later_restores_right(pool):
     client = pool.client
     pool.zones.create_table("Ledger")

@@ -20,6 +20,7 @@ from enum import Enum
 from statistics import median_high, median_low
 from typing import Final, NamedTuple
 
+ZONES: Final = 3
 TOLERANCE_SECONDS: Final = 1.0  # Clocks that are closer than this agree.
 SLEW_RATE: Final = 0.1  # A smaller difference shrinks by this much each second.
 FRESH_SECONDS: Final = 2.0  # An older reading is not used.
@@ -71,14 +72,28 @@ class AgreedTime:
         self.wrong: str | None = None
         self._own_node = own_node
         self._looked_at = now
+        self.check_at = now + FRESH_SECONDS  # From then on, call `check` before using the offset.
+        self._checked = now, wall
         self._met_release_at: float | None = None
         self._step_due_since: float | None = None
         self._wrong_since: float | None = None
+
+    def check(self, now: float, wall: float) -> None:
+        """Take back a leap of the monotonic clock that the wall clock has not made.
+
+        It may as well be a wall clock that was set back while the process stood still. The earlier
+        of the two times destroys nothing, and the next majority corrects it.
+        """
+        checked_at, wall_then = self._checked
+        if now > self.check_at and wall_then - wall > TOLERANCE_SECONDS:
+            self.offset -= min(wall_then - wall, now - checked_at)
+        self._checked, self.check_at = (now, wall), now + FRESH_SECONDS
 
     def look(
         self, now: float, wall: float, zones: Mapping[str, str], readings: Mapping[str, Reading]
     ) -> None:
         """Move the offset. `zones` names the zone of every storage node, heard or not."""
+        self.check(now, wall)
         passed, self._looked_at = now - self._looked_at, now
         heard = {
             node: reading
@@ -117,8 +132,8 @@ class AgreedTime:
 
         A zone shows a time if half of its nodes that were heard do.
         """
-        if self._own_node is not None and len(set(zones.values())) == 1:
-            zones = {node: node for node in zones}  # All members are known, and share one zone.
+        if self._own_node is not None and len(set(zones.values())) < ZONES:
+            zones = {node: node for node in zones}  # A node knows all members, so each can vote.
         by_zone = defaultdict(list)
         for node, offset in walls.items():
             if node in zones:

@@ -154,6 +154,9 @@ class _Supervising:
         settings, self._stands_by, self._has_led = self._settings, False, True
         # The node that granted the lease knows the time, so this takes one round trip at most.
         await process.unless(self._stopped, self._clock.until_known())
+        if self._stopped.is_set():
+            await leadership.stop()
+            return
         parts = settings, self._features, leadership, view, Configuration(), self._clock
         control = cluster_control(*parts)
         role, server = control.role, control.server

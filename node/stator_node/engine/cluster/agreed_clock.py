@@ -45,7 +45,10 @@ class AgreedClock:
         self._problems = Problems()
 
     def now(self) -> float:
-        return self.monotonic() + self._time.offset
+        now, time = self.monotonic(), self._time
+        if now > time.check_at:
+            time.check(*self._read_machine())
+        return now + time.offset
 
     def told(self) -> bytes:
         """What a storage node appends to a PONG."""

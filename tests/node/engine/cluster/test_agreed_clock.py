@@ -13,6 +13,7 @@ from stator_node.engine.cluster.view import ClusterView
 from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import Address, Links
 from stator_node.engine.transport.server import FrameServer
+from stator_node.memory import ManualClock
 from support.archived_node import SetClock
 from support.virtual_hosts import run
 
@@ -52,6 +53,15 @@ def test_a_gateway_has_the_nodes_time_after_one_round_trip_and_is_named():
             assert Cause.CLOCK_WRONG in problems
 
     run(story())
+
+
+@pytest.mark.parametrize("wall_seconds", [0, DAY])
+def test_a_leap_of_the_monotonic_clock_counts_only_if_the_wall_clock_makes_it_too(wall_seconds):
+    machine = ManualClock(1_000.0)
+    clock = AgreedClock(machine)
+    machine.advance(DAY)
+    machine.set_now(1_000.0 + wall_seconds)
+    assert clock.now() == 1_000.0 + wall_seconds
 
 
 @pytest.mark.parametrize("nodes, tell_time, seconds", [("abc", False, 0.02), ("a", True, 1)])

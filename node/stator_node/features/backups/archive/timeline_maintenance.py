@@ -8,6 +8,7 @@ store's watermark.
 from __future__ import annotations
 
 import asyncio
+import logging
 import math
 from dataclasses import dataclass, field
 
@@ -33,6 +34,8 @@ from stator_node.features.backups.archive.record_recovery import compare_timelin
 from stator_node.features.backups.archive.retained_points import RetainedPoints
 from stator_node.interfaces import Clock
 from stator_node.pending import rest
+
+logger = logging.getLogger(__name__)
 
 DAY = stamp_at(86_400_000)
 RETRY_SECONDS = 2.0
@@ -166,6 +169,12 @@ class TimelineMaintenance:
         stamps = (max(each.latest, each.moved) for each in reports)
         self.newest = max(self.newest, self.kept.earliest, *stamps)
         spans = self._clock_watch.look(self.unsure, self.newest, shared.now(), now)
+        if len(spans) > len(self.unsure):
+            logger.warning(
+                "a clock is or was wrong: table %s cannot be restored to times among the writes "
+                "that it has misdated",
+                self.kept.table.name,
+            )
         is_held_up = any(each.trouble for each in reports)
         if is_held_up or sum(not s.since for s in spans) > sum(not s.since for s in self.unsure):
             self._unsure_at = now
