@@ -240,7 +240,7 @@ class ControlWorld(ClusterWorld):
         view, directory = ClusterView(links, clock, node.zone), AccountCache(clock)
         clock.follow(view, view.problems)
         reading = TableReading(view.all_tables, view.statistics, clock, ACCOUNT)
-        remote = RemoteTables(links, view.poll, reading, lambda: view.epoch)
+        remote = RemoteTables(links, view.poll, reading, lambda: view.epoch, view.knows_epoch)
         client = SystemClient(PartitionCalls(view, clock, chance.random))
         replicas = ReplicaAccount(client, self.pool_key, ACCOUNT)
         sync = AccountSync(directory, remote.ask, clock, ACCOUNT, replicas)

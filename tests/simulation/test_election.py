@@ -231,7 +231,7 @@ def test_with_two_zones_away_nothing_is_done_and_all_goes_on_afterwards():
         pool.do("c1", refused)
         pool.world.nodes["c1"].down_for(0.1)
         pool.run(8.0)
-        assert users_at(pool) == ["before"], "from the one replica that is left"
+        assert pool.clients["c1"].directory.newest is None, "one replica may have missed a change"
         for name in NODES:
             pool.world.nodes[name].start()
         done(pool, "iam:CreateUser", UserName="after")

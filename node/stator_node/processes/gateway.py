@@ -59,7 +59,7 @@ async def _serve(settings: GatewaySettings) -> int:
     links = Links(hello, clock, chance.random, tls=tls)
     view = ClusterView(links, clock, settings.zone, health.problems)
     reading = TableReading(view.all_tables, view.statistics, clock, settings.account)
-    remote = RemoteTables(links, view.poll, reading, lambda: view.epoch)
+    remote = RemoteTables(links, view.poll, reading, lambda: view.epoch, view.knows_epoch)
     partition_calls = trace_partition_calls(
         settings.telemetry, PartitionCalls(view, clock, chance.random)
     )

@@ -42,6 +42,10 @@ class KnownTables(Protocol):
     def tables(self) -> Mapping[str, Table]: ...
     @property
     def with_policies(self) -> Set[str]: ...
+    @property
+    def unconfirmed(self) -> Set[str]:
+        """The tables whose policies and tags may be older than those in force."""
+
     def serving(self, name: str) -> Table:
         """The table that item operations of this name or ARN reach. Raises DynamoDBError."""
 

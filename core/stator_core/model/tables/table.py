@@ -30,6 +30,7 @@ PARTED_TAG = "aws:parted"  # likewise
 HISTORY_TAG = "aws:history"  # likewise: [[KIND, TIME], ...]
 INSIGHTS_TAG = "aws:insights"  # likewise
 POLICIES_TAG = "aws:policies"  # likewise
+ACCESS_TAG = "aws:access"  # likewise: the access revision
 KEY_TAG = "aws:key"  # likewise
 TRIGGERS_TAG = "aws:triggers"  # likewise
 VECTORS_TAG = "aws:vectors"  # likewise: by the names of the indexes
@@ -239,6 +240,7 @@ class Table:
     stream_tags: tuple[tuple[str, str], ...] = ()  # of the stream of `latest_stream_label`
     resource_policy: str | None = None  # as earlier releases stored it, unchecked: never in force
     policies: tuple[ResourcePolicy, ...] = ()
+    access_revision: int = 0  # counts the changes of `policies` and `tags`
     fill: Fill | None = None
     change_under_way: ChangeUnderWay | None = None
     archive_line: str | None = None  # the line of the archive that its changes go to
@@ -351,6 +353,12 @@ class Table:
         """A copy with these fields changed."""
         return replace(self, **changes)
 
+    def succeeding(self, before: Table) -> Table:
+        """This as the next description, with a new `access_revision` if it changes access."""
+        if (self.policies, self.tags) == (before.policies, before.tags):
+            return self
+        return replace(self, access_revision=before.access_revision + 1)
+
     def unarchived(self) -> Table:
         """A copy that feeds no line."""
         return replace(self, archive_line=None, recovery_days=0)
@@ -386,6 +394,8 @@ def to_json(table: Table) -> dict[str, Any]:
         stored["tags"].append([INSIGHTS_TAG, orjson.dumps(insights).decode()])
     if policies := stored.pop("policies"):
         stored["tags"].append([POLICIES_TAG, orjson.dumps(policies).decode()])
+    if access_revision := stored.pop("access_revision"):
+        stored["tags"].append([ACCESS_TAG, str(access_revision)])
     if triggers := stored.pop("triggers"):
         stored["tags"].append([TRIGGERS_TAG, orjson.dumps(triggers).decode()])
     indexes = stored["local_indexes"] + stored["global_indexes"]
@@ -448,7 +458,8 @@ def from_json(stored: dict[str, Any]) -> Table:
     if triggers := dict(tags).get(TRIGGERS_TAG):
         members["triggers"] = tuple(TableTrigger(**each) for each in orjson.loads(triggers))
         tags = [each for each in tags if each[0] != TRIGGERS_TAG]
-    tags = [each for each in tags if each[0] != VECTORS_TAG]
+    members["access_revision"] = int(dict(tags).get(ACCESS_TAG, 0))
+    tags = [each for each in tags if each[0] not in (ACCESS_TAG, VECTORS_TAG)]
     members["tags"] = tuple((key, value) for key, value in tags if not key.startswith(STREAM_TAG))
     members["stream_tags"] = tuple(
         (key.removeprefix(STREAM_TAG), value) for key, value in tags if key.startswith(STREAM_TAG)

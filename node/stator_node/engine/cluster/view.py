@@ -31,6 +31,7 @@ from stator_core.model.tables.description import IndexStatistics, TableStatistic
 from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Table
 from stator_core.problems import Cause, Problem
+from stator_node.engine.cluster.newest_descriptions import NewestDescriptions
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.cluster.problem_notes import NOTE, ProblemNotes, of_running
 from stator_node.engine.cluster.reports import ReportedReplica, parse_replica, replicas_in
@@ -116,6 +117,7 @@ class ClusterView:
         self.nodes: dict[str, NodeView] = {}
         self.tables: dict[str, Table] = {}
         self.with_policies: set[str] = set()  # the names of tables that have resource policies
+        self.unconfirmed: set[str] = set()  # the names of those known only from a minority
         self.maps: dict[int, PartitionMap] = {}
         self.hints = LeaderHints()
         self.changes = 0  # grows when partitions, leaders or tables change; not with figures
@@ -132,6 +134,7 @@ class ClusterView:
         self._combined_at: dict[str, float] = {}  # since when `tables` has what a node holds
         self._feeds: dict[int, dict[int, FeedView]] = {}
         self._described: dict[int, tuple[bool, Table]] = {}  # and whether a leader says so
+        self._newest = NewestDescriptions()
 
     def join(self, node_id: str, zone: str, address: Address) -> None:
         """There is a storage pod at this address."""
@@ -302,6 +305,11 @@ class ClusterView:
         """
         if not self._is_informed():
             raise ServiceUnavailable(NOT_INFORMED)
+
+    def knows_epoch(self) -> bool:
+        """Whether an `epoch` of 0 is true. A single zone may have missed the first supervisor."""
+        zones = {self.nodes[node_id].zone for node_id in self._combined_at}
+        return self.epoch > 0 or len(zones) > 1
 
     def _is_informed(self) -> bool:
         nodes = self.nodes
@@ -482,6 +490,7 @@ class ClusterView:
         for identifier in changed:
             self._combine_table(identifier)
         if changed <= {SYSTEM_IDENTIFIER}:
+            self.unconfirmed = self._unconfirmed_of(self.unconfirmed)
             return
         self.feeds = {key: feed for feeds in self._feeds.values() for key, feed in feeds.items()}
         by_name: dict[str, tuple[bool, Table]] = {}
@@ -491,6 +500,22 @@ class ClusterView:
                 by_name[described.name] = leads, described
         self.tables = {name: described for name, (_, described) in by_name.items()}
         self.with_policies = {name for name, each in self.tables.items() if each.policies}
+        self.unconfirmed = self._unconfirmed_of(self.tables)
+
+    def _unconfirmed_of(self, names: Iterable[str]) -> set[str]:
+        is_confirmed, tables = self._newest.is_confirmed, self.tables
+        return {
+            name
+            for name in names
+            if not is_confirmed(tables[name].identifier, self.replicas_of, self._surely_leads)
+        }
+
+    def _surely_leads(self, replica: ReportedReplica) -> bool:
+        """A leader that was frozen and replaced claims to lead for a second after it wakes."""
+        since, node = self._combined_at.get(replica.node_id), self.nodes[replica.node_id]
+        if since is None or node.heard_at is None or not replica.said.get("serves"):
+            return False
+        return self.leads(replica) and node.heard_at - since > FIRST_REPORTS_SECONDS
 
     def _combine_table(self, identifier: int) -> None:
         """The same for one table, or one global index."""
@@ -500,6 +525,7 @@ class ClusterView:
         self._described.pop(identifier, None)
         if not replicas:
             self._by_table.pop(identifier, None)
+            self._newest.forget(identifier)
             return
         leaders = [each for each in replicas if self.leads(each)]
         led = {id(each.descriptor) for each in leaders}  # A follower that shares one adds nothing.
@@ -521,11 +547,9 @@ class ClusterView:
             if other is None or applied > other.applied:
                 feed = FeedView(applied, each.descriptor, each.table, each.shards)
                 feeds[each.descriptor.partition_id] = feed
-        # The name of one that was deleted may be another's by now.
-        named = [each for each in own if each.table.status != DELETED]
-        if named:
-            best = max(named, key=self.leads)
-            self._described[identifier] = self.leads(best), best.table
+        with_leader = (each.descriptor.partition_id for each in leaders)
+        if (newest := self._newest.choose(identifier, own, with_leader)) is not None:
+            self._described[identifier] = newest
 
     def leaders_of(self, identifier: int) -> list[ReportedReplica]:
         """The replicas of a table that are believed to lead, in order of their ranges."""

@@ -54,11 +54,14 @@ class RemoteTables:
         look: Callable[[], Awaitable[None]],
         reading: TableReading,
         epoch: Callable[[], int] = lambda: 0,
+        knows_epoch: Callable[[], bool] = lambda: True,
     ) -> None:
         """`look`: have this gateway learn what the pods say now; `reading`: what they have said.
 
-        `epoch`: the latest that they know. A supervisor of an earlier one is not asked.
+        `epoch`: the latest that they know. A supervisor of an earlier one is not asked. Nor is one
+        without any until the gateway `knows_epoch`, since it may serve from an old folder.
         """
+        self._knows_epoch = knows_epoch
         self._known_epoch = epoch
         self._epoch = 0  # of `_supervisor`
         self._links = links
@@ -111,7 +114,8 @@ class RemoteTables:
 
     async def ask(self, code: OperationCode, asked: bytes, seconds: float) -> Answer:
         """One frame to the supervisor, and its answer."""
-        if self._supervisor is None or self._epoch < self._known_epoch():
+        is_current = self._epoch >= self._known_epoch() and (self._epoch or self._knows_epoch())
+        if self._supervisor is None or not is_current:
             return Answer(Status.UNAVAILABLE, b"")
         return await wait(self._links.request(self._supervisor, 0, code, 0, asked, seconds))
 

@@ -73,12 +73,10 @@ class SystemClient:
         asked = {"epoch": epoch, "revision": revision, "is_whole": is_whole}
         return (await self._ask(OperationCode.SYSTEM_WRITE, asked, writes))[0]
 
-    async def page(
-        self, section: Section, start: str = "", known: int | None = None, *, eventual: bool = False
-    ) -> Page:
+    async def page(self, section: Section, start: str = "", known: int | None = None) -> Page:
         """It is empty if the account still has the revision `known`. Raises item_format.Damaged."""
         asked = {"section": int(section), "start": start, "known": known}
-        head, members, found = await self._ask(OperationCode.SYSTEM_READ, asked, eventual=eventual)
+        head, members, found = await self._ask(OperationCode.SYSTEM_READ, asked)
         by_name = {
             records.name_of(key): item_format.payload_of(key, value or b"")
             for _, key, value in found
@@ -90,12 +88,10 @@ class SystemClient:
         code: OperationCode,
         asked: Members,
         writes: Sequence[StoredWrite] = (),
-        *,
-        eventual: bool = False,
     ) -> tuple[Head, Members, list[StoredWrite]]:
         body = messages.encode(asked, writes)
         sent = self._calls.send(
-            SYSTEM_IDENTIFIER, [0], code, body, eventual=eventual, seconds=ANSWER_SECONDS
+            SYSTEM_IDENTIFIER, [0], code, body, seconds=ANSWER_SECONDS
         )
         try:
             members, found = messages.decode(await wait(sent))

@@ -76,6 +76,7 @@ class Catalog:
         self.keys_away: set[str] = set()  # by name; `encryption/table_keys.py` keeps it
         self._serving: dict[str, Table] = {}
         self.with_policies: set[str] = set()  # the names of tables that have resource policies
+        self.unconfirmed: frozenset[str] = frozenset()  # Only a gateway's view has any.
         for _, descriptor in read_descriptors(store):
             if not isinstance(descriptor, Table):
                 raise descriptor

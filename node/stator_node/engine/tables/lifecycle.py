@@ -244,6 +244,8 @@ class TableLifecycle:
 
         def prepared(body: dict[str, Any], caller: Caller, identifiers: Iterator[int]) -> Change:
             change = self._possible(preparing[operation](body, caller, identifiers))
+            if change.before is not None:
+                change = replace(change, after=change.after.succeeding(change.before))
             return self.amend(self._within_quotas(change, caller), caller)
 
         return prepared

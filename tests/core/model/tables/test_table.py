@@ -97,6 +97,7 @@ def test_a_full_descriptor_leaves_no_field_at_its_default() -> None:
         replication=Replication("west", (Peer("east", "e:1", "id"),), is_closed=True),
         parted="Alone",
         resource_policy="{}",
+        access_revision=3,
         key_name="",
         history=(("class", 1.5),),
         insights=(Insight(1, "THROTTLED_KEYS", 5),),

@@ -20,7 +20,9 @@ from stator_node.interfaces import Clock
 
 logger = logging.getLogger(__name__)
 
-NEVER_RECEIVED: Final = "This gateway has not yet heard who has access."
+FIRST_SECONDS: Final = 15.0  # A gateway without any account says why after so long.
+WAITS_FOR: Final = "it reaches neither a supervisor nor a majority of the control store's replicas"
+NEVER_RECEIVED: Final = f"This gateway has not yet heard who has access: {WAITS_FOR}."
 TOO_OLD: Final = (
     "This gateway has not heard who has access for too long, and serves administrators only."
 )
@@ -78,8 +80,13 @@ class AccountCache:
         self._watchers.append(changed)
 
     def review(self) -> None:
-        """Tell the watchers if the snapshot has grown too old."""
-        if not self._is_overdue and self.age() > self._patience:
+        """Say so if the first snapshot is late. Tell the watchers if the last has grown too old."""
+        if self._is_overdue:
+            return
+        if self.newest is None and self.age() > FIRST_SECONDS:
+            self._is_overdue = True
+            logger.warning("this gateway serves only administrators, because %s", WAITS_FOR)
+        elif self.newest is not None and self.age() > self._patience:
             self._is_overdue = True
             logger.error(
                 "the account was not updated for %d s: only administrators are served", self.age()

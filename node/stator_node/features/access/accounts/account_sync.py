@@ -9,7 +9,7 @@ Releases neither ask for changes nor answer with them. While no supervisor answe
 comes from `replica_account.py`.
 
 Invariants: one request is under way at a time, so an older snapshot never follows a newer; a
-snapshot is as old as its question.
+snapshot is as old as its question; whoever answers has made sure that it still leads.
 """
 
 from __future__ import annotations
@@ -113,8 +113,6 @@ class AccountSync:
                 directory.uses = dict(directory.uses.items() - uses.items())
             elif self._replicas is not None:
                 account = await self._replicas.read(known)
-                if account is None and known is None:
-                    account = await self._replicas.read(None, eventual=True)
             if account is None:
                 return False
             directory.take(account, asked_at)

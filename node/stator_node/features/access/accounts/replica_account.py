@@ -1,7 +1,7 @@
 """Reads the account from the system partition, for a gateway that no supervisor answers.
 
-Invariant: only a gateway without any snapshot asks a replica that may be behind. So none ever goes
-back to an older account.
+Invariant: only the partition's leader is asked, which answers under its lease or for a quorum. Any
+other replica may have missed the deletion of a key.
 """
 
 from __future__ import annotations
@@ -29,12 +29,12 @@ class ReplicaAccount:
         self._number = number
         self._said = ""
 
-    async def read(self, known: Account | None, *, eventual: bool = False) -> Account | None:
+    async def read(self, known: Account | None) -> Account | None:
         """`known` itself if nothing has changed. None: it cannot be had now."""
         if not self._client.view.epoch:
             return None  # The record has not moved in.
         try:
-            return await self._read(known, eventual=eventual)
+            return await self._read(known)
         except StoreAway:
             return None
         except (PoolKeyRefused, Damaged, KeyError, TypeError, ValueError) as error:
@@ -43,17 +43,17 @@ class ReplicaAccount:
                 logger.error("the account cannot be read without a supervisor: %s", error)
             return None
 
-    async def _read(self, known: Account | None, *, eventual: bool) -> Account | None:
+    async def _read(self, known: Account | None) -> Account | None:
         is_ours = known is not None and known.version.startswith(_VERSION)
         revision = int(known.version.removeprefix(_VERSION)) if known and is_ours else None
-        page = await self._client.page(Section.ACCOUNT, known=revision, eventual=eventual)
+        page = await self._client.page(Section.ACCOUNT, known=revision)
         head, sealed = page.head, page.records
         if not head.is_whole:
             return None
         if head.account_revision == revision:
             return known
         while page.next is not None:
-            page = await self._client.page(Section.ACCOUNT, page.next, eventual=eventual)
+            page = await self._client.page(Section.ACCOUNT, page.next)
             if page.head.account_revision != head.account_revision:
                 return None
             sealed |= page.records

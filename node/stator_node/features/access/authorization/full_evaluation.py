@@ -2,19 +2,20 @@
 
 What is signed for another Region is evaluated here by the caller's own policies, and there by the
 table's (`links/callers.py`). What else a request touches is looked up first (`resource_lookup.py`).
+So are the policy and tags of a table that the gateway knows only from a minority of its replicas.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import replace
 from functools import lru_cache, partial
 from typing import Any, Final
 
 import orjson
 
-from stator_core.errors import AccessDeniedException, DynamoDBError
+from stator_core.errors import AccessDeniedException, DynamoDBError, ServiceUnavailable
 from stator_core.features.access.authorization import evaluator, one_region, requester, statements
 from stator_core.features.access.authorization.leading_keys import OF_BATCHES, OF_ONE_TABLE
 from stator_core.features.access.authorization.lookups import Found, completed, found_of
@@ -24,6 +25,7 @@ from stator_core.features.access.authorization.operations import (
     permissions_in_account,
 )
 from stator_core.features.access.authorization.required import (
+    TABLE,
     WITH_POLICIES,
     Body,
     Lookup,
@@ -60,6 +62,10 @@ TABLE_LOOKUPS_MAX: Final = (
     8  # Each keeps the plans of statements, and a client may sign for any Region.
 )
 _IN_NO_REGION: Final = (f"{MONITORING}:", f"{IAM}:")
+UNCONFIRMED: Final = (
+    "This gateway cannot tell who has access to table {}: it has heard neither a leader nor a "
+    "majority of the table's replicas."
+)
 Refusals = dict[int, tuple[Permission, AccessDeniedException]]  # by the number of the statement
 
 
@@ -92,7 +98,9 @@ class FullEvaluation:
     def fast_path(
         self, who: Principal | None, operation: str, table: Table, index: str | None
     ) -> FastPath:
-        """Raises KeyError for an index that is not there, or that the operation ignores."""
+        """Raises KeyError for a table in doubt, and for an index that is missing or ignored."""
+        if self._is_in_doubt(table, who):
+            raise KeyError(table.name)
         read = table if index is None else table.index(index)
         if read is None or (index is not None and operation not in ("Query", "Scan")):
             raise KeyError(index)
@@ -119,14 +127,38 @@ class FullEvaluation:
                 needs = self._permissions(operation, body, caller, table_lookup)
         # Only a table or a stream has a policy that can bind an administrator.
         asked = dict.fromkeys(it.lookup for it in needs)
-        if lookups := [it for it in asked if it and (caller.principal or it.kind in WITH_POLICIES)]:
+        lookups = [it for it in asked if it and (caller.principal or it.kind in WITH_POLICIES)]
+        if (in_doubt := self._in_doubt(needs, caller, table_lookup)) or lookups:
             return self._tasks.start(
-                self._after(lookups, operation, body, caller, table_lookup, needs)
+                self._after(in_doubt, lookups, operation, body, caller, table_lookup, needs)
             )
         return self._authorized(operation, body, caller, table_lookup, needs)
 
+    def _is_in_doubt(self, table: Table, who: Principal | None) -> bool:
+        """Where no policy is known administrators are served, also with two zones away."""
+        return table.name in self._known.unconfirmed and bool(who or table.policies)
+
+    def _in_doubt(self, needs: list[Permission], caller: Caller, of: TableLookup) -> list[str]:
+        if not self._known.unconfirmed or of.is_remote:
+            return []
+        tables = (need.table for need in needs if need.table is not None)
+        return [*{it.name: None for it in tables if self._is_in_doubt(it, caller.principal)}]
+
+    async def _confirm(self, name: str, needs: list[Permission], caller: Caller) -> None:
+        """Give the needs of a table the catalog's policy and tags. Raises ServiceUnavailable."""
+        own = [need for need in needs if need.table is not None and need.table.name == name]
+        found: Found = None
+        if not any("/stream/" in need.resource for need in own):  # A lookup lacks their policies.
+            with suppress(ServiceUnavailable):
+                (found,) = await self._found([Lookup("", TABLE, name)], caller)
+        if not isinstance(found, list) or not found:
+            raise ServiceUnavailable(UNCONFIRMED.format(name))
+        for need in own:
+            need.tags, need.policy = found[0].tags, found[0].policy
+
     async def _after(
         self,
+        in_doubt: list[str],
         lookups: list[Lookup],
         operation: str,
         body: Body,
@@ -135,6 +167,8 @@ class FullEvaluation:
         needs: list[Permission],
     ) -> bytes:
         with self._counting(operation, body):
+            for name in in_doubt:
+                await self._confirm(name, needs, caller)
             found = dict(zip(lookups, await self._found(lookups, caller), strict=True))
             needs = list(completed(needs, found, self._place.account, self._place.region))
         return await wait(
@@ -142,7 +176,7 @@ class FullEvaluation:
         )
 
     async def _found(self, lookups: list[Lookup], caller: Caller) -> list[Found]:
-        if self._look_up is None:
+        if self._look_up is None or not lookups:
             return [None] * len(lookups)
         answer = await wait(as_pending(self._look_up({"Lookups": [*map(list, lookups)]}, caller)))
         return [*map(found_of, orjson.loads(answer)["Found"])]

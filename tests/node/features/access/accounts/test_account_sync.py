@@ -103,7 +103,7 @@ def test_without_a_supervisor_that_has_iam_a_key_is_unknown_as_it_always_was(set
     run(story())
 
 
-def test_a_gateway_starts_without_its_supervisor():
+def test_a_gateway_starts_without_its_supervisor_and_says_once_why_it_waits(caplog):
     async def story():
         gateway = Gateway(Iam(), AWAY)
         await gateway.fetching.first()
@@ -111,5 +111,7 @@ def test_a_gateway_starts_without_its_supervisor():
         assert gateway.now() < 1.5
         with refused("ServiceUnavailable", "not yet heard"):
             gateway.directory.find("KEY", "")
+        await asyncio.sleep(30)
+        assert caplog.text.count("neither a supervisor nor a majority") == 1
 
     run(story())

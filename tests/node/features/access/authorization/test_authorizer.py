@@ -14,7 +14,12 @@ import pytest
 from fuzz import seeds
 from fuzz.mutation import mutate
 from fuzz.world import ACCOUNT, CALLER, REGION, World, run
-from stator_core.errors import AccessDeniedException, DynamoDBError, ValidationException
+from stator_core.errors import (
+    AccessDeniedException,
+    DynamoDBError,
+    ServiceUnavailable,
+    ValidationException,
+)
 from stator_core.features.access.accounts.account import Account
 from stator_core.features.access.authorization.leading_keys import OF_ONE_TABLE
 from stator_core.features.access.authorization.operations import OF_THE_ACCOUNT, READERS
@@ -24,12 +29,13 @@ from stator_node.engine.routing.remote_tables import RemoteTables
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.features.access.accounts.account_cache import AccountCache
 from stator_node.features.access.authorization import authorizer
+from stator_node.features.access.authorization.resource_lookup import ResourceLookup
 from stator_node.features.global_tables.links.forwarding import Forwarding
 from stator_node.interfaces import Origin
 from stator_node.memory import ManualClock, MemoryItemStore
 from stator_node.pending import as_pending, wait
 from stator_node.processes.features import Features
-from support import table_bodies
+from support import table_bodies, virtual_time
 from support.access_policies import WATCHFUL, allow, deny, document, only_keys, user
 
 MUSIC = table_bodies.active(table_bodies.create_body()).changed(arn=seeds.ARN)
@@ -301,3 +307,40 @@ def test_another_regions_table_is_evaluated_by_the_callers_policies_here_and_its
             await wait(as_pending(front.get(own_keys, region="far")))
 
     run(play())
+
+
+def unconfirmed_front(supervisor: Any, **table: Any) -> Front:
+    """It knows Music from one replica. `supervisor` is the table on record; None: it is away."""
+
+    def look_up(body: Any, caller: Any) -> Any:
+        if supervisor is None:
+            raise ServiceUnavailable("away")
+        return ResourceLookup({"Music": supervisor}, REGION, {}, None).look_up(body, caller)
+
+    front = Front(**table)
+    front.catalog.unconfirmed = frozenset({"Music"})
+    front.guard = authorizer.Authorizer(Served(), *front.parts, look_up=look_up)
+    return front
+
+
+def outcome_of_get(front: Front, who: Any) -> str:
+    async def get() -> str:
+        try:
+            await wait(as_pending(front.get(who)))
+        except DynamoDBError as error:
+            return error.name()
+        return "served"
+
+    return virtual_time.run(get())
+
+
+def test_a_policy_that_only_a_minority_has_reported_is_not_relied_on() -> None:
+    ann, shut = user(allow()), MUSIC.changed(policies=of_table(deny(Principal="*")))
+    loose = {"policies": of_table(allow(Principal="*"))}
+
+    assert outcome_of_get(unconfirmed_front(None), ann) == "ServiceUnavailable"
+    assert outcome_of_get(unconfirmed_front(shut), ann) == "AccessDeniedException"
+    assert outcome_of_get(unconfirmed_front(MUSIC), ann) == "served"
+    assert outcome_of_get(unconfirmed_front(None, **loose), None) == "ServiceUnavailable"
+    assert outcome_of_get(unconfirmed_front(shut, **loose), None) == "AccessDeniedException"
+    assert outcome_of_get(unconfirmed_front(None), None) == "served"
