@@ -148,6 +148,20 @@ def unsynced(run):
 
 def put_back(run):
     """One process gets an older copy of its folder. Of two peers, one has missed the end."""
+    _start_from_older_copy(run)
+    with stormy(run):
+        run.pass_time(1.0)
+
+
+def put_back_beside_a_full_disk(run):
+    """The only peer that has the lost writes cannot save the round that would hand them on."""
+    _start_from_older_copy(run)
+    run.regions[1].front.disk.fill()
+    run.pass_time(3.0)
+    run.regions[1].front.disk.fail_with = None
+
+
+def _start_from_older_copy(run):
     region = run.regions[-1]
     link(run, run.regions)
     run.pass_time(run.world.random.uniform(0.2, 1.5))
@@ -160,8 +174,6 @@ def put_back(run):
     run.clients.excuse(region)
     run.world.network.heal()
     region.front.start()
-    with stormy(run):
-        run.pass_time(1.0)
 
 
 def given_up(run):

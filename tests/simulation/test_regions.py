@@ -71,6 +71,11 @@ def test_every_promise_holds_for_regions(region_seed, clean_run):
 
 
 @pytest.mark.long
+def test_a_repair_round_that_could_not_be_saved_is_begun_later():
+    region_run.run(0, plots.put_back_beside_a_full_disk, (1, 1, 1))
+
+
+@pytest.mark.long
 def test_a_seed_repeats_exactly(clean_run):
     assert region_run.run(1) == clean_run(region_run, 1)
 

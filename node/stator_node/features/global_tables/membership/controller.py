@@ -67,6 +67,7 @@ class Controller:
         context, digest = self._context, agreement.digest()
         is_deleting = agreement.me.state is State.DELETING
         peers, received, delivered, completed = [], [], [], []
+        occasion, beginning = self._occasion(agreement), []
         for member in agreement.partners():
             peer, link = peer_of(table, member.region), context.links[member.key]
             assert peer is not None
@@ -80,7 +81,9 @@ class Controller:
                 completed.append(peer.round)
                 if not (is_deleting and state.pending):
                     delivered.append(member.key)
-            peers.append(self._next_round(agreement, member, peer, state))
+            peers.append(following := self._next_round(agreement, member, peer, state))
+            if following.round != peer.round and following.since == peer.since:
+                beginning.append(link)
         membership.advance(agreement, table, received, delivered)
         if peers and len(completed) == len(peers):
             agreement.put(f"compared:{agreement.own}", min(completed), context.clock.now())
@@ -93,19 +96,24 @@ class Controller:
         )
         if has_moved or desired != (present.peers, present.agreed, present.forgets_before):
             context.save(with_peers(table, peers), agreement)
+        for link in beginning:  # Only now, because a round that could not be saved is still due.
+            link.occasion = occasion
+
+    def _occasion(self, agreement: Agreement) -> tuple[int, int, int]:
+        """A round is due whenever this changes."""
+        # One that returns may be an older copy, and have told only this Region what it lacks now.
+        contacts = (self._context.contacts.get(each.region) for each in agreement.partners())
+        return (
+            sum(each.state is State.GONE for each in agreement.everyone()),
+            agreement.version("compare"),
+            sum(each.returns for each in contacts if each),
+        )
 
     def _next_round(
         self, agreement: Agreement, member: Member, peer: Peer, state: LinkState
     ) -> Peer:
         context, now = self._context, self._context.clock.now()
-        link = context.links[member.key]
-        # One that returns may be an older copy, and have told only this Region what it lacks now.
-        contacts = (context.contacts.get(each.region) for each in agreement.partners())
-        occasion = (
-            sum(each.state is State.GONE for each in agreement.everyone()),
-            agreement.version("compare"),
-            sum(each.returns for each in contacts if each),
-        )
+        link, occasion = context.links[member.key], self._occasion(agreement)
         if link.occasion is None:
             link.occasion = occasion
         if state.lag_seconds > repair_rounds.BACKLOG_SECONDS_MAX:
@@ -115,7 +123,6 @@ class Controller:
         may_begin = state.is_filled and member.state is agreement.me.state is State.ACTIVE
         if not (is_due and may_begin and link.digest == agreement.digest()):
             return peer
-        link.occasion = occasion
         return repair_rounds.begun(peer, now)
 
     def _follow_settings(self, table: Table, agreement: Agreement) -> None:
