@@ -8,6 +8,8 @@ one is gone, and the leader's copy equals all replicas. By the seed modulo 4:
     1  the leading supervisor is killed, frozen or cut off, again and again
     2  leases end at once, so supervisors take turns while both are well
     3  zones are lost with their disks, one after the other
+
+Every second round of four seeds then meets one of the gray failures of `control_faults.py`.
 """
 
 from __future__ import annotations
@@ -23,7 +25,7 @@ from dataclasses import dataclass
 
 import pytest
 
-from simulation import history, linearizability
+from simulation import control_faults, history, linearizability
 from simulation.cluster_run import ending
 from simulation.cluster_world import CONSOLE, Shape
 from simulation.control_world import ACCOUNT, CALLER, ControlGateway, ControlWorld, Leading
@@ -116,10 +118,10 @@ class Clients:
         return "read", user, None, work
 
     def _user_at_gateway(self, gateway, user, _):
-        """What the gateway authorizes by. Only its very first snapshot may be old."""
+        """What the gateway authorizes by."""
 
         async def work():
-            if gateway.directory.newest is None or not await gateway.sync.fetch():
+            if not await gateway.sync.fetch():
                 raise ServiceUnavailable("the account is not confirmed")
             found = gateway.directory.newest.users.get(user)
             return found and {"value": found.path.strip("/")}
@@ -196,6 +198,8 @@ class Run:
         shape = Shape(nodes=3 if self.plot == "zones" else chance.choice((3, 6)), settings=settings)
         self.pool = ControlWorld(seed, shape, supervisors=chance.choice((2, 2, 3)))
         self.world = self.pool.world
+        has_gray = seed // len(PLOTS) % 2 and self.plot != "turns"
+        self.gray = random.Random(f"gray {seed}") if has_gray else None
         self.clients = Clients(self.pool)
         kinds = EVERYTHING if self.plot == "anything" else {"kill": 1, "bad links": 2, "clog": 2}
         self.faults = Faults(
@@ -221,6 +225,8 @@ class Run:
                 self.pool.run(STORM_SECONDS)
         self.faults.end()
         self.pool.calm_down(90.0)
+        if self.gray is not None:
+            control_faults.strike(self.pool, self.gray, self.faults)
         self.clients.has_ended = True
         self.pool.run(9.0 if self.plot == "turns" else 1.0)
         self.pool.calm_down()

@@ -2,7 +2,8 @@
 
 Supervisors are elected as in `processes/supervisor.py`, and keep tables and the account. Gateways
 find the one that leads, and follow the account. A node whose name is in `released` reports nothing
-of the system partition, as one of a release does.
+of the system partition, as one of a release does. Such a supervisor never resigns, and says nothing
+of itself.
 """
 
 from __future__ import annotations
@@ -26,7 +27,9 @@ from stator_node.engine.cluster.partition_call import PartitionCalls
 from stator_node.engine.cluster.view import SUPERVISORS, ClusterView
 from stator_node.engine.routing.remote_tables import RemoteTables
 from stator_node.engine.storage.pool_key import PoolKey
+from stator_node.engine.supervisor.disk_watch import DiskWatch
 from stator_node.engine.supervisor.election import Election, Surroundings
+from stator_node.engine.supervisor.fitness import Fitness
 from stator_node.engine.supervisor.requests import SupervisorRequests
 from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.engine.supervisor.table_work import ClusterTableWork
@@ -46,6 +49,7 @@ from stator_node.features.access.accounts.account_sync import AccountSync
 from stator_node.features.access.accounts.replica_account import ReplicaAccount
 from stator_node.interfaces import Caller, StorageFailed
 from stator_node.pending import Tasks
+from stator_node.problems import Problems
 
 ACCOUNT = "111122223333"
 CALLER = Caller("key", ACCOUNT, "us-east-1")
@@ -91,6 +95,8 @@ class ControlWorld(ClusterWorld):
         self.more_operations: Any = lambda _store, _clock: {}  # of each epoch's control role
         self.on_step: Any = lambda _node, _what: None  # of a supervisor, until it leads
         self.supervisors = [f"s{number}" for number in range(1, supervisors + 1)]
+        self.problems: dict[str, Problems] = {}  # of each supervisor's present life
+        self.hanging: set[str] = set()  # the supervisors whose syncs do not return
         self._owners: dict[tuple[str, int], Any] = {}
         self.on_storage = self._watch
         for number, name in enumerate(self.supervisors):
@@ -165,8 +171,18 @@ class ControlWorld(ClusterWorld):
         node.time = AgreedClock(node.clock)
         node.loop.create_task(self._supervise(node))
 
+    async def _probe(self, node: Node) -> None:
+        while node.name in self.hanging:  # noqa: ASYNC110  # Nothing tells of the fault's end.
+            await asyncio.sleep(0.1)
+        if node.disk.fail_with is not None:
+            raise StorageFailed(node.disk.fail_with)
+
     async def _supervise(self, node: Node) -> None:
-        chance = self._chance()
+        chance, problems = self._chance(), Problems()
+        self.problems[node.name] = problems
+        disk = DiskWatch(node.disk, lambda: self._probe(node), problems, node.name)
+        node.loop.create_task(disk.run())
+        fitness = Fitness(disk, problems, node.clock, f"supervisor {node.name}")
         while True:
             name = f"supervisor-{node.name}-{chance.getrandbits(32):08x}"
             hello = self._hello(node, name, "gateway")
@@ -177,6 +193,8 @@ class ControlWorld(ClusterWorld):
             looking = asyncio.create_task(pods.run())
             following = node.time.follow(view, view.problems)
             around = Surroundings(LOST_SECONDS, unanswered=lambda pods=pods: pods.unanswered)
+            if node.name not in self.released:
+                around = replace(around, fitness=fitness)
             calls = PartitionCalls(view, node.time, chance.random)
             leadership = await Election(node.disk, calls, self.pool_key, around).lead()
             links.step = lambda _: None

@@ -12,12 +12,13 @@ import pytest
 
 from simulation.cluster_run import ending
 from simulation.cluster_world import Shape
+from simulation.control_faults import done
 from simulation.control_run import write_if_let
 from simulation.control_world import ControlWorld
 from simulation.world import SimulationFailed
 from stator_core.engine.system import creation, head
 from stator_core.engine.system.records import SYSTEM_PARTITION
-from stator_core.errors import DynamoDBError, ServiceUnavailable
+from stator_core.errors import ServiceUnavailable
 from stator_core.raft.settings import Settings
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.storage.pool_key import PoolKey
@@ -39,23 +40,6 @@ def pool_of(seed=0, nodes=3, settings=None, **more):
     )
     with ending(pool.world):
         yield pool
-
-
-def done(pool, operation, at="c1", **body):
-    """As an SDK asks: again after a 503 or a 500. What exists by then was made by this call."""
-
-    async def work(gateway):
-        while True:
-            try:
-                return await gateway.ask(operation, **body)
-            except DynamoDBError as error:
-                if error.name().startswith(("EntityAlreadyExists", "ResourceInUse")):
-                    return None
-                if error.name() not in ("ServiceUnavailable", "InternalServerError"):
-                    raise
-                await asyncio.sleep(0.1)
-
-    return pool.do(at, work, 60.0)
 
 
 def users_at(pool, name="c1"):
@@ -142,7 +126,8 @@ def test_one_whose_disk_is_full_lets_the_next_lead():
         done(pool, "iam:CreateUser", UserName="before")
         old = pool.leader.node
         full, well = (pool.world.nodes[name] for name in pool.supervisors if name != old.name)
-        full.disk.fill()
+        claim = OperationCode.SYSTEM_CLAIM, "asked"
+        pool.on_step = lambda node, what: (node, what) == (full, claim) and full.disk.fill()
         old.kill()
         well.freeze()
         pool.run(6.0)

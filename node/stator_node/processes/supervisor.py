@@ -2,7 +2,8 @@
 
 It finds the storage pods by name and stands by until it is elected (`supervisor/election.py`). Only
 then it listens, and prints `Stator supervisor is ready on HOST:PORT`. If another takes its place,
-it stands by again. While none leads, items are read and written all the same.
+or it resigns (`supervisor/fitness.py`), it stands by again. While none leads, items are read and
+written all the same.
 """
 
 from __future__ import annotations
@@ -11,6 +12,7 @@ import asyncio
 import logging
 import random
 import secrets
+import socket
 from collections.abc import Iterator
 from functools import partial
 
@@ -25,7 +27,9 @@ from stator_node.engine.cluster.view import ClusterView
 from stator_node.engine.storage.control_store import ControlStore
 from stator_node.engine.storage.folder import DataFolder, FolderRefused
 from stator_node.engine.storage.pool_key import PoolKey, PoolKeyRefused
+from stator_node.engine.supervisor.disk_watch import DiskWatch, FileProbe
 from stator_node.engine.supervisor.election import Election, Surroundings
+from stator_node.engine.supervisor.fitness import Fitness
 from stator_node.engine.supervisor.old_record import RecordRefused
 from stator_node.engine.system.epochs import SupervisorLinks
 from stator_node.engine.system.leadership import Leadership
@@ -103,13 +107,20 @@ class _Supervising:
         self._clock = AgreedClock(SystemClock())
         self._role: Role | None = None
         self._stands_by = self._has_led = False
+        name, problems = f"supervisor on {socket.gethostname()}", health.problems
+        disk = DiskWatch(store, FileProbe(folder.database_path.parent), problems, f"the {name}")
+        self._fitness = Fitness(disk, problems, SystemClock(), name)
 
     async def run(self) -> None:
         process.stop_on_signals(self._stopped)
         # An election may take long, and is no reason to start the process again.
         self._health.catches_up(process.nothing_to_hand_over, self._families)
-        while not self._stopped.is_set():
-            await self._stand_by_and_lead()
+        watching = asyncio.create_task(self._fitness.disk.run())
+        try:
+            while not self._stopped.is_set():
+                await self._stand_by_and_lead()
+        finally:
+            watching.cancel()
 
     async def _stand_by_and_lead(self) -> None:
         """Under a new name with new links, so that nothing of an earlier epoch can go out."""
@@ -126,6 +137,7 @@ class _Supervising:
             is_dead=lambda leader: is_first and leader.endswith(of_folder),  # We hold its lock.
             before_move=self._folder.mark_copy,
             on_standby=self._on_standby,
+            fitness=self._fitness,
         )
         calls = PartitionCalls(view, clock, chance.random)
         self._load_code(view)

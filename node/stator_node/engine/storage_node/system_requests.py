@@ -7,8 +7,9 @@ from __future__ import annotations
 
 from typing import Final
 
+from stator_core.engine.system import candidates, records
 from stator_core.engine.system import head as system_head
-from stator_core.engine.system import records
+from stator_core.engine.system.candidates import Candidate, Candidates
 from stator_core.engine.system.head import HEAD_KEY, Head, Lease
 from stator_core.engine.system.records import SYSTEM_PARTITION, Section
 from stator_core.model.formats import item_format
@@ -51,17 +52,28 @@ class _SystemReplica:
         self._commit = hosted.commit
         self._clock = clock
         self._lease = Lease()
+        self._candidates = Candidates()
 
     def lease(self, body: bytes) -> Answer:
         asked, head = messages.decode(body)[0], self._applied()
         if asked["epoch"] == head.epoch:
             (self._lease.release if asked["releases"] else self._lease.renew)(*self._now())
         is_free = self._lease.is_free(head, *self._now())
-        told = {"is_free": is_free, "renewals": self._lease.renewals}
+        now, others = self._clock.monotonic(), self._candidates
+        if not asked["epoch"]:
+            said = asked.get("candidate")
+            others.note(Candidate() if said is None else candidates.from_json(said), now)
+        told = {
+            "is_free": is_free,
+            "renewals": self._lease.renewals,
+            "candidates": [each.to_json() for each in others.present(now)],
+            "gateway_waits": others.gateway_waits(now),
+        }
         return messages.encode({"head": head.to_json(), **told})
 
     def read(self, body: bytes) -> Answer:
         asked, head = messages.decode(body)[0], self._applied()
+        self._candidates.note_read(asked.get("by"), self._clock.monotonic())
         start, end = records.bounds(asked["section"])
         found: list[StoredWrite] = []
         size, following = 0, None

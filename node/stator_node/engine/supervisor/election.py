@@ -22,9 +22,10 @@ from stator_node.engine.cluster.view import SUPERVISORS, ClusterView
 from stator_node.engine.storage.pool_key import PoolKey, PoolKeyRefused
 from stator_node.engine.supervisor import first_replicas, old_record
 from stator_node.engine.supervisor.actions import ClusterActions
+from stator_node.engine.supervisor.fitness import Fitness
 from stator_node.engine.supervisor.old_record import NotYet, RecordRefused
 from stator_node.engine.system import folder_copy
-from stator_node.engine.system.client import StoreAway, SystemClient
+from stator_node.engine.system.client import LeaseState, StoreAway, SystemClient
 from stator_node.engine.system.epochs import STEERED_SECONDS, SupervisorLinks
 from stator_node.engine.system.folder_copy import FolderCopy, FolderState
 from stator_node.engine.system.leadership import Leadership, ReplicatedLeadership
@@ -48,7 +49,8 @@ class Surroundings:
     `is_alone`: this process has started all nodes, and no other supervisor can run.
     `unanswered`: at how many addresses nobody answers. `is_dead`: whether the lease of this
     supervisor need not be waited for. `before_move` shuts releases out of the folder. `on_standby`
-    is told whether another supervisor leads that this one could replace.
+    is told whether another supervisor leads that this one could replace. Without `fitness` it never
+    resigns.
     """
 
     lost_seconds: float
@@ -57,6 +59,7 @@ class Surroundings:
     is_dead: Callable[[str], bool] = lambda _: False
     before_move: Callable[[], None] = lambda: None
     on_standby: Callable[[bool], None] = lambda _: None
+    fitness: Fitness | None = None
 
 
 class Election:
@@ -76,6 +79,7 @@ class Election:
         self._began = self._rests_until = self._awaited_until = 0.0
         self._created_at = -ELECTING_SECONDS
         self._opened: int | None = None  # the revision of the account that the pool key opens
+        self._has_key = True
         self._renewals: int | None = None  # of the lease, at the last look
         self._began_empty = False
         self._said: tuple[str, float] = "", 0.0
@@ -89,10 +93,13 @@ class Election:
             try:
                 if (leadership := await self._look()) is not None:
                     leadership.start()
+                    if leadership.epoch and (fitness := self._around.fitness) is not None:
+                        leadership.run(fitness.lead(leadership, self._client))
                     return leadership
             except PoolKeyRefused as error:
                 if self._around.is_alone:
                     raise
+                self._has_key = False
                 self._around.on_standby(False)
                 self._say(str(error), at_once=True)
             except (NotYet, StorageFailed) as why:
@@ -111,17 +118,22 @@ class Election:
                 await self._create(is_new=None)
             await ClusterActions(view).tell_addresses()
             raise NotYet(f"the system partition has no leader; {self._silent()}")
-        head, is_free, renewals = await self._client.lease()
+        lease, fitness = await self._look_at_lease(), self._around.fitness
+        head = lease.head
         if head.is_whole:
             await self._check_key()
-        around, before, self._renewals = self._around, self._renewals, renewals
+        around, before, self._renewals = self._around, self._renewals, lease.renewals
         at_once = (
             around.is_alone or head.supervisor == self._name or around.is_dead(head.supervisor)
         )
-        if not is_free and not at_once:
-            if before is not None and renewals > before:
-                around.on_standby(True)
+        if not lease.is_free and not at_once:
+            if before is not None and lease.renewals > before:
+                around.on_standby(fitness is None or not fitness.disk.trouble)
             return None
+        if fitness is not None and head.is_whole:
+            if fitness.defers(view, lease):
+                return None
+            fitness.disk.check()
         if not head.is_whole:
             await self._prepare_move()
         epoch = max(head.epoch, view.epoch) + 1
@@ -133,15 +145,25 @@ class Election:
         except (PoolKeyRefused, StorageFailed) as error:
             if not isinstance(error, StoreAway):  # The fault is here: let another try.
                 self._rests_until = self._clock.monotonic() + LEASE_SECONDS
+                if fitness is not None and isinstance(error, StorageFailed):
+                    fitness.disk.write_failed(error)
                 await self._client.lease(head.epoch, releases=True)
             raise
+
+    async def _look_at_lease(self) -> LeaseState:
+        if (fitness := self._around.fitness) is None:
+            return await self._client.lease()
+        own = fitness.candidate(self._view, has_key=self._has_key)
+        lease = await self._client.lease(candidate=own)
+        fitness.stand_by(self._view, lease)
+        return lease
 
     async def _check_key(self) -> None:
         """One that cannot open the account must not take the lease. Raises PoolKeyRefused."""
         page = await self._client.page(Section.ACCOUNT, known=self._opened)
         for name, sealed in page.records.items():
             self._pool_key.open(name, sealed)
-        self._opened = page.head.account_revision
+        self._opened, self._has_key = page.head.account_revision, True
 
     async def _take_over(self, head: Head) -> Leadership:
         self._pool_key.reload()
@@ -156,6 +178,8 @@ class Election:
         self._around.before_move()
         await copy.load()
         store = ReplicatedStore(self._folder, self._client, copy.head, self._pool_key)
+        if self._around.fitness is not None:
+            store.on_copy_failed = self._around.fitness.disk.write_failed
         assert isinstance(self._view.links, SupervisorLinks)
         self._view.links.lead(store)
         for node_id in self._view.nodes.keys() - {node.node_id for node in self._view.fresh()}:

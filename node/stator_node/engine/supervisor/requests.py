@@ -122,6 +122,8 @@ class SupervisorRequests:
             return
         try:
             if request.operation == OperationCode.ACCOUNT and self._account is not None:
+                is_cache = sender.sender_id.startswith("cache")
+                self._supervisor.leadership.gateway_requests += not is_cache
                 told = self._account(orjson.loads(request.body))
                 await self._supervisor.leadership.confirm()
                 request.answer(Status.RESULT, told)

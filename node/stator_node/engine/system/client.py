@@ -6,8 +6,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Final, NamedTuple
 
+from stator_core.engine.system import candidates, records
 from stator_core.engine.system import head as system_head
-from stator_core.engine.system import records
+from stator_core.engine.system.candidates import Candidate
 from stator_core.engine.system.head import Head
 from stator_core.engine.system.records import SYSTEM_IDENTIFIER, Section
 from stator_core.errors import DynamoDBError
@@ -41,6 +42,8 @@ class LeaseState(NamedTuple):
     head: Head
     is_free: bool
     renewals: int
+    candidates: list[Candidate]
+    gateway_waits: bool
 
 
 class SystemClient:
@@ -56,11 +59,19 @@ class SystemClient:
         voters = () if partition is None else partition.voters
         return 2 * sum(self.view.links.is_up(each.node_id) for each in voters) > len(voters)
 
-    async def lease(self, epoch: int = 0, *, releases: bool = False) -> LeaseState:
-        """Renew or release the lease of an epoch; without one, only look."""
-        asked = {"epoch": epoch, "releases": releases}
+    async def lease(
+        self, epoch: int = 0, *, releases: bool = False, candidate: Candidate | None = None
+    ) -> LeaseState:
+        """Renew or release the lease of an epoch; without one, only look, as this `candidate`."""
+        asked = {
+            "epoch": epoch,
+            "releases": releases,
+            "candidate": candidate and candidate.to_json(),
+        }
         head, members, _ = await self._ask(OperationCode.SYSTEM_LEASE, asked)
-        return LeaseState(head, members["is_free"], members["renewals"])
+        others = [candidates.from_json(each) for each in members.get("candidates", ())]
+        waits = members.get("gateway_waits", False)
+        return LeaseState(head, members["is_free"], members["renewals"], others, waits)
 
     async def claim(self, supervisor: str, after: int, epoch: int, *, at_once: bool) -> Head:
         """`at_once`: without regard to the lease."""
@@ -73,9 +84,11 @@ class SystemClient:
         asked = {"epoch": epoch, "revision": revision, "is_whole": is_whole}
         return (await self._ask(OperationCode.SYSTEM_WRITE, asked, writes))[0]
 
-    async def page(self, section: Section, start: str = "", known: int | None = None) -> Page:
+    async def page(
+        self, section: Section, start: str = "", known: int | None = None, *, by: str = "supervisor"
+    ) -> Page:
         """It is empty if the account still has the revision `known`. Raises item_format.Damaged."""
-        asked = {"section": int(section), "start": start, "known": known}
+        asked = {"section": int(section), "start": start, "known": known, "by": by}
         head, members, found = await self._ask(OperationCode.SYSTEM_READ, asked)
         by_name = {
             records.name_of(key): item_format.payload_of(key, value or b"")
@@ -90,9 +103,7 @@ class SystemClient:
         writes: Sequence[StoredWrite] = (),
     ) -> tuple[Head, Members, list[StoredWrite]]:
         body = messages.encode(asked, writes)
-        sent = self._calls.send(
-            SYSTEM_IDENTIFIER, [0], code, body, seconds=ANSWER_SECONDS
-        )
+        sent = self._calls.send(SYSTEM_IDENTIFIER, [0], code, body, seconds=ANSWER_SECONDS)
         try:
             members, found = messages.decode(await wait(sent))
         except DynamoDBError as error:

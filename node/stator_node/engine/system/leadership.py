@@ -10,7 +10,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import logging
-from collections.abc import Callable
+from collections.abc import Callable, Coroutine
 from typing import Any, Final
 
 from stator_core.errors import DynamoDBError, InternalServerError
@@ -46,11 +46,16 @@ class Leadership:
     def __init__(self, store: ItemStore, ends: Callable[[], bool] = lambda: False) -> None:
         self.store = store
         self.ended = asyncio.Event()
+        self.gateway_requests = 0  # for the account, which shows that they reach this supervisor
         self._ends = ends
         self._tasks = Tasks()
 
     def start(self) -> None:
         self._tasks.start(self._watch())
+
+    def run(self, work: Coroutine[Any, Any, None]) -> None:
+        """In the background, until it is stopped."""
+        self._tasks.start(work)
 
     async def stop(self) -> None:
         """After the control role has stopped."""

@@ -2,12 +2,14 @@
 
     JSON | a newline | stored keys and values, as a log entry of writes has them
 
-    SYSTEM_LEASE   {"epoch", "releases"}                        -> {"head", "is_free", "renewals"}
+    SYSTEM_LEASE   {"epoch", "releases", "candidate"}           -> {"head", "is_free", "renewals",
+                                                                    "candidates", "gateway_waits"}
     SYSTEM_CLAIM   {"supervisor", "after", "epoch", "at_once"}  -> {"head"}
     SYSTEM_WRITE   {"epoch", "revision", "is_whole"}, writes    -> {"head"}
-    SYSTEM_READ    {"section", "start", "known"}                -> {"head", "next"}, records
+    SYSTEM_READ    {"section", "start", "known", "by"}          -> {"head", "next"}, records
 
-Each may be sent twice. The head that comes back says whether it was done.
+Each may be sent twice. The head that comes back says whether it was done. Releases lack the last
+member of both requests, and the last two of the lease's answer (`system/candidates.py`).
 """
 
 from __future__ import annotations

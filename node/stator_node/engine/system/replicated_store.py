@@ -13,6 +13,7 @@ import logging
 from collections import deque
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Final
 
 from stator_core.engine.system import records
@@ -74,8 +75,10 @@ class ReplicatedStore:
         self._is_failing = False
         self._has_ended = False
         self.synced_writes = 0
+        self.on_copy_failed: Callable[[StorageFailed], None] = lambda _: None
         self.has_minutes = asyncio.Event()
-        self.get: Callable[[bytes], bytes | None] = copy.get
+        # Not `copy.get` itself: that would keep the database open, which then cannot be reopened.
+        self.get: Callable[[bytes], bytes | None] = partial(copy.get_from, "items")
         self.scratch_cipher = getattr(copy, "scratch_cipher", None)  # of an encrypted folder
 
     def get_from(self, family: Family, key: bytes) -> bytes | None:
@@ -92,7 +95,11 @@ class ReplicatedStore:
         writes = [stored_write(name, record, self._pool_key) for _, name, record in operations]
         if (size := size_of(writes)) > WRITE_BYTES_MAX:
             raise StorageFailed(f"a write of {size} bytes; the limit is {WRITE_BYTES_MAX}")
-        self._copy.write(operations, sync=False)
+        try:
+            self._copy.write(operations, sync=False)
+        except StorageFailed as error:
+            self.on_copy_failed(error)
+            raise
         batch = self._open_batch()
         batch.writes += writes
         batch.size += size

@@ -5,11 +5,12 @@ from __future__ import annotations
 import asyncio
 import base64
 import random
-from contextlib import asynccontextmanager, suppress
+from contextlib import asynccontextmanager, closing, suppress
 from types import SimpleNamespace
 
 import pytest
 
+from stator_core.engine.system.head import Head
 from stator_core.engine.system.records import Section
 from stator_core.errors import ServiceUnavailable
 from stator_core.features.monitoring.cloudwatch.history_format import points_prefix
@@ -18,6 +19,7 @@ from stator_node.engine.cluster.partition_call import PartitionCalls
 from stator_node.engine.cluster.view import ClusterView
 from stator_node.engine.object_store.bucket import StoreFailed
 from stator_node.engine.routing.own_tables import waiting_for_store
+from stator_node.engine.storage.control_store import ControlStore
 from stator_node.engine.storage.pool_key import PoolKey
 from stator_node.engine.storage_node import system_requests
 from stator_node.engine.supervisor import election
@@ -27,7 +29,7 @@ from stator_node.engine.system.client import StoreAway
 from stator_node.engine.system.confirmed_objects import ConfirmedStore
 from stator_node.engine.system.epochs import SupervisorLinks
 from stator_node.engine.system.leadership import LOOK_SECONDS, Unconfirmed
-from stator_node.engine.system.replicated_store import WRITE_BYTES_MAX
+from stator_node.engine.system.replicated_store import WRITE_BYTES_MAX, ReplicatedStore
 from stator_node.engine.transport.frame_format import Hello, Status
 from stator_node.engine.transport.links import Address
 from stator_node.features.cache.clusters import Clusters
@@ -154,6 +156,13 @@ def test_an_encrypted_folder_keeps_its_cipher_for_the_scratch_files_of_restores(
         assert (await nodes.lead(folder)).store.scratch_cipher is folder.scratch_cipher
 
     story(tell)
+
+
+def test_the_folder_can_be_opened_again_after_a_failed_write_while_it_leads(tmp_path):
+    with closing(ControlStore(tmp_path / "rocksdb")) as folder:
+        store = ReplicatedStore(folder, None, Head(), PoolKey())
+        store.reopen()
+        assert store.get(b"any") is None
 
 
 def test_a_replaced_supervisor_writes_answers_and_removes_nothing():

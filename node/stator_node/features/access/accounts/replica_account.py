@@ -46,14 +46,14 @@ class ReplicaAccount:
     async def _read(self, known: Account | None) -> Account | None:
         is_ours = known is not None and known.version.startswith(_VERSION)
         revision = int(known.version.removeprefix(_VERSION)) if known and is_ours else None
-        page = await self._client.page(Section.ACCOUNT, known=revision)
+        page = await self._client.page(Section.ACCOUNT, known=revision, by="gateway")
         head, sealed = page.head, page.records
         if not head.is_whole:
             return None
         if head.account_revision == revision:
             return known
         while page.next is not None:
-            page = await self._client.page(Section.ACCOUNT, page.next)
+            page = await self._client.page(Section.ACCOUNT, page.next, by="gateway")
             if page.head.account_revision != head.account_revision:
                 return None
             sealed |= page.records

@@ -335,7 +335,7 @@ def outcome_of_get(front: Front, who: Any) -> str:
 
 
 def test_a_policy_that_only_a_minority_has_reported_is_not_relied_on() -> None:
-    ann, shut = user(allow()), MUSIC.changed(policies=of_table(deny(Principal="*")))
+    ann, shut = user(ACCOUNT, allow()), MUSIC.changed(policies=of_table(deny(Principal="*")))
     loose = {"policies": of_table(allow(Principal="*"))}
 
     assert outcome_of_get(unconfirmed_front(None), ann) == "ServiceUnavailable"

@@ -1,0 +1,128 @@
+"""Compares supervisors, so that one that leads in vain resigns if another could do better.
+
+Those that stand by describe themselves whenever they look at the lease, and the system partition's
+leader passes that on. Nothing of it is stored, and nothing is needed for safety: epochs alone
+decide who may write. Invariant: a lead only passes to a strictly better rank, so supervisors that
+are equally hurt do not take turns.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Set
+from dataclasses import dataclass
+from typing import Any, Final
+
+PRESENT_SECONDS: Final = 1.5  # One that stands by looks four times a second.
+WAITING_SECONDS: Final = 5.0  # A gateway without a supervisor reads the account more often.
+LOOK_SECONDS: Final = 0.5
+# Looks are counted instead of seconds, so a process that was stopped does not resign on waking.
+PATIENCE_LOOKS: Final = 10
+RETRY_SECONDS: Final = 120.0  # before a supervisor that did no better is tried again
+
+
+@dataclass(frozen=True, slots=True)
+class Candidate:
+    """What a supervisor can do. One of a release says nothing, and is taken to be well.
+
+    `disk`: what is wrong with its disk. `is_unreached`: gateways lacked it when it led last.
+    `nodes`: the storage nodes that it has links to.
+    """
+
+    name: str = ""
+    has_key: bool = True
+    disk: str = ""
+    is_unreached: bool = False
+    nodes: frozenset[str] | None = None
+
+    def to_json(self) -> dict[str, Any]:
+        return {
+            "name": self.name,
+            "has_key": self.has_key,
+            "disk": self.disk,
+            "is_unreached": self.is_unreached,
+            "nodes": None if self.nodes is None else sorted(self.nodes),
+        }
+
+
+def from_json(members: Mapping[str, Any]) -> Candidate:
+    nodes = None if members["nodes"] is None else frozenset(members["nodes"])
+    said = members["name"], members["has_key"], members["disk"], members["is_unreached"]
+    return Candidate(*said, nodes)
+
+
+@dataclass(frozen=True, slots=True)
+class Pool:
+    """The storage nodes that a supervisor knows of, and the system partition's voters."""
+
+    nodes: Set[str]
+    voters: Set[str]
+
+    def has_majority(self, of: Candidate) -> bool:
+        return of.nodes is None or 2 * len(of.nodes & self.voters) > len(self.voters)
+
+    def better(self, own: Candidate, others: Iterable[Candidate]) -> list[Candidate]:
+        rank = self._rank(own)
+        return [each for each in others if each.name != own.name and self._rank(each) > rank]
+
+    def trouble(self, own: Candidate, beside: Candidate) -> str:
+        """The reason why `own` ranks lower."""
+        if own.disk and not beside.disk:
+            return own.disk
+        if own.is_unreached and self.has_majority(own):
+            return "no gateway reaches it"
+        missing = ", ".join(sorted(self.nodes - (own.nodes or frozenset())))
+        return f"it does not reach the storage nodes {missing}"
+
+    def _rank(self, of: Candidate) -> tuple[bool, bool, bool, bool, int]:
+        reached = len(of.nodes & self.nodes) if of.nodes else 0
+        return of.has_key, not of.disk, self.has_majority(of), not of.is_unreached, reached
+
+
+class Candidates:
+    """Whom the system partition's leader has heard lately. Times are monotonic."""
+
+    def __init__(self) -> None:
+        self._heard: dict[str, tuple[float, Candidate]] = {}
+        self._gateway_at: float | None = None
+
+    def note(self, candidate: Candidate, now: float) -> None:
+        self._heard[candidate.name] = now, candidate
+
+    def present(self, now: float) -> list[Candidate]:
+        heard = self._heard.items()
+        self._heard = {name: each for name, each in heard if now - each[0] <= PRESENT_SECONDS}
+        return [candidate for _, candidate in self._heard.values()]
+
+    def note_read(self, by: str | None, now: float) -> None:
+        """The account was read by a "gateway" or a "supervisor". Releases do not say by whom."""
+        if by == "gateway" or (by is None and all(each.name for each in self.present(now))):
+            self._gateway_at = now
+
+    def gateway_waits(self, now: float) -> bool:
+        """Whether some gateway gets no answer from a supervisor."""
+        return self._gateway_at is not None and now - self._gateway_at <= WAITING_SECONDS
+
+
+class Resigning:
+    """Decides when a supervisor resigns. It lasts for all of a process's turns as the leader."""
+
+    def __init__(self) -> None:
+        self._looks = 0
+        self._offered: tuple[list[str], float] = [], 0.0  # to whom last, and until when that counts
+
+    def look(
+        self, own: Candidate, others: Iterable[Candidate], pool: Pool, now: float
+    ) -> str | None:
+        """The reason, once another has ranked higher at PATIENCE_LOOKS looks in a row.
+
+        It does not resign for the same supervisor again at once: each takes a new name after it
+        has led, so that one has not taken the lease.
+        """
+        tried = self._offered[0] if now < self._offered[1] else []
+        better = [each for each in pool.better(own, others) if each.name not in tried]
+        self._looks = self._looks + 1 if better else 0
+        if self._looks < PATIENCE_LOOKS:
+            return None
+        self._looks = 0
+        self._offered = [*tried, *(each.name for each in better)], now + RETRY_SECONDS
+        return pool.trouble(own, better[0])
