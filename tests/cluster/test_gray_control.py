@@ -6,6 +6,7 @@ The tests share one pool, and each leaves it well. The simulator checks the prom
 from __future__ import annotations
 
 import contextlib
+import itertools
 import time
 
 import pytest
@@ -26,6 +27,7 @@ pytestmark = [pytest.mark.thorough, pytest.mark.timeout(400)]
 DISK_BYTES = 400 * 1024 * 1024  # RocksDB sets room aside for its logs.
 RESIGN_SECONDS_MAX = 60
 STALE_ZONE = ZONES[2]
+SEEDS = itertools.count(1)  # Each load has keys of its own.
 
 
 @pytest.fixture(scope="module")
@@ -77,7 +79,7 @@ def test_a_deleted_key_and_an_old_policy_do_not_return_with_a_node(pool):
     def answers():
         return first_answer(stale_api, deleted, TABLE), first_answer(stale_api, kept, "Guarded")
 
-    with history_load(pool) as load:
+    with history_load(pool, seed=next(SEEDS)) as load:
         node.kill()
         api("iam:DeleteAccessKey", UserName="goes", AccessKeyId=deleted[0])
         policy = document(deny("dynamodb:GetItem", Principal="*"))
@@ -129,7 +131,7 @@ def test_a_supervisor_that_leads_in_vain_resigns(pool, fault):
     first, epoch = pool.leader(), pool.epoch()
     said = len(first.written)
 
-    with history_load(pool), new_users(pool.api) as users:
+    with history_load(pool, seed=next(SEEDS)), new_users(pool.api) as users:
         users.first_success_since(0)
         with fault(pool, first) as reason:
             began = time.monotonic()

@@ -120,12 +120,12 @@ class Site:
         return key
 
 
-def history_load(pool, key=ADMINISTRATOR):
+def history_load(pool, key=ADMINISTRATOR, seed=1):
     """A client of each API at each gateway, whose history is judged at the end."""
     gateways = pool.gateways.values()
     clients = [Boto3ApiClient(each.url, key) for each in gateways]
     clients += [GrpcApiClient(lambda it=it: f"127.0.0.1:{it.grpc_port}", key) for it in gateways]
-    return judged_load(clients, pool.folder, 1, table=TABLE, pause_seconds=PAUSE_SECONDS)
+    return judged_load(clients, pool.folder, seed, table=TABLE, pause_seconds=PAUSE_SECONDS)
 
 
 @contextlib.contextmanager
