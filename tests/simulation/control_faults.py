@@ -49,9 +49,9 @@ def strike(pool, chance, faults):
 
 def heal(pool):
     pool.world.network.heal()
-    pool.hanging.clear()
     for name in pool.supervisors:
-        pool.world.nodes[name].disk.fail_with = None
+        disk = pool.world.nodes[name].disk
+        disk.fail_with, disk.settings.hangs = None, False
 
 
 def zone_returns(pool, name, restarts, faults=None):
@@ -106,7 +106,7 @@ def full_disk(pool, name):
 
 
 def hanging_disk(pool, name):
-    pool.hanging.add(name)
+    pool.world.nodes[name].disk.settings.hangs = True
 
 
 def no_gateway(pool, name):

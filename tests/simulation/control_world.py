@@ -96,7 +96,6 @@ class ControlWorld(ClusterWorld):
         self.on_step: Any = lambda _node, _what: None  # of a supervisor, until it leads
         self.supervisors = [f"s{number}" for number in range(1, supervisors + 1)]
         self.problems: dict[str, Problems] = {}  # of each supervisor's present life
-        self.hanging: set[str] = set()  # the supervisors whose syncs do not return
         self._owners: dict[tuple[str, int], Any] = {}
         self.on_storage = self._watch
         for number, name in enumerate(self.supervisors):
@@ -172,7 +171,7 @@ class ControlWorld(ClusterWorld):
         node.loop.create_task(self._supervise(node))
 
     async def _probe(self, node: Node) -> None:
-        while node.name in self.hanging:  # noqa: ASYNC110  # Nothing tells of the fault's end.
+        while node.disk.settings.hangs:  # noqa: ASYNC110  # Nothing tells of the fault's end.
             await asyncio.sleep(0.1)
         if node.disk.fail_with is not None:
             raise StorageFailed(node.disk.fail_with)
