@@ -14,7 +14,7 @@ from botocore.exceptions import ClientError
 
 from cluster.network import ProcessWires
 from cluster.separate import ZONES
-from cluster.subjects import DENIED, UNKNOWN_KEY, create, create_history, reading, user_with_key
+from cluster.subjects import DENIED, UNKNOWN_KEY, create, reading, user_with_key
 from cluster.whole_pool import history_load, new_users
 from cluster.zoned_pool import ZonedPool, code_of, until
 from cluster.zones import TABLE
@@ -45,7 +45,7 @@ def shared(tmp_path_factory):
         pool.give("gateway", f"--supervisor={addresses}")
         pool.start()
         pool.wait_until_whole()
-        create_history(pool.api)
+        create(pool.api, TABLE)  # An index would throttle writes after so long a cut.
         yield pool
 
 
