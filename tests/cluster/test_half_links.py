@@ -7,6 +7,7 @@ while the cut lasts.
 from __future__ import annotations
 
 import contextlib
+import itertools
 import time
 
 import pytest
@@ -54,13 +55,23 @@ def test_an_index_is_fed_while_its_leader_and_its_tables_have_no_link(zones, tmp
     client = create(zones, "Songs", INDEX)
     made = sorted(each["partition_id"] for each in zones.status()["partitions"])[-2:]
     one, other = ZONES[:2]
-    with Network(zones) as network, under_load(zones, tmp_path, seed=71):
+    index, numbers = {"TableName": "Songs", "IndexName": INDEX["IndexName"]}, itertools.count(1)
+
+    def leaders():
+        partitions = zones.status()["partitions"]
+        return {it["partition_id"]: it["leader"] for it in partitions if it["partition_id"] in made}
+
+    def is_fed_across_the_cut():
+        """An election or the supervisor may bring the leaders together: that does not count."""
         for partition_id, zone in zip(made, (one, other), strict=True):
             have_led(zones, partition_id, zone)
+        surely(client.put_item, TableName="Songs", Item=song(number := next(numbers), 1))
+        until(lambda: surely(client.scan, **index)["Count"] == number, "the entry is in the index")
+        return leaders() == dict(zip(made, map(zones.node_id, (one, other)), strict=True))
+
+    with Network(zones) as network, under_load(zones, tmp_path, seed=71):
         with network.cut((one, other), (other, one)):
-            surely(client.put_item, TableName="Songs", Item=song(1, 1))
-            index = {"TableName": "Songs", "IndexName": INDEX["IndexName"]}
-            until(lambda: surely(client.scan, **index)["Count"], "the entry is in the index")
+            until(is_fed_across_the_cut, "the index is fed across the cut")
             said = f"sends through node {zones.node_id(ZONES[2])}"
             until(lambda: said in cuts_of(zones, one), "the cut is reported")
         until(lambda: not cuts_of(zones, one), "the cut is reported no more")
