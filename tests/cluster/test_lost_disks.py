@@ -81,10 +81,10 @@ def fill(path: Path) -> None:
 
 @pytest.fixture
 def small_disk(tmp_path: Path) -> Iterator[Zones]:
-    """A cluster one of whose folders is a small file system in memory."""
+    """A cluster one of whose folders is a small file system in memory. It keeps no reserve."""
     folder = tmp_path / "zones"
     folder.mkdir()
-    cluster = Zones(folder)
+    cluster = Zones(folder, "--disk-reserve=0")
     with mounted(cluster.node_folder("zone-3"), DISK_BYTES):
         try:
             cluster.start()

@@ -46,13 +46,13 @@ logger = logging.getLogger(__name__)
 
 WRITE_BUFFERS_MAX = 4
 # Flushes and compactions must fit into the reserve of a full disk (`full_disk.py`). So logs, levels
-# and compactions are sized in table files, and those are smaller on a volume of less than 8 GiB.
+# and compactions are sized in table files, and those are smaller on a volume of less than 16 GiB.
 TABLE_FILE_BYTES_MAX = 64 * 1024 * 1024
-TABLE_FILE_BYTES_MIN = 512 * 1024
-TABLE_FILES_IN_A_VOLUME = 128
+TABLE_FILE_BYTES_MIN = 256 * 1024
+TABLE_FILES_IN_A_VOLUME = 256
 WAL_FILES = 8
 BASE_LEVEL_FILES = 4
-COMPACTION_FILES = 12
+COMPACTION_FILES = 8
 INFO_LOGS_IN_A_FILE = 16  # for the size of each of the files LOG and LOG.old.*
 INFO_LOGS_MAX = 4
 BUFFERED_LOG_OPTIONS = Path(__file__).with_name("buffered_log")

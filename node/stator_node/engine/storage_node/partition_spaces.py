@@ -1,7 +1,7 @@
 """Works out, from the space of this node's disk and of its peers', what each partition may take.
 
 A partition takes writes for as long as a majority of its voters has room. A follower whose own disk
-is exhausted stands still if the others can do without it, so that its node does not run out of
+is full stands still if a majority has more room, so that its node does not run out of
 space and end. The system partition is small, and always takes part.
 """
 
@@ -14,8 +14,8 @@ from stator_node.engine.replicas.hosted import HostedPartition
 from stator_node.engine.storage_node.peer_health import PeerHealth
 
 ASK_SECONDS = 1.0  # between the questions by which nodes tell each other of a full disk
-# A replica that has stood still this long may lack more than its disk can take, so it waits for
-# room even when it is needed again. Nodes that filled together have heard of each other by then.
+# A replica that has stood still this long may lack more than an exhausted disk can take, so it
+# waits for room even when it is needed. Nodes that filled together know of each other by then.
 FAR_BEHIND_SECONDS = 5.0
 
 
@@ -61,11 +61,11 @@ class PartitionSpaces:
             if (node_id := hosted.node_of(replica_id)) and self._host.links.is_up(node_id)
         ]
         hosted.commit.space = space_of_majority([own, *others], len(voters))
-        is_spared = 2 * sum(each is not Space.EXHAUSTED for each in others) > len(voters)
         now = self._host.clock.monotonic()
+        is_spared = own > hosted.commit.space  # The others are a majority, and have more room.
         is_far_behind = now - self._still_since.get(hosted.partition_id, now) > FAR_BEHIND_SECONDS
-        lacks_room = (
-            own is Space.EXHAUSTED and not hosted.raft.leads and (is_spared or is_far_behind)
+        lacks_room = not hosted.raft.leads and (
+            is_spared or (is_far_behind and own is Space.EXHAUSTED)
         )
         if lacks_room:
             self._still_since.setdefault(hosted.partition_id, now)

@@ -93,7 +93,7 @@ def test_one_full_node_hands_over_and_takes_no_entries_until_it_has_room():
 
             await measure(Space.FULL, full)
             assert cluster.leader() is not full
-            await measure(Space.EXHAUSTED, full)
+            await measure(Space.FULL, full)
             last = log.last_index()
             await cluster.execute("PutItem", **PUT)
             await asyncio.sleep(0.5)
