@@ -68,12 +68,14 @@ def test_seeds_are_taken_or_refused(target: str) -> None:
         targets.TARGETS[target](seed)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("target", targets.TARGETS)
 @hypothesis.given(data=st.binary(max_size=400))
 def test_any_bytes_are_taken_or_refused(target: str, data: bytes) -> None:
     targets.TARGETS[target](data)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("target", targets.TARGETS)
 @hypothesis.given(number=st.integers(0, 2**32))
 def test_nearly_right_inputs_are_taken_or_refused(target: str, number: int) -> None:

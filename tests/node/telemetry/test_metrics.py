@@ -102,6 +102,7 @@ def test_a_refusing_collector_is_said_once_and_gets_the_whole_count_when_it_is_b
     assert set(asked_on) == {threading.main_thread()}
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "protocol", ["http/protobuf", pytest.param("grpc", marks=pytest.mark.long)]
 )

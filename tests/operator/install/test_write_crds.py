@@ -50,6 +50,7 @@ def test_the_charts_schema_knows_every_member_of_a_pool() -> None:
     assert committed == with_pool_schema(committed), "run `make crds`"
 
 
+@pytest.mark.long
 def test_all_are_written(tmp_path: Path) -> None:
     write(tmp_path / "crds")
 
@@ -58,6 +59,7 @@ def test_all_are_written(tmp_path: Path) -> None:
     }
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("resource", RESOURCES, ids=lambda each: each.kind)
 def test_what_is_written_reads_as_what_was_meant(resource: Resource) -> None:
     assert yaml.safe_load(text_of(resource)) == resource.definition()

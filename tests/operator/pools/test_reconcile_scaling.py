@@ -103,6 +103,7 @@ def test_each_decision_is_one_event_though_operators_die_at_writes_of_the_status
     play(scene)
 
 
+@pytest.mark.long
 def test_nothing_is_written_while_a_changing_load_needs_no_other_size() -> None:
     async def scene(operators: Operators, server: FakeApi) -> None:
         supervisor = await begin(operators, server, autoScaling=QUICK, gateway=GATEWAY)

@@ -272,6 +272,7 @@ async def test_a_deleted_object_leaves_nothing_whoever_was_away(shop):
     await shop.music.has_taken()
 
 
+@pytest.mark.long
 @in_a_shop
 async def test_dead_letters_get_an_object_even_in_a_tables_own_pool_and_go_with_it(shop):
     async def take_changes():

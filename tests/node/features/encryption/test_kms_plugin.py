@@ -101,6 +101,7 @@ def test_throttling_closes_nothing_and_a_disabled_key_does_in_time(folder):
     assert not folder.closed(12)[-1]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("kind", [Aws])
 @pytest.mark.parametrize("member, value", [("healthz", "err"), ("encrypts_with", "denied")])
 def test_a_key_that_unwraps_is_not_away_and_rotates_when_it_can(folder, member, value, caplog):

@@ -56,6 +56,7 @@ def table_with_everything(source):
     return name
 
 
+@pytest.mark.long
 def test_a_cut_over_copies_items_and_settings_and_only_reads_the_source(source, target, tmp_path):
     name = table_with_everything(source)
     with Proxy(source) as proxy, Migrate(tmp_path, proxy, target) as migrate:

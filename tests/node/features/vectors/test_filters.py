@@ -62,6 +62,7 @@ def graphed():
         yield vectors, merging.with_graph(INDEX, plain, lambda: None, lambda it: it()).as_now(plain)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "condition, selected, by_graph",
     [

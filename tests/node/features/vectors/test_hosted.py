@@ -99,6 +99,7 @@ class Things(SmallCluster):
         await self.ask(leader, whole.partition_id, OperationCode.SPLIT, body)
 
 
+@pytest.mark.long
 def test_a_split_loads_nothing_and_both_halves_follow_their_writes(loads):
     async def main():
         async with Things() as cluster:

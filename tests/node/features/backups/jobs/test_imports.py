@@ -54,6 +54,7 @@ def failing(error, only):
     return fail
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("requests", [0, 2, 3, 4, 5])
 def test_after_a_crash_each_row_is_counted_and_logged_once(requests):
     @in_a_harbour

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from contextlib import ExitStack, closing
 
+import pytest
+
 from stator_core.features.cache.dax.stream import Method
 from support.access_policies import allow, document
 from support.blackbox import ACCESS_KEY, SECRET, Connection, wait_for
@@ -16,6 +18,7 @@ GET = Method.GetItem, TABLE, b"k", None
 ADMINISTRATOR = ACCESS_KEY, SECRET
 
 
+@pytest.mark.long
 def test_it_serves_beside_a_bad_client_until_a_key_is_deleted_or_it_stops(start_stator, tmp_path):
     (tmp_path / "keys").write_text(" ".join(ADMINISTRATOR))
     server = start_stator("--dax-port=0", f"--access-keys={tmp_path / 'keys'}")

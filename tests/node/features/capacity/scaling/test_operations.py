@@ -269,6 +269,7 @@ async def test_an_action_put_again_loses_its_start_and_end_alone(scaling):
     )
 
 
+@pytest.mark.long
 @story
 async def test_pages_follow_on_though_entries_go_and_a_target_has_so_many_actions(scaling):
     scaling.register(READS)

@@ -32,6 +32,7 @@ async def after_the_burst(cluster, *, is_split=True):
     await written_in(cluster, 2)
 
 
+@pytest.mark.long
 @on(Cluster)
 async def test_a_table_gets_its_units_and_no_more_when_its_leader_dies_and_returns(cluster):
     await after_the_burst(cluster)

@@ -89,6 +89,7 @@ def test_a_handler_gets_a_context_and_prints_into_the_log(caplog: pytest.LogCapt
     assert sum(each.count("x") for each in caplog.messages) == 200_000
 
 
+@pytest.mark.long
 def test_each_failure_of_a_handler_uses_a_retry_and_the_next_call_is_served() -> None:
     failures = {
         "1 / 0": "ZeroDivisionError: division by zero",
