@@ -8,6 +8,7 @@ that no other table or index ever had, so a key on disk says which definition wr
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass, field, fields, replace
 from typing import Any, Literal
 
@@ -30,10 +31,12 @@ PARTED_TAG = "aws:parted"  # likewise
 HISTORY_TAG = "aws:history"  # likewise: [[KIND, TIME], ...]
 INSIGHTS_TAG = "aws:insights"  # likewise
 POLICIES_TAG = "aws:policies"  # likewise
-ACCESS_TAG = "aws:access"  # likewise: the access revision
 KEY_TAG = "aws:key"  # likewise
 TRIGGERS_TAG = "aws:triggers"  # likewise
 VECTORS_TAG = "aws:vectors"  # likewise: by the names of the indexes
+# The access revision is stored in front of `resource_policy`, which every release hands on unread.
+# Releases refuse a new member, and they would take a new tag for a user's.
+_WITH_REVISION = re.compile(r"aws:access ([1-9][0-9]{0,17})(?: (.*))?", re.DOTALL)
 ALL_KEYS, THROTTLED_KEYS = "ACCESSED_AND_THROTTLED_KEYS", "THROTTLED_KEYS"  # modes of insights
 
 
@@ -395,7 +398,8 @@ def to_json(table: Table) -> dict[str, Any]:
     if policies := stored.pop("policies"):
         stored["tags"].append([POLICIES_TAG, orjson.dumps(policies).decode()])
     if access_revision := stored.pop("access_revision"):
-        stored["tags"].append([ACCESS_TAG, str(access_revision)])
+        rest = "" if table.resource_policy is None else f" {table.resource_policy}"
+        stored["resource_policy"] = f"aws:access {access_revision}{rest}"
     if triggers := stored.pop("triggers"):
         stored["tags"].append([TRIGGERS_TAG, orjson.dumps(triggers).decode()])
     indexes = stored["local_indexes"] + stored["global_indexes"]
@@ -458,8 +462,9 @@ def from_json(stored: dict[str, Any]) -> Table:
     if triggers := dict(tags).get(TRIGGERS_TAG):
         members["triggers"] = tuple(TableTrigger(**each) for each in orjson.loads(triggers))
         tags = [each for each in tags if each[0] != TRIGGERS_TAG]
-    members["access_revision"] = int(dict(tags).get(ACCESS_TAG, 0))
-    tags = [each for each in tags if each[0] not in (ACCESS_TAG, VECTORS_TAG)]
+    if revised := _WITH_REVISION.fullmatch(stored.get("resource_policy") or ""):
+        members["access_revision"], members["resource_policy"] = int(revised[1]), revised[2]
+    tags = [each for each in tags if each[0] != VECTORS_TAG]
     members["tags"] = tuple((key, value) for key, value in tags if not key.startswith(STREAM_TAG))
     members["stream_tags"] = tuple(
         (key.removeprefix(STREAM_TAG), value) for key, value in tags if key.startswith(STREAM_TAG)

@@ -87,14 +87,24 @@ def test_a_leader_alone_confirms_it_once_it_would_have_stepped_down():
     assert not gateway.view.unconfirmed
 
 
-def test_only_policies_and_tags_count_and_the_count_is_stored_among_the_tags():
+def test_only_policies_and_tags_count():
     assert SHUT.changed(deletion_protection=True).succeeding(SHUT).access_revision == 1
     tagged = SHUT.changed(tags=(("team", "a"),)).succeeding(SHUT)
-    stored = table.to_json(tagged)
 
-    assert ["aws:access", "2"] in stored["tags"] and "access_revision" not in stored
+    assert tagged.access_revision == 2
+    assert table.from_json(table.to_json(tagged)) == tagged
+
+
+@pytest.mark.parametrize("unchecked", [None, "", '{"Statement": []}\n', "aws:access 7"])
+def test_the_count_is_stored_where_a_release_hands_it_on_unread(unchecked):
+    before = OPEN.changed(resource_policy=unchecked)
+    tagged = before.changed(tags=(("a", "1"),)).succeeding(before)
+    stored = table.to_json(tagged)
+    assert stored["tags"] == [["a", "1"]] and stored.keys() == table.to_json(OPEN).keys()
     assert table.from_json(stored) == tagged
-    assert table.to_json(OPEN)["tags"] == []
+
+    stored["tags"].append(["b", "2"])  # A supervisor of a release waits until nodes report this.
+    assert table.to_json(table.from_json(stored)) == stored
 
 
 def test_one_zone_cannot_say_that_no_supervisor_has_an_epoch():
