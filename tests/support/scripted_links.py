@@ -63,6 +63,7 @@ class ScriptedLinks:
         self.asked: list[SentRequest] = []
         self.addresses: dict[str, Address] = {}
         self.down: set[str] = set()
+        self.may_run: list[str] = []
 
     def connect(self, node_id: str, address: Address) -> None:
         if node_id == self.itself:
@@ -71,6 +72,9 @@ class ScriptedLinks:
 
     def disconnect(self, node_id: str) -> None:
         self.addresses.pop(node_id, None)
+
+    def note_sign_of_life(self, node_id: str) -> None:
+        self.may_run.append(node_id)
 
     def is_up(self, node_id: str) -> bool:
         return node_id in self.addresses and node_id not in self.down

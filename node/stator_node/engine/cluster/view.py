@@ -440,6 +440,8 @@ class ClusterView:
         if "held" in report or report.get("is_whole", True):
             for partition_id in node.replicas.keys() - here:
                 self._drop(node, partition_id)
+        for node_id in set(node.report.get(UNREACHED, ())).difference(report.get(UNREACHED, ())):
+            self.links.note_sign_of_life(node_id)
         node.report = report
         node.book = report.get("book")
 

@@ -9,7 +9,10 @@ has one hop; when the direct link is back, the detour stays until its requests a
 
 from __future__ import annotations
 
+import math
+import zlib
 from collections.abc import Callable, Mapping
+from dataclasses import dataclass
 from typing import Generic, Protocol, TypeVar
 
 from stator_node.engine.transport.frame_format import Hello
@@ -17,6 +20,14 @@ from stator_node.engine.transport.frame_format import Hello
 # The pause between two tries doubles, because the node is most often dead and not cut off.
 PAUSE_SECONDS_MIN = 0.25
 PAUSE_SECONDS_MAX = 2.0
+# After so many tries without a sign that the node runs, the pause grows with the pool, since every
+# pod tries every dead node. With up to six links it stays as it is.
+TRIES_UNTIL_DEAD = 6
+PAUSE_SECONDS_PER_LINK = 1 / 3
+# After so many the node has probably been removed, which nobody tells a gateway.
+TRIES_UNTIL_GONE = 300
+PAUSE_SECONDS_GONE = 600.0
+TRIES_PER_SWEEP = 8
 
 
 class AnyLink(Protocol):
@@ -38,18 +49,37 @@ class AnyLink(Protocol):
 Link = TypeVar("Link", bound=AnyLink)
 
 
+@dataclass(slots=True)
+class Tries:
+    """The tries to reach one node since it was last reached."""
+
+    spread: int  # a hash of the ids of both ends, so that pairs differ in relays and pauses
+    count: int = 0
+    since_sign: int = 0  # how many of them came after the latest sign that the node runs
+    latest_at: float = -math.inf
+
+    def due(self, links: int) -> float:
+        """The time of the next try, for a pod with so many direct links."""
+        pause = min(PAUSE_SECONDS_MAX, PAUSE_SECONDS_MIN * 2.0 ** min(self.count - 1, 8))
+        if self.since_sign >= TRIES_UNTIL_GONE:
+            pause = PAUSE_SECONDS_GONE
+        elif self.since_sign >= TRIES_UNTIL_DEAD:
+            pause = max(pause, links * PAUSE_SECONDS_PER_LINK * (1 + self.spread / 2**32) / 2)
+        return self.latest_at + pause
+
+
 class Detours(Generic[Link]):
     """The detours of one pod, by the id of the node that they lead to."""
 
     def __init__(
-        self, zone: str, direct: Mapping[str, Link], begin: Callable[[str, Link], Link]
+        self, own: Hello, direct: Mapping[str, Link], begin: Callable[[str, Link], Link]
     ) -> None:
         """`direct` is kept by the caller. `begin` connects to a node through another's link."""
         self.links: dict[str, Link] = {}
-        self._zone = zone
+        self._own = own
         self._direct = direct
         self._begin = begin
-        self._tries: dict[str, tuple[int, float]] = {}  # how many have failed, and the next's time
+        self._tries: dict[str, Tries] = {}
 
     def sweep(self, now: float) -> None:
         """End the detours that are not needed any more, and try those that are."""
@@ -60,11 +90,24 @@ class Detours(Generic[Link]):
                 self.links.pop(node_id).close()
             elif detour.is_up:
                 self._tries.pop(node_id, None)
+        due: list[tuple[Link, Tries]] = []
         for node_id, link in self._direct.items():
             if link.is_up:
                 self._tries.pop(node_id, None)
             elif link.has_failed and node_id not in self.links:
-                self._try(link, now)
+                tries = self._tries_of(node_id)
+                is_node = link.peer is None or link.peer.role == "node"
+                if is_node and now >= tries.due(len(self._direct)):
+                    due.append((link, tries))
+        if len(due) > TRIES_PER_SWEEP:  # Dead nodes must not delay one that was just cut off.
+            due.sort(key=lambda each: each[1].since_sign)
+        for link, tries in due[:TRIES_PER_SWEEP]:
+            self._try(link, tries, now)
+
+    def note_sign_of_life(self, node_id: str) -> None:
+        """The node seems to run, so the pauses are short again."""
+        if (tries := self._tries.get(node_id)) is not None:
+            tries.since_sign = 0
 
     def end(self, node_id: str) -> None:
         """The node is gone for good, or this pod ends."""
@@ -72,25 +115,28 @@ class Detours(Generic[Link]):
         if (detour := self.links.pop(node_id, None)) is not None:
             detour.close()
 
-    def _try(self, down: Link, now: float) -> None:
-        tries, due = self._tries.get(down.node_id, (0, now))
-        if now < due or (down.peer is not None and down.peer.role != "node"):
-            return
-        if relays := self._relays_to(down):
-            pause = min(PAUSE_SECONDS_MAX, PAUSE_SECONDS_MIN * 2 ** min(tries, 8))
-            self._tries[down.node_id] = tries + 1, now + pause
-            self.links[down.node_id] = self._begin(down.node_id, relays[tries % len(relays)])
+    def _tries_of(self, node_id: str) -> Tries:
+        if node_id not in self._tries:
+            self._tries[node_id] = Tries(zlib.crc32(f"{self._own.sender_id} {node_id}".encode()))
+        return self._tries[node_id]
 
-    def _relays_to(self, down: Link) -> list[Link]:
+    def _try(self, down: Link, tries: Tries, now: float) -> None:
+        if relays := self._relays_to(down, tries.spread):
+            self.links[down.node_id] = self._begin(down.node_id, relays[tries.count % len(relays)])
+            tries.count += 1
+            tries.since_sign += 1
+            tries.latest_at = now
+
+    def _relays_to(self, down: Link, spread: int) -> list[Link]:
         """The nodes to try in turn. A third zone comes first, since a cut may part two zones."""
-        ends = {self._zone, down.peer.zone if down.peer else None}
+        ends = {self._own.zone, down.peer.zone if down.peer else None}
         by_zone: dict[str, list[Link]] = {}
         for link in self._direct.values():
             if link.is_up and link.peer is not None and link.peer.relays:
                 by_zone.setdefault(link.peer.zone, []).append(link)
-        # One node of each zone, then the second of each, and so on.
+        # One node of each zone, then the second of each, and so on. `spread` chooses the first.
         ranked = [
-            (rank, zone in ends, link)
+            ((rank + spread) % len(links), zone in ends, link)
             for zone, links in by_zone.items()
             for rank, link in enumerate(links)
         ]

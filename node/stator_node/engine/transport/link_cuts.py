@@ -74,6 +74,7 @@ class LinkCuts:
             signs = before.get(node_id)
             if is_heard or self._links.is_up(node_id) or node_id in self._said_to_run:
                 signs = Signs(1 if signs is None else signs.count + 1, self._looks)
+                self._links.note_sign_of_life(node_id)
             if signs is not None and self._looks - signs.latest <= LOOKS_BETWEEN_SIGNS_MAX:
                 self._signs[node_id] = signs
                 if signs.count >= SIGNS_MIN:

@@ -373,7 +373,7 @@ class Links:
         self._links: dict[str, Link] = {}  # the direct ones
         self._routes: dict[str, Link] = {}  # those that are up and in use
         self._detours = Detours(
-            hello.zone,
+            hello,
             self._links,
             lambda node_id, relay: Link(self, node_id, relay.address, relay.node_id),
         )
@@ -401,6 +401,11 @@ class Links:
         link = self._links.get(hello.sender_id)
         if link is not None and not link.is_up:
             link.wake()
+            self.note_sign_of_life(hello.sender_id)
+
+    def note_sign_of_life(self, node_id: str) -> None:
+        """The node seems to run, so a detour to it is worth trying soon."""
+        self._detours.note_sign_of_life(node_id)
 
     def disconnect(self, node_id: str) -> None:
         """The node is gone for good."""

@@ -452,3 +452,14 @@ def test_a_partition_counts_once_with_no_leader_with_two_and_with_one_that_has_j
     older = says(9, None, leads=True, term=4)
     del older[0]["item_bytes"]
     assert shown(older, says(8, 80, term=4)) == (9, 999)
+
+
+def test_a_node_that_another_reaches_again_is_worth_a_detour() -> None:
+    links = ScriptedLinks()
+    view = ClusterView(links, ManualClock(), "z1")
+    view.join("n1", "z1", Address("127.0.0.1", 1))
+    for unreached in (["n2", "n3"], ["n3"], ["n3"]):
+        links.answer = lambda _, unreached=unreached: result({"unreached": unreached})
+        run(view.poll())
+
+    assert links.may_run == ["n2"]

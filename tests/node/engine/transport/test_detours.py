@@ -1,8 +1,12 @@
 """A pod that cannot call a node calls it through another, and only for as long as it must."""
 
+from collections import Counter
+from types import SimpleNamespace
+
 import pytest
 
-from stator_node.engine.transport.frame_format import Status
+from stator_node.engine.transport import detours
+from stator_node.engine.transport.frame_format import Hello, Status
 from support.linked_pods import LinkedPods
 
 
@@ -49,3 +53,66 @@ def test_a_node_of_a_release_is_not_asked_to_relay(caplog):
 
         assert not pods["a"].links.is_up("b")
         assert "you look for" not in caplog.text
+
+
+def link(node_id, *, is_up):
+    peer = Hello("c", node_id, "node", node_id[0], relays=True)
+    return SimpleNamespace(node_id=node_id, is_up=is_up, has_failed=not is_up, peer=peer)
+
+
+def tries_while_zone_c_is_dead(own, per_zone, seconds, sweep_seconds=0.1):
+    """The time, the target and the relay of every try of one pod."""
+    names = [f"{zone}{number}" for zone in "abc" for number in range(per_zone)]
+    direct = {name: link(name, is_up=name[0] != "c") for name in names if name != own}
+    failed = SimpleNamespace(has_ended=True, sweep=lambda *_, **__: None, close=lambda: None)
+    tries, now = [], 0.0
+
+    def begin(node_id, relay):
+        tries.append((now, node_id, relay.node_id))
+        return failed
+
+    of_pod = detours.Detours(Hello("c", own, "node", own[0]), direct, begin)
+    for sweep in range(round(seconds / sweep_seconds)):
+        now = sweep * sweep_seconds
+        of_pod.sweep(now)
+    return tries
+
+
+def test_the_first_tries_for_a_zone_are_spread_over_a_third_zone_and_half_a_second():
+    pods = [tries_while_zone_c_is_dead(f"a{number}", 33, 0.5) for number in range(33)]
+    first = [{target: relay for _, target, relay in reversed(tries)} for tries in pods]
+    carried = Counter(relay for each in first for relay in each.values())
+
+    assert {len(each) for each in first} == {33}
+    assert {relay[0] for relay in carried} == {"b"} and max(carried.values()) < 2 * 33
+    assert max(Counter(at for at, _, _ in pods[0]).values()) == 8
+
+
+def test_a_large_pool_soon_tries_dead_nodes_rarely_and_not_all_at_once():
+    late = [at for at, _, _ in tries_while_zone_c_is_dead("a0", 33, 60.0) if at > 12]
+
+    assert 33 <= len(late) <= 3 * 33
+    assert max(Counter(map(int, late)).values()) <= 8
+
+
+def test_three_nodes_try_every_two_seconds_and_hardly_at_all_after_ten_minutes():
+    times = [at for at, _, _ in tries_while_zone_c_is_dead("a0", 1, 1800.0, 0.25)]
+
+    assert times[:9] == [0, 0.25, 0.75, 1.75, 3.75, 5.75, 7.75, 9.75, 11.75]
+    assert sum(at > 600 for at in times) <= 4
+
+
+@pytest.mark.parametrize("caller", ["a", "gateway"])
+def test_a_node_that_returns_with_a_cut_link_is_not_kept_waiting(monkeypatch, caller):
+    monkeypatch.setattr(detours, "TRIES_UNTIL_GONE", 2)
+    with LinkedPods() as pods:
+        pods.world.nodes["b"].kill()
+        pods.run(4.0)
+        pods.network.block_calls(caller, "b")
+        pods.world.nodes["b"].start()
+        if caller == "gateway":  # No node calls it.
+            pods.run(0.5)
+            pods[caller].cuts.said_to_run(["b"])
+        pods.run(1.5)
+
+        assert pods[caller].links.is_up("b") and not pods[caller].links.is_direct("b")
