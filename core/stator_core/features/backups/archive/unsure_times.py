@@ -14,6 +14,9 @@ from typing import Final, NamedTuple
 from stator_core.clock import last_stamp_at, milliseconds_of, stamp_at
 
 TOLERANCE: Final = stamp_at(1_000)  # The processes of a cluster may differ by this much.
+# Time services make smaller steps than this in both directions, and those are unrelated.
+SMALL_STEP: Final = stamp_at(5_000)
+SMALL_STEP_UNDONE_SECONDS: Final = 300.0  # Only so soon does another step count as undoing one.
 
 
 class Unsure(NamedTuple):
@@ -61,9 +64,21 @@ def joined(spans: Iterable[Unsure], earliest: int) -> Spans:
 class _Step(NamedTuple):
     before: int
     size: int
+    seen_at: float = 0.0  # by the monotonic clock
 
-    def is_undone_by(self, size: int) -> bool:
-        return self.size != 0 and abs(self.size + size) <= TOLERANCE + abs(size) // 10
+    @property
+    def is_small(self) -> bool:
+        return abs(self.size) < SMALL_STEP
+
+    @property
+    def sure_until(self) -> int:
+        """The clock has shown no earlier time than this since the step."""
+        return min(self.before, self.before + self.size) - TOLERANCE
+
+    def is_undone_by(self, later: _Step) -> bool:
+        if self.is_small and later.seen_at - self.seen_at > SMALL_STEP_UNDONE_SECONDS:
+            return False
+        return self.size != 0 and abs(self.size + later.size) <= TOLERANCE + abs(later.size) // 10
 
 
 class ClockWatch:
@@ -75,7 +90,7 @@ class ClockWatch:
 
     def look(self, spans: Spans, newest: int, now: int, monotonic: float) -> Spans:
         expected = self._now + stamp_at(int((monotonic - self._monotonic) * 1000))
-        step = _Step(self._now, now - expected)
+        step = _Step(self._now, now - expected, monotonic)
         self._now, self._monotonic = now, monotonic
         if abs(step.size) > TOLERANCE:
             spans = self._after_step(spans, step, max(newest, expected), now)
@@ -87,13 +102,18 @@ class ClockWatch:
     def _after_step(self, spans: Spans, step: _Step, newest: int, now: int) -> Spans:
         """A step that undoes the last one shows that the clock was wrong between the two.
 
-        A step forwards alone is taken as true: a machine that was paused makes one.
+        A step forwards alone is taken as true: a machine that was paused makes one. A small step
+        back misdates only the seconds that the clock shows twice, unless stamps are further ahead.
         """
         earlier, self._last_step = self._last_step, step
-        if not earlier.is_undone_by(step.size):
-            return with_future(spans, newest, now) if step.size < 0 else spans
-        self._last_step = _Step(0, 0)
-        since = min(earlier.before, earlier.before + earlier.size) - TOLERANCE
+        if earlier.is_undone_by(step):
+            self._last_step, since = _Step(0, 0), earlier.sure_until
+        elif step.size > 0:
+            return spans
+        elif step.is_small and newest <= now - step.size + TOLERANCE:
+            since = step.sure_until
+        else:
+            return with_future(spans, newest, now)
         return (*spans, Unsure(since, last_stamp_at(milliseconds_of(max(newest, now))), now))
 
 

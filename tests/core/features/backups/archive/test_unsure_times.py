@@ -53,6 +53,22 @@ def test_a_clock_that_was_behind_makes_all_unsure_until_it_is_right_again():
     assert refused(spans, 1100, 1190, 1205) == [1100, 1190]
 
 
+def test_a_small_step_back_refuses_only_the_seconds_around_it():
+    spans = spans_after(0, -3)
+    assert refused(spans, 1, 1094, 1097.5, 1099.5, 1102) == [1097.5, 1099.5]
+
+
+def test_small_steps_undo_each_other_only_within_minutes():
+    assert refused(spans_after(0, 1.2, -0.1), 1150) == [1150]
+    assert refused(spans_after(0, *[1.2] * 5, -0.1), 1150, 1590, 1600.5) == [1600.5]
+    assert refused(spans_after(0, *[30] * 5, 0), 1150) == [1150]
+
+
+def test_a_small_step_back_does_not_explain_stamps_that_are_far_ahead():
+    spans = ClockWatch(at(1000), 0).look((), at(5000), at(999), 1)
+    assert refused(spans, 1, 4000) == [1, 4000]
+
+
 def test_a_span_has_no_end_while_the_stamps_are_ahead():
     assert refused(spans_after(500, 0), 1, 1150, 9999) == [1, 1150, 9999]
 

@@ -91,6 +91,26 @@ def test_writes_while_the_clock_was_behind_are_in_no_earlier_restore():
     run(story())
 
 
+def test_a_small_step_back_beside_a_write_leaves_the_idle_time_before_it_restorable():
+    async def story():
+        it = await music()
+        idle = await write(it, "before") + 5
+        await asyncio.sleep(15)
+        it.process.replica.write_view().stamp()  # as a write to another table does
+        it.process.clock.ahead = -4
+        await it.put("abc", "misdated")
+        misdated = it.process.clock.now()
+        await asyncio.sleep(5)
+        after = await write(it, "after")
+        await write(it, "last")
+        await asyncio.sleep(3)
+        assert await restored(it, idle) == {"before"}
+        assert await restored(it, misdated) is None
+        assert await restored(it, after) == {"after"}
+
+    run(story())
+
+
 @pytest.mark.parametrize("reader", ["its own process", "another process"])
 def test_an_archive_that_a_release_has_left_with_stamps_from_the_future(monkeypatch, reader):
     async def story():
