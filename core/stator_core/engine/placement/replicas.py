@@ -292,7 +292,7 @@ class ReplicaRules:
             node
             for node in self.view.nodes.values()
             if node.state is NodeState.ALIVE
-            and not node.is_unfit
+            and not (node.is_unfit if of_choice else node.has_unfit_disk)
             and (self.view.is_settled(node) or not of_choice)
             and partition.descriptor.replica_on(node.node_id) is None
             and node.node_id not in self.ledger.leaving
@@ -322,7 +322,9 @@ class ReplicaRules:
             ]
             if fitting:
                 count = self.ledger.replica_count
-                best = min(fitting, key=lambda n: (zones[n.zone], count[n.node_id], n.node_id))
+                best = min(
+                    fitting, key=lambda n: (zones[n.zone], n.is_unfit, count[n.node_id], n.node_id)
+                )
                 return Swap(best, victim)
         return None
 

@@ -58,6 +58,8 @@ class Node:
     # It answers, but its disk hangs or is full, or its clock is wrong. It gets no leads, and no
     # replica that another node can take.
     is_unfit: bool = False
+    # Its disk hangs or is full, so a repair does not copy to it even if no other node is left.
+    has_unfit_disk: bool = False
 
 
 @dataclass(frozen=True, slots=True)

@@ -98,7 +98,17 @@ class Membership:
         unfit = is_full or problems.forbid_leading(node.problems)
         if unfit and state is NodeState.ALIVE:  # When it is well again, it must settle first.
             self._node_since[node.node_id] = state, now
-        return Node(node.node_id, node.zone, state, before[1], free + used, free, replaced, unfit)
+        return Node(
+            node.node_id,
+            node.zone,
+            state,
+            before[1],
+            free + used,
+            free,
+            replaced,
+            is_unfit=unfit,
+            has_unfit_disk=is_full or node.has_hanging_disk,
+        )
 
     def _state_of(self, node: NodeView) -> NodeState:
         if node.node_id in self.replaced:

@@ -3,8 +3,12 @@
 from __future__ import annotations
 
 import asyncio
+from dataclasses import replace
 from socket import gethostname
 
+import pytest
+
+from stator_core.engine.placement.planner import plan
 from stator_core.engine.placement.types import Configuration, NodeState
 from stator_core.engine.placement.view import ClusterView as PlannedView
 from stator_node.engine.cluster.view import ClusterView
@@ -13,6 +17,7 @@ from stator_node.engine.supervisor.requests import SupervisorRequests
 from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.engine.transport.links import Address
 from support import virtual_hosts
+from support.placement_world import World
 from support.small_cluster import SmallCluster
 
 
@@ -125,3 +130,41 @@ def test_the_status_says_for_how_long_a_silent_node_is_still_awaited(monkeypatch
             assert cluster.supervisor.awaited_nodes() == []
 
     virtual_hosts.run(run())
+
+
+@pytest.mark.parametrize(
+    "causes, targets",
+    [
+        ({"n3": ["ClockWrong"]}, ["n4"]),
+        ({"n3": ["DiskFull"], "n4": ["ClockWrong"]}, ["n4"]),
+        ({"n3": ["ClockWrong", "DiskHanging"], "n4": ["DiskFull"]}, []),
+    ],
+)
+def test_a_node_with_only_a_wrong_clock_is_the_last_choice_for_a_repair(causes, targets):
+    world = World({"n0": "a", "n1": "b", "n2": "c", "n3": "c", "n4": "c"})
+    world.table("n0 n1 n2")
+    world.fail("n2", seconds_ago=700)
+
+    async def run():
+        async with SmallCluster(nodes=5) as cluster:
+            states = cluster.supervisor.membership.states
+            await cluster.until(lambda: [*states().values()] == [NodeState.ALIVE] * 5)
+            for node_id, named in causes.items():
+                report = cluster.view.nodes[node_id].report
+                report["problems"] = [{"cause": each, "detail": ""} for each in named]
+            return {each.node_id: each for each in cluster.supervisor.observation().nodes}
+
+    told, seen = virtual_hosts.run(run()), world.observation()
+    nodes = [
+        replace(
+            told[each.node_id],
+            zone="c",
+            capacity_bytes=each.capacity_bytes,
+            free_bytes=each.free_bytes,
+        )
+        if each.node_id in causes
+        else each
+        for each in seen.nodes
+    ]
+    actions = plan(world.specification(), replace(seen, nodes=tuple(nodes)), world.now)
+    assert [each.node_id for each in actions] == targets
