@@ -71,7 +71,9 @@ class PartitionSpaces:
             self._still_since.setdefault(hosted.partition_id, now)
         else:
             self._still_since.pop(hosted.partition_id, None)
-        if hosted.lacks_room and not lacks_room:
+        if lacks_room and not hosted.lacks_room:
+            hosted.raft.doubt()  # From now on it drops its leader's messages.
+        elif hosted.lacks_room and not lacks_room:
             hosted.raft.stay_awake(self._host.now())
             self._host.keep_time(hosted)
         hosted.lacks_room = lacks_room

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from dataclasses import replace
 
 import pytest
 
@@ -10,7 +11,7 @@ from stator_core.engine.full_disk import Space
 from stator_core.errors import ServiceUnavailable
 from stator_core.problems import Cause
 from support import virtual_hosts
-from support.small_cluster import SmallCluster
+from support.small_cluster import FAST, SmallCluster
 
 KEY = {"pk": {"S": "a"}}
 PUT, DELETE = {"TableName": "Music", "Item": KEY}, {"TableName": "Music", "Key": KEY}
@@ -102,6 +103,27 @@ def test_one_full_node_hands_over_and_takes_no_entries_until_it_has_room():
 
             await measure(Space.AMPLE, full)
             await cluster.until(lambda: log.applied > last)
+
+    virtual_hosts.run(run())
+
+
+def test_a_follower_that_has_stood_still_is_not_current_until_it_has_caught_up():
+    async def run():
+        async with SmallCluster(settings=replace(FAST, quiesce_after=500)) as cluster:
+            await cluster.create_table()
+            await cluster.execute("PutItem", **PUT)
+            full = next(each for each in cluster.pods if each is not cluster.leader())
+            hosted, age_of = full.partitions[1], full.node.items._age_of
+            await cluster.until(lambda: hosted.raft.quiesced)
+            await measure(Space.FULL, full)
+            await cluster.execute("DeleteItem", **DELETE)
+            await asyncio.sleep(6)
+
+            full.node.spaces.measured(Space.AMPLE)
+
+            assert age_of(hosted) > 5_000
+            await cluster.until(lambda: age_of(hosted) < 2_000)
+            assert hosted.log.applied == cluster.leader().partitions[1].log.applied
 
     virtual_hosts.run(run())
 
