@@ -103,7 +103,7 @@ class Triggering:
     async def start(self):
         it = self.process
         if isinstance(it, Node):
-            life, data = it.life, LocalData(it.commit, it.replica, it.streams, None, None)
+            life, data = it.life, LocalData(it.commit, it.replica, it.streams, None, None, None)
         else:
             life, data = it.tables, ClusterData(it.view, it.partition_calls, it.supervisor, set)
         parts = it.store, it.catalog, life, data, it.clock, self.function

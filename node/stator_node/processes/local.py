@@ -25,6 +25,7 @@ from stator_node.engine.storage.folder import DataFolder, FolderRefused
 from stator_node.engine.storage.memory_budget import MemoryBudget, allowance
 from stator_node.engine.storage.rocksdb import RocksItemStore
 from stator_node.engine.storage.space_watch import SpaceWatch
+from stator_node.engine.storage.volume import Volume
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.statistics import TableCounter
 from stator_node.engine.transactions import memo_sweep
@@ -95,7 +96,8 @@ def local_control(
     streams, counter = LocalStreams(catalog, commit, of_tables), TableCounter(store, clock)
     meters = Meters(clock, enforces=settings.enforce_capacity)
     replica = Replica(commit, loop, of_tables, commit.stamps, counter.writes, meters=meters)
-    data = LocalData(commit, replica, streams, meters, settings.folder, settings.disk_reserve)
+    volume = Volume(settings.folder, settings.disk_reserve)
+    data = LocalData(commit, replica, streams, meters, settings.folder, volume)
     work = LocalTableWork(catalog, replica, counter)
     role = control_role(settings, features, store, catalog, work, data, of_tables)
     role.operations |= role.life.answered_when_done(role.operations.copy())

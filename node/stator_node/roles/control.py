@@ -37,11 +37,7 @@ class LocalData:
     streams: LocalStreams
     meters: Meters
     folder: Path
-    disk_reserve: int | None = None
-
-    @property
-    def volume(self) -> Volume:
-        return Volume(self.folder, self.disk_reserve)
+    volume: Volume
 
     def free_bytes(self) -> int:
         return self.volume.free_bytes()

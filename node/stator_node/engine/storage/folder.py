@@ -30,12 +30,13 @@ logger = logging.getLogger(__name__)
 FORMAT_VERSION = 1
 ENCRYPTED_VERSION = 2  # the same with encrypted entries, which an earlier release must not touch
 COPY_VERSION = 3  # a supervisor's, whose record has begun to move: a release must not serve it
+DATABASE = "rocksdb"
 KEYS = "keys"
 # What a folder may hold before it has a FORMAT: our own beginnings, and what a file system puts
 # into its root.
 OWN_NAMES = frozenset(("LOCK", "FORMAT.new", "lost+found", "buckets", "archive", "archive-keys"))
 
-_OWN_FOLDERS = ("rocksdb", KEYS, "archive", "archive-scratch", "buckets", "control", "node-*")
+_OWN_FOLDERS = (DATABASE, KEYS, "archive", "archive-scratch", "buckets", "control", "node-*")
 
 
 class FolderRefused(Exception):
@@ -75,7 +76,7 @@ class DataFolder:
 
     @property
     def database_path(self) -> Path:
-        return self.path / "rocksdb"
+        return self.path / DATABASE
 
     @property
     def version(self) -> int:

@@ -8,6 +8,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from stator_core.engine import full_disk
+from stator_node.engine.storage.folder import DATABASE
 
 
 class Volume:
@@ -16,6 +17,7 @@ class Volume:
     def __init__(self, folder: Path, reserve: int | None = None) -> None:
         self._folder = folder
         self._reserve = reserve
+        self._last_reserve = reserve
 
     def size_bytes(self) -> int:
         """It may grow while the process runs."""
@@ -25,18 +27,21 @@ class Volume:
         return shutil.disk_usage(self._folder).free
 
     def reserve_bytes(self) -> int:
+        """Measure it anew, which reads the size of the database's files."""
         if self._reserve is not None:
             return self._reserve
-        return full_disk.reserve_bytes(self.size_bytes(), self._stored_bytes())
+        self._last_reserve = full_disk.reserve_bytes(self.size_bytes(), self._stored_bytes())
+        return self._last_reserve
 
     def room_bytes(self) -> int:
-        """What may be added before the disk counts as full."""
-        return max(0, self.free_bytes() - self.reserve_bytes())
+        """What may be added before the disk counts as full, by the reserve last measured."""
+        reserve = self.reserve_bytes() if self._last_reserve is None else self._last_reserve
+        return max(0, self.free_bytes() - reserve)
 
     def _stored_bytes(self) -> int:
-        """The size of the folder's files, counted only as far as it matters for the reserve."""
+        """The size of the database's files, counted only as far as it matters for the reserve."""
         total = 0
-        for parent, _, names in os.walk(self._folder):
+        for parent, _, names in os.walk(self._folder / DATABASE):
             for name in names:
                 with suppress(FileNotFoundError):  # RocksDB may have removed it meanwhile.
                     total += os.lstat(os.path.join(parent, name)).st_size
