@@ -249,7 +249,7 @@ class RocksItemStore:
         self._buffers = WriteBufferManager(self._budget.write_buffers_bytes * 2 // 3, False)
         self._waiting = _write_options(no_slowdown=False)
         self._at_once = _write_options(no_slowdown=True)
-        self.deletions = 0  # of keys and ranges, since the process began
+        self.deletions = dict.fromkeys(FAMILIES, 0)  # of keys and ranges, since the process began
         self._database: Any = None  # None: closed
         self._handles: dict[Family, Any] = {}
         self._families: dict[Family, Any] = {}
@@ -363,7 +363,7 @@ class RocksItemStore:
         for family, key, value in operations:
             if value is None:
                 batch.delete(key, handles[family])
-                self.deletions += 1
+                self.deletions[family] += 1
             else:
                 batch.put(key, value, handles[family])
         return batch
@@ -371,7 +371,7 @@ class RocksItemStore:
     def _deletion(self, family: Family, start: bytes, end: bytes) -> WriteBatch:
         batch = self._batch(())
         batch.delete_range(start, end, self._handles[family])
-        self.deletions += 1
+        self.deletions[family] += 1
         return batch
 
     def _write(self, batch: WriteBatch, options: WriteOptions) -> bool:
@@ -428,7 +428,14 @@ class RocksItemStore:
         files = self._database.live_files()
         return {each["name"].lstrip("/"): (each["start_key"], each["end_key"]) for each in files}
 
-    def compact(self, first: bytes, last: bytes, *, rewrites_last_level: bool = True) -> None:
+    def compact(
+        self,
+        first: bytes,
+        last: bytes,
+        *,
+        rewrites_last_level: bool = True,
+        columns: Sequence[Family] = COLUMNS,
+    ) -> None:
         """Write the table files with such keys anew, without what is deleted. For a thread.
 
         Without `rewrites_last_level`, a file there stays unless newer files touch its keys.
@@ -439,16 +446,17 @@ class RocksItemStore:
         )
         options.set_exclusive_manual_compaction(False)
         try:
-            for family in [self._families[name] for name in COLUMNS]:
+            for family in [self._families[name] for name in columns]:
                 family.compact_range(first, last, options)
         except Exception as error:
             raise StorageFailed(str(error)) from error
 
-    def flush(self) -> None:
+    def flush(self, columns: Sequence[Family] = COLUMNS) -> None:
         """Move what the log holds into checksummed tables: a clean stop leaves no log to replay."""
         try:
-            for family in tuple(self._families.values()):
-                family.flush(True)
+            for name, family in tuple(self._families.items()):
+                if name in columns:
+                    family.flush(True)
         except Exception as error:
             raise StorageFailed(str(error)) from error
 

@@ -15,9 +15,9 @@ from itertools import pairwise
 from stator_core.engine import full_disk
 from stator_core.engine.full_disk import Space
 from stator_core.problems import Cause
-from stator_node.engine.storage.rocksdb import RocksItemStore
+from stator_node.engine.storage.rocksdb import COLUMNS, RocksItemStore
 from stator_node.engine.storage.volume import Volume
-from stator_node.interfaces import StorageFailed
+from stator_node.interfaces import Family, StorageFailed
 from stator_node.problems import Problems
 
 logger = logging.getLogger(__name__)
@@ -28,6 +28,10 @@ LOOK_SECONDS_MIN = 0.05
 LOOK_SECONDS_MAX = 1.0
 FULL_LOOK_SECONDS = 0.1
 RECLAIM_SECONDS = 1.0  # between two rounds of compactions
+RESTS_PER_ROUND = (
+    4  # Until the disk is full, a round is followed by a rest this many times as long.
+)
+LOG_ALONE: tuple[Family, ...] = ("log",)
 # Space is given back before the disk is full, so that no write is refused for what was deleted.
 RECLAIM_BELOW_RESERVES = 1.5
 
@@ -51,8 +55,8 @@ class SpaceWatch:
         self._on_look = on_look
         self._shed = shed
         self._is_tight = asyncio.Event()
-        # The database's count of deletions at the last round. An earlier process may leave some.
-        self._reclaimed: int | None = None
+        # The database's counts of deletions at the last round. An earlier process may leave some.
+        self._reclaimed: dict[Family, int] = {}
         self._has_failed = False
 
     async def run(self) -> None:
@@ -88,26 +92,35 @@ class SpaceWatch:
         return FULL_LOOK_SECONDS
 
     async def _reclaim_while_tight(self) -> None:
+        time = asyncio.get_running_loop().time
+        rested_at = time()
         while await self._is_tight.wait():
             self._shed()
-            await self._reclaim()
+            if (began := time()) >= rested_at or self.space is not Space.AMPLE:
+                await self._reclaim()
+                rested_at = time() + RESTS_PER_ROUND * (time() - began)
             await asyncio.sleep(RECLAIM_SECONDS)
 
     async def _reclaim(self) -> None:
         """Merge all new deletions with what they delete.
 
-        It goes a file's keys at a time, so that it needs little room and a stop waits little.
+        It goes a file's keys at a time, so that it needs little room and a stop waits little. Raft
+        logs are shortened all the time, which is no reason to rewrite the items.
         """
         database = self._database
-        deletions = database.deletions
-        if deletions == self._reclaimed:
+        deletions = database.deletions.copy()
+        changed = tuple(name for name in deletions if deletions[name] != self._reclaimed.get(name))
+        if not changed:
             return
+        columns = LOG_ALONE if changed == LOG_ALONE else COLUMNS
         try:
             database.check_room_to_flush()
-            await asyncio.to_thread(database.flush)
+            await asyncio.to_thread(database.flush, columns)
             edges = sorted({last for _, last in database.key_ranges().values()})
             for first, last in pairwise([b"", *edges]):
-                await asyncio.to_thread(database.compact, first, last, rewrites_last_level=False)
+                await asyncio.to_thread(
+                    database.compact, first, last, rewrites_last_level=False, columns=columns
+                )
         except StorageFailed as error:
             if not self._has_failed:
                 logger.warning("the space of deleted data cannot be freed now: %s", error)

@@ -55,3 +55,46 @@ def test_deleting_half_of_a_full_database_makes_room(tmp_path, delete):
         store.write([("items", key, os.urandom(10 * KIB)) for key in KEYS], sync=False)
         store.flush()
         virtual_hosts.run(run(store))
+
+
+def test_a_shortened_log_is_compacted_and_the_items_are_left_alone(tmp_path):
+    async def run(store):
+        volume = SmallVolume(tmp_path, 400 * KIB)
+        watching = asyncio.create_task(SpaceWatch(volume, store, Problems(), [].append).run())
+        await asyncio.sleep(2)
+        free = volume.free_bytes()
+
+        store.write([("items", b"item", b"new")], sync=False)
+        store.delete_range("log", KEYS[0], KEYS[50])
+        await asyncio.sleep(2)
+
+        assert volume.free_bytes() > free + 400 * KIB
+        assert b"item" not in store.table_files().values()
+        watching.cancel()
+
+    with closing(RocksItemStore(tmp_path)) as store:
+        store.write([("log", key, os.urandom(10 * KIB)) for key in KEYS], sync=False)
+        store.flush()
+        virtual_hosts.run(run(store))
+
+
+@pytest.mark.parametrize("reserve, rounds", [(1_200 * KIB, 2), (1_600 * KIB, 8)])
+def test_long_rounds_are_followed_by_longer_rests_unless_the_disk_is_full(
+    tmp_path, monkeypatch, reserve, rounds
+):
+    begun = []
+
+    async def slow_round(_):
+        begun.append(True)
+        await asyncio.sleep(3)
+
+    async def run(store):
+        watch = SpaceWatch(SmallVolume(tmp_path, reserve), store, Problems(), [].append)
+        watching = asyncio.create_task(watch.run())
+        await asyncio.sleep(29)
+        watching.cancel()
+
+    monkeypatch.setattr(SpaceWatch, "_reclaim", slow_round)
+    with closing(RocksItemStore(tmp_path)) as store:
+        virtual_hosts.run(run(store))
+    assert len(begun) == rounds
