@@ -100,6 +100,7 @@ def test_a_flipped_byte_in_any_stored_file_is_named(
             assert path.name in output.getvalue(), (offset, output.getvalue())
 
 
+@pytest.mark.long
 def test_the_command_says_it_too(folder: Path, tmp_path: Path) -> None:
     damaged = copy_of(folder, tmp_path / "data")
     name = next((damaged / "rocksdb").glob("*.sst")).name

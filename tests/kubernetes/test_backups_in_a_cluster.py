@@ -102,6 +102,7 @@ def listed_backups(pool):
     return json.loads(out.getvalue())["Backups"]
 
 
+@pytest.mark.thorough
 @pytest.mark.timeout(600, func_only=True)
 def test_a_deleted_namespace_is_restored_into_another(pools, tmp_path, monkeypatch, request):
     lost, new = pools

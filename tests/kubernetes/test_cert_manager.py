@@ -74,6 +74,7 @@ def shown(pool: Pool, pod: str) -> str:
     return shown_certificate(pool.kubectl, pod, pool.namespace).decode()
 
 
+@pytest.mark.thorough
 def test_pods_trust_each_other_by_it_and_take_up_the_next_one_under_load(
     pool: Pool, tmp_path: Path
 ) -> None:
@@ -108,6 +109,7 @@ def test_pods_trust_each_other_by_it_and_take_up_the_next_one_under_load(
     assert naming.authority_secret_name(pool.name) not in names
 
 
+@pytest.mark.thorough
 def test_who_has_another_certificate_of_that_issuer_is_told_so_and_nothing_else(
     pool: Pool, tmp_path: Path
 ) -> None:

@@ -122,6 +122,7 @@ def test_a_pool_that_kubectl_has_changed_stops_no_upgrade(release, older):
     assert release.spec()["enforceCapacity"] is True
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("release", ["Helm 4"], indirect=True)
 def test_a_new_pool_enforces_capacity_until_somebody_says_otherwise(release):
     release.put("install", CHART, "1Gi")
@@ -158,6 +159,7 @@ def test_the_values_take_back_a_size_that_the_volumes_have_not_got(release):
         assert release.spec()["volume"]["size"] == expected
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("release", ["rendered"], indirect=True)
 def test_what_is_rendered_is_upgraded_by_its_values(release, older):
     release.put("install", older, "1Gi")
@@ -196,6 +198,7 @@ def test_sizes_are_compared_by_their_bytes(release):
         assert asked_for(size) == size
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("release", ["Helm 4"], indirect=True)
 def test_a_namespace_stays_while_a_table_in_it_is_protected(release, kubectl):
     release.put("install", CHART, "1Gi")

@@ -222,6 +222,7 @@ def test_kubernetes_autoscaler_sets_the_gateways_and_is_not_fought(
     assert kubectl.items("horizontalpodautoscalers", own) == []
 
 
+@pytest.mark.thorough
 def test_a_gateways_pod_is_told_of_a_changed_access_key(
     operator: OperatorProcess, kubectl: Kubectl, namespace: str
 ) -> None:
@@ -428,6 +429,7 @@ def is_accepted(kubectl: Kubectl, namespace: str) -> bool:
     return condition(kubectl, namespace, "Accepted").get("status") == "True"
 
 
+@pytest.mark.thorough
 def test_an_operator_of_all_namespaces_serves_them_all(
     kubectl: Kubectl, namespace: str, tmp_path: Path
 ) -> None:

@@ -99,6 +99,7 @@ def test_an_answer_before_the_quorum_has_it_is_found_out(monkeypatch: pytest.Mon
     assert any(_fails(seed) for seed in range(0, 40, 2))
 
 
+@pytest.mark.thorough
 @pytest.mark.long
 def test_an_item_that_the_index_by_expiry_does_not_know_is_found_out(
     monkeypatch: pytest.MonkeyPatch,
@@ -114,6 +115,7 @@ def test_an_item_that_the_index_by_expiry_does_not_know_is_found_out(
     assert _fails(7)
 
 
+@pytest.mark.thorough
 @pytest.mark.long
 def test_an_entry_that_its_item_does_not_bear_out_is_found_out(
     monkeypatch: pytest.MonkeyPatch,
@@ -136,6 +138,7 @@ def test_an_end_before_its_children_are_known_is_found_out(monkeypatch: pytest.M
     assert any(_fails(seed) for seed in STREAMED_SEEDS)
 
 
+@pytest.mark.thorough
 @pytest.mark.long
 def test_a_record_behind_the_end_of_its_shard_is_found_out(monkeypatch: pytest.MonkeyPatch) -> None:
     """Where a shard is rolled before the writes that were evaluated stand in the log.

@@ -27,6 +27,7 @@ def test_no_history_breaks_a_promise_and_calm_brings_back_service(seed: int) -> 
     assert world.counts["acknowledged"] > 0
 
 
+@pytest.mark.thorough
 @pytest.mark.long
 def test_histories_are_rich_enough_to_prove_something() -> None:
     totals: dict[str, int] = {}

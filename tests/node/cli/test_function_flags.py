@@ -44,6 +44,7 @@ def test_a_supervisor_runs_no_code(target: str, capsys: pytest.CaptureFixture[st
     assert "only `stator local`" in capsys.readouterr().err
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "words,said",
     [

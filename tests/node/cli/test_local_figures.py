@@ -45,6 +45,7 @@ def test_requests_of_every_kind_count_for_their_table_until_it_is_deleted(start_
     streams.close()
 
 
+@pytest.mark.long
 def test_a_port_that_is_taken_is_named(start_stator):
     with socket.create_server(("127.0.0.1", 0)) as taken, pytest.raises(ServerFailed) as failed:
         start_stator(f"--metrics-port={taken.getsockname()[1]}")

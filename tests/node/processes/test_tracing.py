@@ -34,6 +34,7 @@ def serving(folder, environment, *flags):
         server.kill()
 
 
+@pytest.mark.long
 def test_a_trace_arrives_and_a_collector_that_hangs_holds_up_no_request_and_no_end(tmp_path):
     # A push would wait for an hour, and a test fails long before that.
     environment = {"OTEL_BSP_SCHEDULE_DELAY": "10", "OTEL_EXPORTER_OTLP_TIMEOUT": "3600"}

@@ -221,6 +221,7 @@ def test_what_a_dead_watch_hides_the_resync_finds_and_says(
     play(scene, monkeypatch)
 
 
+@pytest.mark.long
 def test_an_api_server_that_is_away_for_a_while_is_waited_for(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

@@ -70,6 +70,7 @@ def test_the_bytes_are_those_of_the_entries_and_within_the_bound(steps):
         assert not (kind == "g" and group and group in {each.group for each in kept})
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("size, is_page", [(2, False), (2, True), (5_000, True)])
 def test_python_needs_no_more_than_the_bound(size, is_page):
     entries = Entries(2**20)

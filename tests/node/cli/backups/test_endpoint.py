@@ -7,6 +7,7 @@ from support.blackbox import ACCESS_KEY, SECRET
 from support.certificates import Authority
 
 
+@pytest.mark.long
 def test_requests_are_signed_and_each_refusal_says_its_cause(start_stator, tmp_path):
     authority = Authority(tmp_path, "ours")
     certificate, key = authority.sign("endpoint")

@@ -101,6 +101,7 @@ def _small_steps(monkeypatch: pytest.MonkeyPatch) -> None:
 STEPS = st.lists(st.sampled_from(("write", "move", "move", "range", "cut", "hold")), min_size=8)
 
 
+@pytest.mark.long
 @settings(max_examples=30)
 @given(st.integers(0, 2**32), st.booleans(), STEPS)
 def test_it_answers_as_a_plain_store(seed: int, is_brought_over: bool, steps: list[str]) -> None:

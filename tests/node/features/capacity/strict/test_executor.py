@@ -61,6 +61,7 @@ def test_units_are_enforced(server):
     assert refusal(flood).startswith("ProvisionedThroughputExceededException")
 
 
+@pytest.mark.long
 def test_backups_of_a_new_table_are_not_ready_and_recovery_lags_five_minutes(server):
     client, begun = server.client(), time.monotonic()
     server.create("kept")
