@@ -106,7 +106,9 @@ class AgreedTime:
             self.offset = wall
         walls = {node: self._point(each.wall, wall) for node, each in heard.items() if each.wall}
         majority = self._majority(walls, zones) or self._passed_on(heard.values(), wall)
-        if majority is None:
+        if majority is None and self._has_only_own_clock(walls, wall):
+            self._follow(_Majority(wall, False), now, passed)
+        elif majority is None:
             self._step_due_since = None
         elif self.certainty is Certainty.AGREED:
             self._follow(majority, now, passed)
@@ -117,6 +119,10 @@ class AgreedTime:
         if self.certainty is Certainty.UNKNOWN and not (disputed and self._own_node):
             self._assume_beside_release(now, heard, zones)
         self._judge(now, self._complaint(wall, disputed))
+
+    def _has_only_own_clock(self, walls: Mapping[str, float], wall: float) -> bool:
+        """Releases follow their clocks. If all step, a node that did not would stay behind."""
+        return self.certainty is Certainty.ASSUMED and not self._disputed(walls, wall)
 
     def _point(self, bounds: Bounds, wall: float) -> float:
         """Read a clock as equal to one of ours where it may be, so that delays move nothing."""

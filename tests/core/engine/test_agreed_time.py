@@ -116,8 +116,23 @@ def test_an_old_reading_has_no_vote():
 def test_beside_a_release_a_node_assumes_its_clock_until_it_knows_better():
     process = Process(5)
     assert process.look(5, b=RELEASE, c=RELEASE).certainty is Certainty.ASSUMED
-    assert process.look(DAY, 3, b=RELEASE, c=RELEASE).offset == 5
+    assert process.look(DAY, 1, b=RELEASE, c=RELEASE).offset == 5
     assert process.look(5, b=0, c=0).offset == pytest.approx(0, abs=0.002)
+
+
+@pytest.mark.parametrize("own", ["a", None])
+def test_beside_releases_alone_a_lasting_step_is_taken_as_they_take_it(own):
+    process, others = Process(own=own), {"b": RELEASE, "c": RELEASE}
+    process.look(0, a=0, **others)
+    time = process.look(DAY, 5, a=DAY, **others)
+    assert (time.offset, time.certainty, time.wrong) == (DAY, Certainty.ASSUMED, None)
+
+
+def test_beside_a_release_a_step_that_another_node_disputes_is_not_taken():
+    process = Process()
+    process.look(0, b=RELEASE, c=RELEASE)
+    time = process.look(DAY, 5, b=0, c=RELEASE)
+    assert time.offset == 0 and time.wrong
 
 
 def test_beside_a_release_a_node_waits_briefly_for_one_that_may_know():
