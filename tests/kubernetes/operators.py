@@ -18,6 +18,7 @@ from pathlib import Path
 from typing import Any
 
 from stator_operator.install.access_rules import own_rules, served_rules
+from stator_operator.operator_process import LEASE_LOST
 from stator_operator.operator_settings import LEASE_NAME
 from stator_operator.resources.custom_resources import RESOURCES
 from testbed.kubectl import Kubectl
@@ -133,6 +134,12 @@ class OperatorProcess:
                 stderr=log,
                 start_new_session=True,
             )
+
+    def restart_after_lost_lease(self) -> None:
+        """It ends when a starved API server does not renew its Lease. A kubelet restarts it."""
+        assert self._process is not None
+        if self._process.poll() == LEASE_LOST:
+            self.start()
 
     def kill(self) -> None:
         """kill -9."""

@@ -32,8 +32,8 @@ PAUSE_SECONDS = 0.2
 class Region:
     """A pool in a cluster, reached from outside that cluster's network."""
 
-    def __init__(self, name, pool, endpoint):
-        self.name, self.pool, self.endpoint = name, pool, endpoint
+    def __init__(self, name, pool, endpoint, operator):
+        self.name, self.pool, self.endpoint, self.operator = name, pool, endpoint, operator
         self.entered = pool.cluster.entered
         self.client = None
         self.writes = 0
@@ -54,6 +54,7 @@ class Region:
 
     def until(self, reason):
         def is_said():
+            self.operator.restart_after_lost_lease()
             body = self.pool.kubectl.get("globaltables", "one", self.pool.own)
             found = condition_of(body, "Replicating")
             is_new = found.get("observedGeneration") == body["metadata"]["generation"]
@@ -189,7 +190,7 @@ def regions(clusters, network, stator_image, tmp_path):
             operator = OperatorProcess(kubectl, pool.namespace, tmp_path, stator_image, **how)
             operators.append(stack.enter_context(operator))
             endpoint = network.expose(port, cluster, (cluster.nodes[0].address, NODE_PORT))
-            made.append(Region(name, pool, endpoint))
+            made.append(Region(name, pool, endpoint, operator))
         for each in made:
             each.connect()
             stack.callback(each.client.close)
