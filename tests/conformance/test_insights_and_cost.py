@@ -162,7 +162,11 @@ def test_the_cost_is_of_the_units_that_were_consumed(server):
 
 @pytest.mark.long
 def test_the_metrics_have_share_and_cost_and_no_key(server):
-    names = "stator_table_hottest_key_share{", "stator_table_cost_dollars_per_month{"
+    names = (
+        "stator_table_hottest_key_share{",
+        'index="by-a",kind="accessed"',  # It may come a report after the table's.
+        "stator_table_cost_dollars_per_month{",
+    )
 
     def look():
         with urllib.request.urlopen(server.metrics) as answer:
@@ -171,6 +175,5 @@ def test_the_metrics_have_share_and_cost_and_no_key(server):
 
     page = wait_for(look, "the figures")
 
-    assert 'index="by-a",kind="accessed"' in page
     assert 'mode="on_demand"' in page
     assert "Jhot" not in page
