@@ -154,7 +154,10 @@ class NodeRequests:
 
     def _pod(self) -> dict[str, Any]:
         """What a report says of the pod itself. `life`: milliseconds, to reckon ages by."""
-        empty = [each for each in self._host.partitions.values() if each.state is None]
+        copied = [
+            each for each in self._host.partitions.values() if each.rebuilding or each.state is None
+        ]
+        empty = [each for each in copied if each.state is None]
         return {
             **{name: told() for name, told in self.reported.items()},
             "node_id": self._host.node_id,
@@ -165,7 +168,7 @@ class NodeRequests:
             NOTES: self._notes.report(),
             "free_bytes": self._loads.free_bytes(),
             "life": self._host.now(),
-            "rebuilding": [hosted.partition_id for hosted in empty],
+            "rebuilding": [hosted.partition_id for hosted in copied],
             "empty": [
                 {"partition_id": hosted.partition_id, "replica_id": hosted.replica_id}
                 for hosted in empty

@@ -173,6 +173,7 @@ class ReplicaReports:
             raft.term,
             raft.leader,
             hosted.may_write,
+            hosted.rebuilding,
             hosted.log.applied // ENTRIES_UNREPORTED_MAX,
             hosted.scrubbed,
             hosted.range_since,
@@ -217,6 +218,8 @@ class ReplicaReports:
             "absorbed": sorted(hosted.state.absorbed),
             **self._loads.of(hosted),
         }
+        if hosted.rebuilding:
+            members["rebuilding"] = True
         if raft.leads:
             members |= self._led(hosted)
         return members

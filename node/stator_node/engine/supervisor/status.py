@@ -202,7 +202,8 @@ def _members(
         if replica is not None and replica["replica_id"] != member.replica_id:
             replica = None  # One that was removed, and another in its place.
         lag = None
-        if led is not None and replica is not None:
+        # A replica that waits for a snapshot is no copy, however many entries it had applied.
+        if led is not None and replica is not None and not replica.get("rebuilding"):
             lag = max(0, led["last"] - replica["applied"])
         members.append(
             {

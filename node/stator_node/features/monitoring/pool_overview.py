@@ -244,7 +244,8 @@ def _lines(partitions: Sequence[Partition], zones: dict[str, str]) -> list[Membe
 
 def _line(partition: Partition, zones: dict[str, str]) -> Members:
     newest = partition.newest
-    applied = {each.said["replica_id"]: each.said["applied"] for each in partition.heard}
+    copies = [each.said for each in partition.heard if not each.said.get("rebuilding")]
+    applied = {each["replica_id"]: each["applied"] for each in copies}
     is_led = newest.said["leads"] and bool(partition.heard)
     replicas = [
         {

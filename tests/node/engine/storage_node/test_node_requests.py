@@ -8,6 +8,7 @@ from dataclasses import astuple
 import orjson
 
 from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.supervisor.status import partitions_of
 from stator_node.engine.transport.frame_format import Status
 from support import virtual_hosts
 from support.small_cluster import SmallCluster
@@ -132,6 +133,28 @@ def test_no_voter_goes_whose_loss_would_leave_the_others_without_a_majority() ->
             answer = await cluster.ask(leading.node_id, 1, OperationCode.CHANGE_MEMBERS, removed)
             assert answer.status is Status.RESULT
             await cluster.execute("PutItem", TableName="Music", Item={"pk": {"S": "after"}})
+
+    virtual_hosts.run(run())
+
+
+def test_a_replica_that_waits_for_a_snapshot_does_not_count_as_a_copy() -> None:
+    """It has applied every entry, but it serves nothing and does not vote."""
+
+    async def run() -> None:
+        async with SmallCluster() as cluster:
+            await cluster.create_table()
+            pod = next(each for each in cluster.pods if each is not cluster.leader())
+            await asyncio.sleep(1)
+            pod.node.host.snapshots.chunk_received = lambda *_: True  # and drops it
+            pod.node.host.rebuild(pod.partitions[1])
+            await asyncio.sleep(1)
+            await cluster.view.poll()
+
+            (line,) = partitions_of(cluster.view, 0)
+            lags = {each["node_id"]: each["lag"] for each in line["replicas"]}
+            assert lags.pop(pod.node.host.node_id) is None
+            assert list(lags.values()) == [0, 0]
+            assert cluster.view.nodes[pod.node.host.node_id].report["rebuilding"] == [1]
 
     virtual_hosts.run(run())
 
