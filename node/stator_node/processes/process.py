@@ -11,6 +11,7 @@ import os
 import signal
 import socket
 import sys
+import time
 from collections.abc import Coroutine
 from typing import Any, Final, TypeVar
 
@@ -19,6 +20,7 @@ import uvloop
 from stator_node import open_files
 from stator_node.health import Health, HealthServer
 from stator_node.roles.role import CannotStart
+from stator_node.scheduler import scheduler_of
 from stator_node.telemetry.metrics import Metrics
 from stator_node.telemetry.settings import TelemetrySettings
 
@@ -39,10 +41,16 @@ def run(serve: Coroutine[Any, Any, int]) -> int:
     sys.setswitchinterval(SWITCH_INTERVAL_SECONDS)
     gc.set_threshold(*COLLECTOR_THRESHOLDS)
     try:
-        return uvloop.run(serve)
+        return uvloop.run(_with_scheduler(serve))
     except CannotStart as error:
         print(f"stator: {error}", file=sys.stderr)
         return 1
+
+
+async def _with_scheduler(serve: Coroutine[Any, Any, int]) -> int:
+    # The loop's own time counts whole milliseconds, which is too coarse for a slice.
+    scheduler_of(asyncio.get_running_loop(), time.perf_counter)
+    return await serve
 
 
 def stop_on_signals(stopped: asyncio.Event) -> None:

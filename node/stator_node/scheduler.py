@@ -1,0 +1,122 @@
+"""Runs the background work of an event loop in slices, when `scheduling.Schedule` says so.
+
+    scheduler = running_scheduler()
+    for entry in entries:
+        await scheduler.give_way(WorkClass.HOUSEKEEPING)
+        ...  # one small step
+
+A slice ends when its work next awaits anything. Requests never call the scheduler: it learns of
+them from how long the loop's turns take. It sets no timer, and does nothing while no work waits.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections import deque
+from collections.abc import Callable, Iterator
+from contextvars import copy_context
+from functools import partial
+
+from stator_core.engine.scheduling import Schedule, Slice, WorkClass
+from stator_core.exposition import Family
+
+
+class Scheduler:
+    """An event loop has one: see `scheduler_of`."""
+
+    def __init__(self, loop: asyncio.AbstractEventLoop, now: Callable[[], float]) -> None:
+        self._loop = loop
+        self._now = now
+        self._schedule = Schedule(now())
+        # Each is called to put its work into the loop's next turn, and has waited since then.
+        self._waiting: dict[WorkClass, deque[tuple[Callable[[], object], float]]] = {
+            each: deque() for each in WorkClass
+        }
+        self._is_active = False  # whether `_decide` will be called
+        self._began_at = self._ends_at = 0.0
+        self._steps_left = 0  # none between slices
+        self._seconds = dict.fromkeys(WorkClass, 0.0)
+        self._waited_seconds = dict.fromkeys(WorkClass, 0.0)
+
+    def is_used_up(self, steps: int = 1) -> bool:
+        """Count so many steps of work. True: the slice is over, or the caller is in none."""
+        self._steps_left -= steps
+        return self._steps_left < 0 or self._now() >= self._ends_at
+
+    async def give_way(self, work_class: WorkClass, steps: int = 1) -> None:
+        """Call it before each step of work. It waits for the next slice if this one is used up."""
+        if self.is_used_up(steps):
+            await self.next_slice(work_class)
+
+    async def next_slice(self, work_class: WorkClass) -> None:
+        """Let the loop serve others, and return at the start of a slice."""
+        begun: asyncio.Future[None] = self._loop.create_future()
+        self._enqueue(work_class, lambda: None if begun.cancelled() else begun.set_result(None))
+        await begun
+
+    def call_in_slice(self, work_class: WorkClass, work: Callable[[], object]) -> None:
+        """`next_slice` for work that is no coroutine."""
+        self._enqueue(work_class, partial(self._loop.call_soon, work, context=copy_context()))
+
+    def families(self) -> Iterator[Family]:
+        said = "time of the event loop that background work has taken"
+        yield Family("stator_background_seconds_total", "counter", said, _by_class(self._seconds))
+        said, waited = "time that background work has waited for its slices", self._waited_seconds
+        yield Family("stator_background_waited_seconds_total", "counter", said, _by_class(waited))
+
+    def _enqueue(self, work_class: WorkClass, wake: Callable[[], object]) -> None:
+        self._waiting[work_class].append((wake, self._now()))
+        if not self._is_active:
+            self._is_active = True
+            self._loop.call_soon(self._time_a_turn)
+
+    def _time_a_turn(self) -> None:
+        self._is_active = any(self._waiting.values())
+        if self._is_active:
+            self._loop.call_soon(self._decide, self._now())
+
+    def _decide(self, turn_began_at: float) -> None:
+        now, call_soon = self._now(), self._loop.call_soon
+        waiting = {each: len(queue) for each, queue in self._waiting.items() if queue}
+        slices = self._schedule.slices(now, now - turn_began_at, waiting)
+        if not slices:
+            self._time_a_turn()
+            return
+        for each in slices:
+            wake, since = self._waiting[each.work_class].popleft()
+            self._waited_seconds[each.work_class] += now - since
+            # The loop calls these three in this order, with nothing between them.
+            call_soon(self._begin, each)
+            wake()
+            call_soon(self._end, each.work_class)
+        call_soon(self._time_a_turn)
+
+    def _begin(self, granted: Slice) -> None:
+        self._began_at = self._now()
+        self._ends_at, self._steps_left = self._began_at + granted.seconds, granted.steps
+
+    def _end(self, work_class: WorkClass) -> None:
+        seconds, self._steps_left = self._now() - self._began_at, 0
+        self._seconds[work_class] += seconds
+        self._schedule.charge(work_class, seconds)
+
+
+def scheduler_of(loop: asyncio.AbstractEventLoop, now: Callable[[], float] = float) -> Scheduler:
+    """The loop's scheduler. The first call makes it, with the clock `now`.
+
+    A server process gives it the machine's clock. Elsewhere its clock stands still, so a slice is a
+    number of steps, and a test runs alike on every machine.
+    """
+    kept = vars(loop)  # In the loop itself, so that the two are freed together.
+    if "stator_scheduler" not in kept:
+        kept["stator_scheduler"] = Scheduler(loop, now)
+    scheduler: Scheduler = kept["stator_scheduler"]
+    return scheduler
+
+
+def running_scheduler() -> Scheduler:
+    return scheduler_of(asyncio.get_running_loop())
+
+
+def _by_class(seconds: dict[WorkClass, float]) -> list[tuple[dict[str, str], float]]:
+    return [({"class": each.value}, value) for each, value in seconds.items()]

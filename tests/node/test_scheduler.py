@@ -1,0 +1,113 @@
+"""Slices of background work on an event loop, by a clock that only the work moves."""
+
+from __future__ import annotations
+
+import asyncio
+
+import pytest
+import uvloop
+
+from stator_core.engine.scheduling import LEAST_SHARES, WorkClass
+from stator_node.memory import ManualClock
+from stator_node.scheduler import running_scheduler, scheduler_of
+from support import virtual_time
+
+STEP_SECONDS = 0.000_03
+
+on_both_loops = pytest.mark.parametrize("run", [virtual_time.run, uvloop.run])
+
+
+def timed() -> ManualClock:
+    clock = ManualClock()
+    scheduler_of(asyncio.get_running_loop(), clock.monotonic)
+    return clock
+
+
+async def work(clock: ManualClock, steps: int, work_class=WorkClass.JOBS) -> None:
+    for _ in range(steps):
+        await running_scheduler().give_way(work_class)
+        clock.advance(STEP_SECONDS)
+
+
+def figures(work_class: WorkClass) -> list[float]:
+    return [
+        value
+        for family in running_scheduler().families()
+        for labels, value in family.samples
+        if labels == {"class": work_class}
+    ]
+
+
+@on_both_loops
+def test_work_has_all_of_an_idle_loop_and_lets_it_turn_several_times_a_millisecond(run):
+    async def main():
+        clock = timed()
+        working, longest = asyncio.create_task(work(clock, 1_000)), 0.0
+        while not working.done():
+            before = clock.monotonic()
+            await asyncio.sleep(0)
+            longest = max(longest, clock.monotonic() - before)
+        assert 0 < longest < 0.000_25
+        assert figures(WorkClass.JOBS)[0] == pytest.approx(1_000 * STEP_SECONDS)
+
+    run(main())
+
+
+@on_both_loops
+@pytest.mark.parametrize("turn", [0.000_1, 0.01])
+def test_beside_clients_that_fill_every_turn_work_gets_its_least_share(run, turn):
+    async def main():
+        clock = timed()
+        await work(clock, 1)  # The scheduler sees what an empty turn takes.
+        await asyncio.sleep(0)
+        working = asyncio.create_task(work(clock, 500))
+        while not working.done():
+            clock.advance(turn)
+            await asyncio.sleep(0)
+        taken, waited = figures(WorkClass.JOBS)
+        assert taken / clock.monotonic() == pytest.approx(LEAST_SHARES[WorkClass.JOBS], rel=0.15)
+        assert waited > clock.monotonic() / 3
+        assert figures(WorkClass.REPAIR) == [0, 0]
+
+    run(main())
+
+
+def test_where_time_stands_still_a_slice_is_a_number_of_steps_and_all_take_turns():
+    async def main():
+        order = []
+
+        async def steps(name, work_class):
+            for _ in range(4):
+                await running_scheduler().give_way(work_class, 150)
+                order.append(name)
+
+        jobs, repair = WorkClass.JOBS, WorkClass.REPAIR
+        await asyncio.gather(steps("a", jobs), steps("b", jobs), steps("r", repair))
+        return "".join(order)
+
+    assert virtual_time.run(main()) == "rraarrbbaabb"
+
+
+def test_work_that_is_cancelled_or_fails_holds_up_no_other():
+    async def main():
+        scheduler, errors = running_scheduler(), []
+        asyncio.get_running_loop().set_exception_handler(lambda _, said: errors.append(said))
+        cancelled = asyncio.create_task(scheduler.next_slice(WorkClass.JOBS))
+        await asyncio.sleep(0)
+        cancelled.cancel()
+        scheduler.call_in_slice(WorkClass.JOBS, lambda: 1 / 0)
+        await scheduler.next_slice(WorkClass.JOBS)
+        assert [type(each["exception"]) for each in errors] == [ZeroDivisionError]
+
+    virtual_time.run(main())
+
+
+def test_a_loop_without_work_is_not_woken():
+    async def main():
+        loop = asyncio.get_running_loop()
+        await work(timed(), 100)
+        for _ in range(3):
+            await asyncio.sleep(0)
+        assert not loop._ready and not loop._scheduled
+
+    virtual_time.run(main())
