@@ -183,6 +183,7 @@ def add_node(parser: argparse.ArgumentParser) -> None:
         "--with-parent", action="store_true", help="stop when standard input ends"
     )
     options.add_memory(parser)
+    options.add_memory_request(parser)
     options.add_disk_reserve(parser)
     options.add_seeds(parser, required=False)
     group(parser, topics.CLUSTER).add_argument(

@@ -245,6 +245,17 @@ def add_memory(parser: argparse.ArgumentParser) -> None:
     )
 
 
+def add_memory_request(parser: argparse.ArgumentParser) -> None:
+    group(parser, topics.DATA).add_argument(
+        "--memory-request",
+        type=lambda text: size_of(text, PROCESS_BYTES),
+        metavar="SIZE",
+        default=os.environ.get("STATOR_MEMORY_REQUEST") or None,
+        help="the memory that its pod requests: without --memory, the cache grows to a quarter of "
+        "it (STATOR_MEMORY_REQUEST)",
+    )
+
+
 def add_disk_reserve(parser: argparse.ArgumentParser) -> None:
     group(parser, topics.DATA).add_argument(
         "--disk-reserve",

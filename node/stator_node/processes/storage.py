@@ -30,7 +30,7 @@ from stator_node.engine.object_store.bucket import Store
 from stator_node.engine.object_store.store import open_store
 from stator_node.engine.storage import node_identity
 from stator_node.engine.storage.folder import DataFolder, FolderRefused
-from stator_node.engine.storage.memory_budget import MemoryBudget, allowance
+from stator_node.engine.storage.memory_budget import node_budget
 from stator_node.engine.storage.node_identity import NodeIdentity
 from stator_node.engine.storage.queued_store import QueuedStore
 from stator_node.engine.storage.rocksdb import RocksItemStore
@@ -130,7 +130,7 @@ async def _serve_folder(
         identity = NodeIdentity(settings.cluster_id, settings.zone, folder.folder_id)
         node_identity.take(folder.path, identity)
         await _refuse_a_twin(settings, identity)
-        budget = MemoryBudget.of(allowance(settings.memory))
+        budget = node_budget(settings.memory, settings.memory_request)
         features = Features(settings)
         encryption = features.encryption.open(folder, settings)
         path, forgetful = folder.database_path, encryption.forgetful

@@ -11,6 +11,7 @@ import pytest
 from sample_pool import SETTINGS, a_pool
 from stator_node.cli.commands import parse
 from stator_node.cli.settings import DrainSettings
+from stator_node.engine.storage.memory_budget import DEFAULT_BYTES
 from stator_node.roles.settings import (
     AuditSettings,
     GatewaySettings,
@@ -328,6 +329,29 @@ def test_the_pool_key_reaches_gateways_and_supervisors_and_no_storage_pod(monkey
         (mount,) = [it for it in container["volumeMounts"] if it["mountPath"] == str(file.parent)]
         (volume,) = [it for it in spec["volumes"] if it["name"] == mount["name"]]
         assert (volume["secret"]["secretName"], file.name) == ("default-pool-key", "keys")
+
+
+@pytest.mark.parametrize(
+    "requested, own, told",
+    [
+        (str(DEFAULT_BYTES), [], None),
+        (str(DEFAULT_BYTES + 1), [], DEFAULT_BYTES + 1),
+        ("0.5Ti", [], 2**39),
+        ("4e9", [], 4 * 10**9),
+        ("8Gi", [{"name": "STATOR_MEMORY_REQUEST", "value": "2Gi"}], 2**31),
+    ],
+)
+def test_a_large_storage_pod_is_told_its_memory_by_no_flag(monkeypatch, requested, own, told):
+    def container_of(pool):
+        return stateful_set(pool, "zone-1", 1)["spec"]["template"]["spec"]["containers"][0]
+
+    resources = {"requests": {"memory": requested}, "limits": {"memory": "1Ti"}}
+    container = container_of(a_pool(resources=resources, env=own))
+    for variable in container["env"]:
+        monkeypatch.setenv(variable["name"], variable.get("value", ""))
+
+    assert parse(container["args"]).memory_request == told
+    assert container["args"] == container_of(POOL)["args"], "a release would refuse another"
 
 
 def test_prices_reach_the_supervisor_alone_which_starts_without_them_too() -> None:

@@ -1,8 +1,8 @@
 """Sizes the database's cache and write buffers from the process's memory limit.
 
-In: `--memory`, or else the limits of the control groups (version 1 or 2) that the process is in.
-Out: sizes for `rocksdb.py`. Invariant: a limit that is found only ever lowers the sizes, since
-other programs may live under it too; the setting may raise them.
+In: `--memory`, or else the limits of the control groups (version 1 or 2) that the process is in,
+and the memory that its pod requests. Out: sizes for `rocksdb.py`. Invariant: a limit that is found
+only ever lowers the sizes, since other programs may live under it too; the settings may raise them.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ from __future__ import annotations
 import contextlib
 import os
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 MIB = 1024 * 1024
@@ -39,8 +39,27 @@ def allowance(setting: int | None, processes: int = 1, proc: Path = Path("/proc/
     return max(together // processes, PROCESS_BYTES)
 
 
+def node_budget(
+    setting: int | None, requested: int | None, proc: Path = Path("/proc/self")
+) -> MemoryBudget:
+    """The budget of a storage node whose pod has `requested` so many bytes.
+
+    Without the setting, the cache is that of a process with all of them. The write buffers stay as
+    they are, because the database's log is flushed before larger ones would fill.
+    """
+    budget = MemoryBudget.of(allowance(setting, proc=proc))
+    if setting or not requested:
+        return budget
+    of_pod = MemoryBudget.of(min([requested, *_limits(proc)]))
+    return replace(budget, cache_bytes=max(budget.cache_bytes, of_pod.cache_bytes))
+
+
 def vector_allowance(setting: int | None, proc: Path = Path("/proc/self")) -> int:
-    """The bytes for vectors: half of what the rest leaves, since a graph grows in a copy."""
+    """The bytes for vectors: half of what the rest leaves, since a graph grows in a copy.
+
+    What a pod's request adds to the cache comes out of the other half, so that an index which fits
+    without the request fits with it.
+    """
     machine = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
     limit = setting or min([machine // 2, *_limits(proc)])
     budget = MemoryBudget.of(allowance(setting, proc=proc))

@@ -10,6 +10,7 @@ from stator_node.engine.storage.memory_budget import (
     PROCESS_BYTES,
     MemoryBudget,
     allowance,
+    node_budget,
 )
 
 V1, V2 = "cgroup cgroup rw,memory", "cgroup2 cgroup2 rw"
@@ -51,3 +52,26 @@ def test_without_control_groups_the_cache_has_256_megabytes(tmp_path):
 def test_the_shares_leave_room(allowed):
     budget = MemoryBudget.of(allowed)
     assert budget.cache_bytes + budget.write_buffers_bytes + PROCESS_BYTES < 0.85 * allowed
+
+
+@pytest.mark.parametrize(
+    "setting, requested, limit, cache, buffers",
+    [
+        (None, None, "max", 256, 384),
+        (None, 512, "max", 256, 384),
+        (None, 8_320, "max", 2_048, 384),
+        (None, 8_320, 4_224 * MIB, 1_024, 384),
+        (None, 8_320, 640 * MIB, 128, 192),
+        (640, 8_320, "max", 128, 192),
+    ],
+)
+def test_the_cache_follows_the_request_of_the_pod(
+    tmp_path, setting, requested, limit, cache, buffers
+):
+    (tmp_path / "cgroup").write_text("0::/\n")
+    (tmp_path / "mountinfo").write_text(f"2 1 0:9 / {tmp_path} rw - {V2}\n")
+    (tmp_path / "memory.max").write_text(f"{limit}\n")
+
+    budget = node_budget(setting and setting * MIB, requested and requested * MIB, tmp_path)
+
+    assert budget == MemoryBudget(cache * MIB, buffers * MIB)
