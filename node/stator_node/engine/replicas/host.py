@@ -38,7 +38,6 @@ from stator_node.engine.replicas.context import Applier
 from stator_node.engine.replicas.hosted import HostedPartition
 from stator_node.engine.replicas.lifecycle import ReplicaLifecycle
 from stator_node.engine.replicas.registration import check_free
-from stator_node.engine.replicas.scrubbing import Scrubbing
 from stator_node.engine.replicas.snapshot_requests import SnapshotRequests
 from stator_node.engine.replicas.snapshots import Snapshots
 from stator_node.engine.replicas.sync_loop import SyncLoop
@@ -121,7 +120,6 @@ class PartitionHost:
         self.lives: ReplicaLifecycle = ReplicaLifecycle(self)
         self.snapshots: Snapshots = Snapshots(self, self.lives)
         self.appliers: dict[EntryKind, Applier[HostedPartition]] = {}
-        self.register(EntryKind.SCRUB, Scrubbing(store, loop, self.rebuild).apply)
 
     def register(self, kind: EntryKind, applier: Applier[HostedPartition]) -> None:
         """Have entries of a kind applied; before `start`. Raises ValueError if it is taken."""

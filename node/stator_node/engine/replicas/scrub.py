@@ -1,7 +1,7 @@
 """The scrub: compares digests to check that all replicas of a partition hold the same bytes.
 
-In: a SCRUB entry, which every replica applies at one index; there each opens cursors over what it
-owns, a snapshot of that index, and walks them in slices beside other work. Out: a digest of keys
+In: a SCRUB entry, which every replica applies at one index; there each walks what it owns as
+it was at that index, beside other work (`scrubbing.py`). Out: a digest of keys
 and values, told in the replica's report with the index. Who differs from the majority has bytes
 that the log did not write; the supervisor compares and has it rebuilt. Items are checked by their
 own checksums on the way, so a flipped bit in a block that nobody reads is found too. Invariant:
@@ -10,22 +10,14 @@ equal logs give equal digests, whatever else happens meanwhile.
 
 from __future__ import annotations
 
-import asyncio
-import logging
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from typing import Any
 
 from xxhash import xxh3_64
 
-from stator_core.engine.partitions.state import PartitionState
-from stator_core.model.formats.item_format import Damaged
-from stator_node.interfaces import Cursor, ItemStore, StorageFailed
+from stator_node.engine.storage.range_walks import Entries
 
-logger = logging.getLogger(__name__)
-
-SLICE_ENTRIES = 200
-REST_SECONDS = 0.002  # between slices: a scrub may take minutes, requests may not
 DIGESTS_MAJORITY = 2
 
 
@@ -37,35 +29,21 @@ class Scrubbed:
     digest: str
 
 
-class Scrub:
-    """One walk over one replica's bytes. Made while the entry is applied."""
+class Digest:
+    """The `range_walks.Fold` of a scrub. Replicas of all releases compare it: DO NOT CHANGE IT."""
 
-    def __init__(self, store: ItemStore, state: PartitionState, index: int) -> None:
-        self.index = index
-        self._cursors: list[Cursor] = [
-            store.cursor(family, start, end) for family, start, end in state.content_ranges()
-        ]
+    def __init__(self) -> None:
+        self._digest = xxh3_64()
 
-    async def run(self) -> Scrubbed:
-        """Walk everything. Raises StorageFailed where a block cannot be read."""
-        digest = xxh3_64()
-        for cursor in self._cursors:
-            while found := cursor.take(SLICE_ENTRIES):
-                for key, value in found:
-                    digest.update(len(key).to_bytes(4, "big"))
-                    digest.update(key)
-                    digest.update(value)
-                await asyncio.sleep(REST_SECONDS)
-        return Scrubbed(self.index, digest.hexdigest())
+    def add(self, entries: Entries) -> None:
+        update = self._digest.update
+        for key, value in entries:
+            update(len(key).to_bytes(4, "big"))
+            update(key)
+            update(value)
 
-
-async def scrub(walk: Scrub, done: Callable[[Scrubbed], None], damaged: Callable[[], None]) -> None:
-    """Run a walk, and say what came of it."""
-    try:
-        done(await walk.run())
-    except (Damaged, StorageFailed) as error:
-        logger.error("the scrub at index %d found damage: %s", walk.index, error)
-        damaged()
+    def result(self) -> str:
+        return self._digest.hexdigest()
 
 
 def outvoted(reports: Sequence[dict[str, Any]]) -> Iterable[int]:

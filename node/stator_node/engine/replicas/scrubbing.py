@@ -7,42 +7,65 @@ with the replica for the pod's report.
 from __future__ import annotations
 
 import asyncio
+import logging
 from collections.abc import Callable
 from functools import partial
+from typing import Protocol
 
 from stator_node.engine.commit.committed import Batch
 from stator_node.engine.replicas.hosted import HostedPartition
-from stator_node.engine.replicas.scrub import Scrub, Scrubbed, scrub
-from stator_node.interfaces import ItemStore
+from stator_node.engine.replicas.scrub import Digest, Scrubbed
+from stator_node.engine.storage.range_walks import RangeJob, Walked, Walker
+from stator_node.interfaces import StorageFailed
+
+logger = logging.getLogger(__name__)
+
+
+class Sizes(Protocol):
+    """What `storage_node/partition_load.py` knows of a partition."""
+
+    def size_bytes(self, hosted: HostedPartition) -> int: ...
+
+    def is_spared(self, hosted: HostedPartition) -> bool: ...
 
 
 class Scrubbing:
     """The walks that are under way on one pod."""
 
     def __init__(
-        self,
-        store: ItemStore,
-        loop: asyncio.AbstractEventLoop,
-        rebuild: Callable[[HostedPartition], None],
+        self, walker: Walker, sizes: Sizes, rebuild: Callable[[HostedPartition], None]
     ) -> None:
-        self._store = store
-        self._loop = loop
+        self._walker = walker
+        self._sizes = sizes
         self._rebuild = rebuild
-        self._scrubs: set[asyncio.Task[None]] = set()
+        self._scrubs: set[asyncio.Task[Walked[str]]] = set()
 
     def apply(self, partition: HostedPartition, _stamp: int, _body: bytes, batch: Batch) -> bool:
         """A `context.Applier`."""
-        batch.when_stored = partial(self._walk, partition)
+        # A pod that catches up meets all the scrubs that it has missed, and would read everything.
+        # Without its digest nobody is outvoted, and the next scrub compares the replicas.
+        if not self._sizes.is_spared(partition):
+            batch.when_stored = partial(self._walk, partition)
         return True
 
     def _walk(self, partition: HostedPartition, index: int) -> None:
         """Walk the partition's bytes as they are now; damage is mended, the digest reported."""
         assert partition.state is not None
-
-        def done(scrubbed: Scrubbed) -> None:
-            partition.scrubbed = scrubbed
-
-        walk = Scrub(self._store, partition.state, index)
-        task = self._loop.create_task(scrub(walk, done, lambda: self._rebuild(partition)))
+        job = RangeJob(Digest, partition.state.content_ranges(), self._sizes.size_bytes(partition))
+        task = self._walker.still(job, partition.partition_id)
         self._scrubs.add(task)
-        task.add_done_callback(self._scrubs.discard)
+        task.add_done_callback(partial(self._walked, partition, index))
+
+    def _walked(
+        self, partition: HostedPartition, index: int, task: asyncio.Task[Walked[str]]
+    ) -> None:
+        self._scrubs.discard(task)
+        if task.cancelled():
+            return
+        try:
+            walked = task.result()
+        except StorageFailed as error:
+            logger.error("the scrub at index %d found damage: %s", index, error)
+            self._rebuild(partition)
+        else:
+            partition.scrubbed = Scrubbed(walked.applied, walked.value)

@@ -2,8 +2,8 @@
 
     KIND/NAME   in the family "meta", in the item format: {"version": 1, "record": JSON}
 
-Invariants: what is in memory is on disk, and a change is synced before it returns. A record that
-is damaged, or of another version, is logged and passed over.
+Invariants: what is in memory is on disk, and a change is synced before it returns, unless
+the kind says otherwise. A record that is damaged, or of another version, is logged and passed over.
 """
 
 from __future__ import annotations
@@ -31,12 +31,15 @@ class Records(Mapping[str, Record]):
         kind: str,
         storage_failed: Callable[[StorageFailed], None],
         version: int = 1,
+        *,
+        sync: bool = True,
     ) -> None:
         """`storage_failed` is `TableLifecycle.storage_failed`. Raises StorageFailed."""
         self._store = store
         self._prefix = f"{kind}/".encode()
         self._storage_failed = storage_failed
         self._version = version
+        self._sync = sync
         self._records: dict[str, Record] = {}
         for key, stored in store.cursor("meta", self._prefix, f"{kind}0".encode()):
             try:
@@ -61,7 +64,7 @@ class Records(Mapping[str, Record]):
         if not changes:
             return
         try:
-            self._store.write([self._stored(*each) for each in changes.items()], sync=True)
+            self._store.write([self._stored(*each) for each in changes.items()], sync=self._sync)
         except StorageFailed as error:
             self._storage_failed(error)
             raise

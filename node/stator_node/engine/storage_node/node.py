@@ -14,6 +14,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from stator_core.model.formats.entry_format import EntryKind
 from stator_core.raft.settings import Settings
 from stator_node.engine.cluster.members import ClusterMembers
 from stator_node.engine.cluster.operation_codes import OperationCode
@@ -27,7 +28,9 @@ from stator_node.engine.feeds.feed_maintenance import FeedMaintenance
 from stator_node.engine.feeds.index_feeder import IndexFeeder
 from stator_node.engine.replicas.host import PartitionHost
 from stator_node.engine.replicas.peer_contact import PeerContact
+from stator_node.engine.replicas.scrubbing import Scrubbing
 from stator_node.engine.replicas.sync_loop import SyncLoop
+from stator_node.engine.storage.range_walks import Walker
 from stator_node.engine.storage_node import (
     member_requests,
     range_requests,
@@ -166,7 +169,9 @@ def build(
     sync = SyncLoop(store, loop, disk_failed, thread)
     host = PartitionHost(store, sync, links, clock, loop, settings, chance.randrange)
     host.on_storage_failed = disk_failed
-    loads = PartitionLoads(store, clock, folder)
+    walker = Walker(store)
+    loads = PartitionLoads(walker, clock, folder)
+    host.register(EntryKind.SCRUB, Scrubbing(walker, loads, host.rebuild).apply)
     view = ClusterView(links, clock, hello.zone, host.problems)
     partition_calls = PartitionCalls(view, clock, chance.random)
     feeder = IndexFeeder(host, view, partition_calls, clock)

@@ -3,7 +3,11 @@
 In: operations as they are executed (`partition_requests.py`) and the stored entries, sampled
 often and walked seldom (`range_count.py`). Out: the members of a replica's report. Bounded: a few
 hundred sampled hashes for each partition. Invariants: all numbers lag and are estimates; nothing
-but placement and descriptions depends on them; the planner's sizes are those of a walk.
+but placement and descriptions depends on them; a median is that of a walk, so the planner never
+splits a partition for a size that is only estimated.
+
+After a start the sizes are those of `kept_sizes.py`, or of a very short sample where none are kept,
+until `quiet_start.py` lets the partition be counted.
 """
 
 from __future__ import annotations
@@ -13,36 +17,42 @@ import itertools
 import logging
 import os
 from collections import deque
-from collections.abc import Awaitable, Callable, Iterator
+from collections.abc import Awaitable, Callable, Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
 from stator_core.engine.partitions.state import PartitionState
+from stator_core.engine.scheduling import WorkClass
 from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.storage.range_walks import Walker
+from stator_node.engine.storage_node.kept_sizes import KeptSizes, Sizes
+from stator_node.engine.tables.quiet_start import QuietStart
 from stator_node.engine.tables.range_count import (
+    SAMPLE_ENTRIES,
+    SHORT_SAMPLE_ENTRIES,
     CountedRange,
     RangeSize,
     Sample,
     Walk,
+    can_walk_wait,
     carried_on,
     is_walk_due,
 )
-from stator_node.interfaces import Clock, ItemStore, StorageFailed
+from stator_node.interfaces import Clock, StorageFailed
+from stator_node.scheduler import running_scheduler
 
 logger = logging.getLogger(__name__)
 
 WINDOW_SECONDS = 10.0
 SAMPLES_MAX = 400
-SLICE_ENTRIES = 100  # Requests wait for a slice.
-SLICE_REST_SECONDS = 0.002
 ROUND_SECONDS = 5.0
 SAMPLE_ROUND_SECONDS = 1.0
 FIRST_SAMPLES_SECONDS = (0.01, 0.04, 0.15, 0.3, 0.5)  # a pod that starts soon says what it holds
-SAMPLE_RESTS = 20  # times as long as a sample took
-SAMPLE_REST_SECONDS_MIN = 0.25  # but for the first: many busy partitions cost no more than a few
+SAMPLE_REST_SECONDS = 0.25  # but for the first: many busy partitions cost no more than a few
 WALK_RESTS = 2  # times as long as a walk took, before the next one of the partition
 FILLING_WALK_RESTS = 100  # the same while a restore or import outdates each walk at once
+KEEP_SECONDS = 10.0  # between two records of what samples make of a partition
 UNREADABLE_SECONDS = 60.0
 FREE_BYTES_UNKNOWN = 1 << 40
 
@@ -65,14 +75,21 @@ class Load:
     walk: Walk | None = None
     walked_index: int = 0
     walk_at: float = 0.0  # not before this, monotonic
-    was_being_filled: bool = False  # at the last walk
+    was_being_filled: bool = False  # by a restore, an import or a snapshot, at the last walk
+    is_spared: bool = False  # It is large, and has not been walked since the pod's start.
+    is_kept: bool = True  # its record says what is known
+    keep_at: float = 0.0  # not before this, monotonic
 
 
 class PartitionLoads:
     """The load of all partitions of this pod."""
 
-    def __init__(self, store: ItemStore, clock: Clock, folder: Path | None) -> None:
-        self._store = store
+    def __init__(self, walker: Walker, clock: Clock, folder: Path | None) -> None:
+        self._walker = walker
+        self._store = walker.store
+        self._kept = KeptSizes(walker.store)
+        self._has_swept = False  # the records of partitions that left before the start
+        self._quiet = QuietStart(clock)
         self._clock = clock
         self._folder = folder
         self._loads: dict[int, Load] = {}
@@ -125,6 +142,17 @@ class PartitionLoads:
             "hot_key_share": share,
         }
 
+    def size_bytes(self, hosted: HostedPartition) -> int:
+        """Of a partition's items, as far as it is known."""
+        return self._present(hosted).size_bytes
+
+    def is_spared(self, hosted: HostedPartition) -> bool:
+        """Whether a partition is not to be walked now, because this pod has just started."""
+        if self._quiet.is_over or hosted.range_since is not None:
+            return False
+        load = self._present(hosted)
+        return load.is_spared or load.counted is None
+
     def free_bytes(self) -> int:
         """What the disk has left."""
         if self._folder is None:
@@ -135,57 +163,112 @@ class PartitionLoads:
     async def run(self, partitions: dict[int, HostedPartition]) -> None:
         """Measure sizes, forever. A long walk keeps no partition from being sampled."""
         sampling = itertools.chain(FIRST_SAMPLES_SECONDS, itertools.repeat(SAMPLE_ROUND_SECONDS))
+
+        def largest_first() -> list[HostedPartition]:  # They may be waiting to be split.
+            return sorted(partitions.values(), key=self.size_bytes, reverse=True)
+
         await asyncio.gather(
-            self._rounds(partitions, sampling, self._sample_unless_filled),
-            self._rounds(partitions, itertools.repeat(ROUND_SECONDS), self._walk),
+            self._rounds(partitions, partitions.values, sampling, self._sample_and_keep),
+            self._rounds(partitions, largest_first, itertools.repeat(ROUND_SECONDS), self._walk),
         )
 
     async def _rounds(
         self,
         partitions: dict[int, HostedPartition],
+        in_order: Callable[[], Iterable[HostedPartition]],
         pauses: Iterator[float],
         measure: Callable[[HostedPartition, Load], Awaitable[None]],
     ) -> None:
         for seconds in pauses:
             await asyncio.sleep(seconds)
-            for hosted in tuple(partitions.values()):
+            for hosted in tuple(in_order()):
                 try:
                     if hosted.state is not None and not hosted.stopped:
                         await measure(hosted, self._present(hosted))
                 except StorageFailed as error:
                     logger.error("partition %d cannot be counted: %s", hosted.partition_id, error)
-            for partition_id in self._loads.keys() - partitions.keys():
-                del self._loads[partition_id]
+            self._forget_all_but(partitions)
 
-    async def _sample_unless_filled(self, hosted: HostedPartition, load: Load) -> None:
+    def _forget_all_but(self, partitions: dict[int, HostedPartition]) -> None:
+        gone = self._loads.keys() - partitions.keys()
+        for partition_id in gone:
+            del self._loads[partition_id]
+        # The first rounds may come before the pod has taken up its replicas.
+        if gone or (partitions and not self._has_swept):
+            self._has_swept = True
+            try:
+                self._kept.keep_only(partitions)
+            except StorageFailed as error:
+                logger.warning("the sizes of partitions that have left stay: %s", error)
+
+    def _take_up(self, hosted: HostedPartition, load: Load) -> None:
+        """Learn the size of a partition that was here at the start, and read next to nothing."""
+        assert hosted.state is not None
+        counted, *local = _ranges_of(hosted.state)
+        load.counted = counted
+        if (kept := self._kept.of(hosted)) is not None:
+            load.walk = Walk(kept.found, kept.estimate, self._clock.monotonic())
+            load.walked_index, load.size_bytes = kept.walked_index, kept.size_bytes
+            load.byte_median, load.figures, load.local = kept.byte_median, kept.figures, kept.local
+            load.is_spared = not self._quiet.admits(kept.size_bytes)
+            return
+        sample = counted.sample(self._store, SHORT_SAMPLE_ENTRIES)
+        if not sample.tells_size:  # It begins with large collections.
+            affordable = self._quiet.bytes_left * SHORT_SAMPLE_ENTRIES // sample.stored_bytes
+            if affordable > SHORT_SAMPLE_ENTRIES:
+                sample = counted.sample(self._store, min(affordable, SAMPLE_ENTRIES))
+                self._quiet.has_read(sample.stored_bytes)
+        others = [each.sample(self._store, SHORT_SAMPLE_ENTRIES) for each in local]
+        load.size_bytes, load.figures = sample.stored_bytes, carried_on(None, sample)
+        load.local = _local_figures(local, others)
+        if not sample.is_whole:
+            load.is_spared = not (sample.tells_size and self._quiet.admits(sample.stored_bytes))
+
+    async def _sample_and_keep(self, hosted: HostedPartition, load: Load) -> None:
         assert hosted.state is not None
         if load.sample is None or not hosted.state.table.is_being_filled:
             await self._sample(hosted, load)
+        if not load.is_kept and self._clock.monotonic() >= load.keep_at:
+            self._keep(hosted, load)
+
+    def _keep(self, hosted: HostedPartition, load: Load) -> None:
+        """Store the sizes, unless they are of a part of the items or a short sample tells them."""
+        walk, figures, sizes = load.walk, load.figures, None
+        load.is_kept, load.keep_at = True, self._clock.monotonic() + KEEP_SECONDS
+        if hosted.state is None or load.counted != _ranges_of(hosted.state)[0]:
+            return  # The next sample is of its new range.
+        is_partial = load.was_being_filled or _is_being_filled(hosted)
+        if walk and figures and figures.entries > SHORT_SAMPLE_ENTRIES and not is_partial:
+            walked = load.walked_index, walk.found, walk.estimate
+            sizes = Sizes(*walked, load.size_bytes, load.byte_median, figures, load.local)
+        self._kept.keep(hosted, sizes)
 
     async def _sample(self, hosted: HostedPartition, load: Load) -> None:
         """Update the estimates, where anything was applied since."""
-        state, began = hosted.state, self._clock.monotonic()
-        assert state is not None
-        if load.sampled == (state, hosted.log.applied):
+        if load.counted is None:
+            await running_scheduler().give_way(WorkClass.HOUSEKEEPING, SHORT_SAMPLE_ENTRIES)
+        if (state := hosted.state) is None:
+            return
+        if load.counted is None and hosted.range_since is None and not hosted.rebuilding:
+            self._take_up(hosted, load)
+        is_spared = load.is_spared and self.is_spared(hosted)
+        if is_spared or load.sampled == (state, hosted.log.applied):
             return
         is_routine = load.sampled is not None and load.sampled[0].descriptor == state.descriptor
-        applied, counted = hosted.log.applied, CountedRange(*state.owned_ranges()[0])
-        local = () if state.is_of_index else state.table.local_indexes
-        shared = replace(counted, family="indexes", shares=len(local) + 1)
-        ranges = counted, *(replace(shared, local=index) for index in local)
+        applied, ranges = hosted.log.applied, _ranges_of(state)
+        counted, *local = ranges
         try:
             sample, *others = [await each.sample_in_turns(self._store) for each in ranges]
         finally:
             load.sampled = state, applied  # What cannot be read is tried after the next change.
         if counted != load.counted:  # Split, or merged.
-            load.counted, load.walk = counted, None
+            load.counted, load.walk, load.byte_median, load.is_spared = counted, None, None, False
+        if load.walk is None and not _is_being_filled(hosted):
+            load.size_bytes = sample.stored_bytes if sample.tells_size else load.size_bytes
         load.sample, load.figures = sample, carried_on(load.walk, sample)
-        load.local = {
-            index.name: list(carried_on(None, its))
-            for index, its in zip(local, others, strict=True)
-        }
-        rest = SAMPLE_RESTS * (self._clock.monotonic() - began)
-        await asyncio.sleep(max(rest, SAMPLE_REST_SECONDS_MIN) if is_routine else rest)
+        load.local, load.is_kept = _local_figures(local, others), False
+        if is_routine:
+            await asyncio.sleep(SAMPLE_REST_SECONDS)
 
     async def _walk(self, hosted: HostedPartition, load: Load) -> None:
         """Walk the items of a partition: their number, their bytes, and the hash in the middle.
@@ -194,34 +277,56 @@ class PartitionLoads:
         """
         await self._sample(hosted, load)
         counted, sample, began = load.counted, load.sample, self._clock.monotonic()
-        if counted is None or sample is None:
+        if counted is None or sample is None or hosted.state is None:
             return
         assert load.sampled is not None
         # Writes since the sample skew the estimates until the next walk.
-        state, applied = load.sampled
-        if load.was_being_filled and not state.table.is_being_filled:
+        _, applied = load.sampled
+        is_being_filled = load.sampled[0].table.is_being_filled or hosted.rebuilding
+        if load.was_being_filled and not is_being_filled:
             load.walk, load.walk_at, load.figures = None, 0.0, carried_on(None, sample)
-        load.was_being_filled = state.table.is_being_filled
+        load.was_being_filled = is_being_filled
         if began < load.walk_at:
             return
         if not is_walk_due(load.walk, sample, applied - load.walked_index, began):
             return
-        figures, size = RangeSize(), 0
-        marks: list[tuple[int, int]] = []  # (bytes so far, hash)
+        size_bytes = max(load.size_bytes, sample.stored_bytes)
+        if load.is_spared and can_walk_wait(load.walk, sample):
+            if not self._quiet.allows_first_walk:
+                return
+            self._quiet.begins_first_walk(size_bytes)
+        load.is_spared = False
         load.walk_at = began + UNREADABLE_SECONDS  # Unless it comes to its end.
-        for found in counted.slices(self._store, SLICE_ENTRIES):
-            figures = figures.plus(counted.figures(found))
-            size += sum(len(key) + len(value) for key, value in found)
-            marks.append((size, int.from_bytes(found[-1][0][4:12], "big")))
-            await asyncio.sleep(SLICE_REST_SECONDS)
+        count = await self._walker.recent(counted.job(size_bytes))
         ended = self._clock.monotonic()
         rests = FILLING_WALK_RESTS if load.was_being_filled else WALK_RESTS
         load.walk_at = ended + rests * (ended - began)
         if counted != load.counted:
             return
-        load.walk, load.walked_index = Walk(figures, sample.estimate, ended), applied
-        load.size_bytes, load.figures = size, carried_on(load.walk, load.sample or sample)
-        load.byte_median = next((place for at, place in marks if at * 2 >= size), None)
+        load.walk, load.walked_index = Walk(count.found, sample.estimate, ended), applied
+        load.size_bytes, load.byte_median = count.stored_bytes, count.byte_median
+        load.figures = carried_on(load.walk, load.sample or sample)
+        load.is_kept, load.keep_at = False, 0.0
+
+
+def _is_being_filled(hosted: HostedPartition) -> bool:
+    return hosted.rebuilding or (hosted.state is not None and hosted.state.table.is_being_filled)
+
+
+def _ranges_of(state: PartitionState) -> list[CountedRange]:
+    """That of its items, and then those of its local indexes."""
+    counted = CountedRange(*state.owned_ranges()[0])
+    local = () if state.is_of_index else state.table.local_indexes
+    shared = replace(counted, family="indexes", shares=len(local) + 1)
+    return [counted, *(replace(shared, local=index) for index in local)]
+
+
+def _local_figures(local: list[CountedRange], samples: list[Sample]) -> dict[str, list[int]]:
+    return {
+        each.local.name: list(carried_on(None, sample))
+        for each, sample in zip(local, samples, strict=True)
+        if each.local is not None
+    }
 
 
 def _median_and_hot_share(hashes: deque[int]) -> tuple[int | None, float]:

@@ -11,18 +11,22 @@ counts are never below what the sample has seen.
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Iterator
 from dataclasses import dataclass
+from functools import partial
 from typing import NamedTuple
 
+from stator_core.engine.scheduling import WorkClass
 from stator_core.model.formats import item_format
 from stator_core.model.keys import keys
-from stator_core.model.keys.key_format import PREFIX_BYTES
+from stator_core.model.keys.key_format import IDENTIFIER_BYTES, PREFIX_BYTES
 from stator_core.model.tables.table import Index
+from stator_node.engine.storage.range_walks import Entries, KeyRange, RangeJob, slices
 from stator_node.interfaces import Family, ItemStore
+from stator_node.scheduler import running_scheduler
 
 SAMPLE_ENTRIES = 1_000  # some milliseconds
+SHORT_SAMPLE_ENTRIES = 24  # Its estimate is off by about a fifth.
 SAMPLE_BYTES = 8 << 20
 SAMPLE_SLICE_ENTRIES = 50
 SAMPLE_HASHES_MIN = 20  # fewer partition keys say nothing of the others
@@ -31,8 +35,6 @@ ESTIMATE_MAX = 1 << 53  # whatever hashes there are, it fits JSON
 REST_SECONDS_PER_ENTRY = 0.001
 REST_SECONDS_MAX = 6 * 3_600.0
 DRIFT_MAX = 0.25  # counts that have moved by this share are walked anew
-
-Entries = list[tuple[bytes, bytes]]
 
 
 class RangeSize(NamedTuple):
@@ -51,6 +53,19 @@ class Sample(NamedTuple):
     seen: RangeSize
     is_whole: bool
     estimate: RangeSize | None = None
+    stored_bytes: int = 0  # of keys and values: estimated if there is an estimate, or else seen
+
+    @property
+    def tells_size(self) -> bool:
+        return self.is_whole or self.estimate is not None
+
+
+class Count(NamedTuple):
+    """All of a range: its size, the bytes of its keys and values, and the hash in their middle."""
+
+    found: RangeSize
+    stored_bytes: int
+    byte_median: int | None
 
 
 class Walk(NamedTuple):
@@ -71,18 +86,13 @@ class CountedRange:
     local: Index | None = None
     shares: int = 1
 
-    def slices(self, store: ItemStore, entries: int) -> Iterator[Entries]:
-        """All entries, so many at a time. Raises StorageFailed.
+    @property
+    def key_range(self) -> KeyRange:
+        return self.family, self.start, self.end
 
-        Each slice seeks anew behind the last: a walk may take minutes, and a cursor held that long
-        would keep old versions of everything, and the database from being closed.
-        """
-        start = self.start
-        while found := store.cursor(self.family, start, self.end).take(entries):
-            yield found
-            if len(found) < entries:
-                return
-            start = found[-1][0] + b"\0"
+    def job(self, size_bytes: int) -> RangeJob[Count]:
+        """A walk over all of it, which holds about so many bytes."""
+        return RangeJob(partial(Counting, self), [self.key_range], size_bytes)
 
     def figures(self, found: Entries) -> RangeSize:
         """What these entries count for."""
@@ -90,38 +100,68 @@ class CountedRange:
             found = [each for each in found if keys.is_entry_of(self.local, each[0])]
         return RangeSize(len(found), sum(item_format.size_of(stored) for _, stored in found))
 
-    def sample(self, store: ItemStore) -> Sample:
+    def sample(self, store: ItemStore, entries: int = SAMPLE_ENTRIES) -> Sample:
         """Read the beginning. Raises StorageFailed."""
-        return next(each for each in self._sampling(store) if each is not None)
+        return next(each for each in self._sampling(store, entries) if each is not None)
 
     async def sample_in_turns(self, store: ItemStore) -> Sample:
         """The same, and requests are served between its slices."""
-        sampling = self._sampling(store)
-        while (sample := next(sampling)) is None:  # noqa: ASYNC110
-            await asyncio.sleep(0)
-        return sample
+        scheduler, sampling = running_scheduler(), self._sampling(store, SAMPLE_ENTRIES)
+        while True:
+            await scheduler.give_way(WorkClass.HOUSEKEEPING, SAMPLE_SLICE_ENTRIES)
+            if (sample := next(sampling)) is not None:
+                return sample
 
-    def _sampling(self, store: ItemStore) -> Iterator[Sample | None]:
+    def _sampling(self, store: ItemStore, entries: int) -> Iterator[Sample | None]:
         """None after each whole slice, and then the sample."""
         found: Entries = []
-        size = 0
-        for more in self.slices(store, SAMPLE_SLICE_ENTRIES):
-            if len(found) >= SAMPLE_ENTRIES * self.shares or size >= SAMPLE_BYTES:
-                yield Sample(self.figures(found), False, self._estimate(found))
-                return
+        size, at_a_time = 0, min(entries, SAMPLE_SLICE_ENTRIES)
+        for more in slices(store, self.key_range, at_a_time):
             found += more
-            size += sum(len(stored) for _, stored in more)
-            if len(more) == SAMPLE_SLICE_ENTRIES:
-                yield None
-        yield Sample(self.figures(found), True)
+            size += _stored_bytes(more)
+            if len(more) < at_a_time:
+                break
+            if len(found) >= entries * self.shares or size >= SAMPLE_BYTES:
+                if not store.cursor(self.family, found[-1][0] + b"\0", self.end).take(1):
+                    break
+                yield self._estimated(found)
+                return
+            yield None
+        yield Sample(self.figures(found), True, None, size)
 
-    def _estimate(self, found: Entries) -> RangeSize | None:
+    def _estimated(self, found: Entries) -> Sample:
+        seen = self.figures(found)
         if len({key[:PREFIX_BYTES] for key, _ in found}) < SAMPLE_HASHES_MIN:
-            return None
+            return Sample(seen, False, None, _stored_bytes(found))
         last = found[-1][0][:PREFIX_BYTES]  # Its entries may go on: they are left out.
-        before = self.figures([each for each in found if each[0] < last])
+        before = [each for each in found if each[0] < last]
         whole, covered = (_place(key) - _place(self.start) for key in (self.end, last))
-        return RangeSize(*(min(each * whole // covered, ESTIMATE_MAX) for each in before))
+        entries, size, stored_bytes = (
+            min(each * whole // covered, ESTIMATE_MAX)
+            for each in (*self.figures(before), _stored_bytes(before))
+        )
+        return Sample(seen, False, RangeSize(entries, size), stored_bytes)
+
+
+class Counting:
+    """The `range_walks.Fold` that counts a range."""
+
+    def __init__(self, counted: CountedRange) -> None:
+        self._counted = counted
+        self._found = RangeSize()
+        self._stored_bytes = 0
+        self._marks: list[tuple[int, int]] = []  # (bytes so far, hash)
+
+    def add(self, entries: Entries) -> None:
+        self._found = self._found.plus(self._counted.figures(entries))
+        self._stored_bytes += _stored_bytes(entries)
+        place = int.from_bytes(entries[-1][0][IDENTIFIER_BYTES:PREFIX_BYTES], "big")
+        self._marks.append((self._stored_bytes, place))
+
+    def result(self) -> Count:
+        size = self._stored_bytes
+        median = next((place for at, place in self._marks if at * 2 >= size), None)
+        return Count(self._found, size, median)
 
 
 def carried_on(walk: Walk | None, sample: Sample) -> RangeSize:
@@ -147,11 +187,26 @@ def is_walk_due(walk: Walk | None, sample: Sample, changes: int, now: float) -> 
         return False
     if sample.is_whole or (sample.estimate is None and changes >= walk.found.entries):
         return True
-    moved = zip(carried_on(walk, sample), walk.found, strict=True)
-    if any(abs(present - found) > DRIFT_MAX * found for present, found in moved):
+    if _has_drifted(walk, sample):
         return True
     rest = min(walk.found.entries * REST_SECONDS_PER_ENTRY, REST_SECONDS_MAX)
     return abs(now - walk.ended) >= rest  # The clock may have been set back.
+
+
+def can_walk_wait(walk: Walk | None, sample: Sample) -> bool:
+    """Whether a walk would be long, and the size is known well enough without it."""
+    if walk is None:
+        return sample.estimate is not None
+    return not sample.is_whole and not _has_drifted(walk, sample)
+
+
+def _has_drifted(walk: Walk, sample: Sample) -> bool:
+    moved = zip(carried_on(walk, sample), walk.found, strict=True)
+    return any(abs(present - found) > DRIFT_MAX * found for present, found in moved)
+
+
+def _stored_bytes(entries: Entries) -> int:
+    return sum(len(key) + len(value) for key, value in entries)
 
 
 def _place(key: bytes) -> int:

@@ -6,6 +6,7 @@
 In: the number of writes to each table, from `replica.py`. Out: `TableStatistics` for DescribeTable.
 DynamoDB refreshes these counts about every six hours. Here a small table is counted when it is
 asked for; a large one is walked seldom, in the background, and carried on by `range_count.py`.
+The tables that were there at the start are left alone for a while: see `quiet_start.py`.
 """
 
 from __future__ import annotations
@@ -20,11 +21,14 @@ from stator_core.model.formats import item_format
 from stator_core.model.keys import keys
 from stator_core.model.tables.description import NOTHING_COUNTED, IndexStatistics, TableStatistics
 from stator_core.model.tables.table import Index, Table
+from stator_node.engine.storage.range_walks import Walker
+from stator_node.engine.tables.quiet_start import QuietStart
 from stator_node.engine.tables.range_count import (
     CountedRange,
     RangeSize,
     Sample,
     Walk,
+    can_walk_wait,
     carried_on,
     is_walk_due,
 )
@@ -33,8 +37,6 @@ from stator_node.interfaces import Clock, ItemStore, StorageFailed, StorageLocke
 logger = logging.getLogger(__name__)
 
 COUNTS_PREFIX = b"figures/"
-SLICE_ENTRIES = 200
-REST_FACTOR = 10  # after counting for t seconds, rest ten times as long
 ROUND_SECONDS = 1.0
 
 Moment = tuple[Table, int]  # a table's descriptor, and the number of writes to it so far
@@ -56,8 +58,12 @@ class _Counted:
 class TableCounter:
     """The counts of all tables of one process."""
 
-    def __init__(self, store: ItemStore, clock: Clock) -> None:
+    def __init__(self, store: ItemStore, clock: Clock, walker: Walker | None = None) -> None:
         self._store = store
+        self._walker = walker or Walker(store)
+        self._quiet = QuietStart(clock)
+        # The tables and indexes that were there at the start, and have not been walked since.
+        self._inherited: set[int] = set()
         self._clock = clock
         self._known: dict[int, _Counted] = {}
         # Writes since the start, by table identifier; counted up by the replica.
@@ -81,10 +87,15 @@ class TableCounter:
 
     async def run(self, tables: dict[str, Table]) -> None:
         """Walk what is due, forever. `tables` is the catalog's own dictionary."""
+        for each in tables.values():
+            if each.identifier not in self.writes:
+                self._inherited |= {each.identifier, *(it.identifier for it in each.indexes)}
         while True:
             await asyncio.sleep(ROUND_SECONDS)
             for name in list(tables):
                 if (table := tables.get(name)) is None:
+                    continue
+                if table.identifier in self._inherited and not self._quiet.is_over:
                     continue
                 counted = self._counted(table)
                 try:
@@ -94,54 +105,58 @@ class TableCounter:
                     self._give_up(table, counted, error)
 
     async def _look(self, table: Table, counted: _Counted) -> None:
-        if counted.looked != self._moment(table):
-            began = self._clock.monotonic()
-            self._sample(table, counted)
-            counted.looked = counted.sampled
-            await self._rest(began)
+        if counted.looked != (moment := self._moment(table)):
+            samples: dict[int, Sample] = {}
+            for index in (None, *table.indexes):
+                sampled = _range_of(table, index)
+                samples[(index or table).identifier] = await sampled.sample_in_turns(self._store)
+            self._show(table, counted, samples)
+            counted.looked = counted.sampled = moment
         for index in (None, *table.indexes):
             identifier = (index or table).identifier
             sample = counted.samples.get(identifier)
             if sample is None or sample.is_whole or (index and index.backfilling is not None):
                 continue
-            writes = self.writes.get(table.identifier, 0)
+            walk, writes = counted.walks.get(identifier), self.writes.get(table.identifier, 0)
             # Nobody knows what was written between a stored walk and the start: one change.
             changes = writes - counted.walked_writes.get(identifier, -1)
-            if is_walk_due(counted.walks.get(identifier), sample, changes, self._clock.now()):
-                counted.walks[identifier] = await self._walk(_range_of(table, index))
-                counted.walked_writes[identifier], counted.sampled = writes, None
-                if table.identifier not in self._known:
-                    return  # Deleted meanwhile.
-                self._keep(table, counted)
+            if not is_walk_due(walk, sample, changes, self._clock.now()):
+                continue
+            size_bytes = max(sample.stored_bytes, carried_on(walk, sample).size)
+            if identifier in self._inherited and can_walk_wait(walk, sample):
+                if not self._quiet.allows_first_walk:
+                    continue
+                self._quiet.begins_first_walk(size_bytes)
+            self._inherited.discard(identifier)
+            counted.walks[identifier] = await self._walk(_range_of(table, index), size_bytes)
+            counted.walked_writes[identifier], counted.sampled = writes, None
+            if table.identifier not in self._known:
+                return  # Deleted meanwhile.
+            self._keep(table, counted)
 
-    async def _walk(self, walked: CountedRange) -> Walk:
-        began, found = self._clock.monotonic(), RangeSize()
-        estimate = walked.sample(self._store).estimate
-        for entries in walked.slices(self._store, SLICE_ENTRIES):
-            found = found.plus(walked.figures(entries))
-            await self._rest(began)
-            began = self._clock.monotonic()
-        return Walk(found, estimate, self._clock.now())
-
-    async def _rest(self, began: float) -> None:
-        await asyncio.sleep((self._clock.monotonic() - began) * REST_FACTOR)
+    async def _walk(self, walked: CountedRange, size_bytes: int) -> Walk:
+        sample = await walked.sample_in_turns(self._store)
+        count = await self._walker.recent(walked.job(size_bytes))
+        return Walk(count.found, sample.estimate, self._clock.now())
 
     def _sample(self, table: Table, counted: _Counted) -> None:
-        counted.samples = {
+        samples = {
             (index or table).identifier: _range_of(table, index).sample(self._store)
             for index in (None, *table.indexes)
         }
-        large = {each for each, sample in counted.samples.items() if not sample.is_whole}
+        self._show(table, counted, samples)
+        counted.sampled = self._moment(table)
+
+    def _show(self, table: Table, counted: _Counted, samples: dict[int, Sample]) -> None:
+        counted.samples = samples
+        large = {each for each, sample in samples.items() if not sample.is_whole}
         for identifier in counted.walks.keys() - large:
             del counted.walks[identifier]
-        own, *others = (
-            carried_on(counted.walks.get(each), sample) for each, sample in counted.samples.items()
-        )
+        own, *others = (carried_on(counted.walks.get(each), it) for each, it in samples.items())
         indexes = zip(table.indexes, others, strict=True)
         counted.shown = TableStatistics(
             *own, {index.name: IndexStatistics(*figures) for index, figures in indexes}
         )
-        counted.sampled = self._moment(table)
 
     def _moment(self, table: Table) -> Moment:
         return table, self.writes.get(table.identifier, 0)

@@ -14,12 +14,11 @@ from stator_core.engine.partitions.state import PartitionState, place_key
 from stator_core.model.formats import item_format
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.table import Fill
+from stator_node.engine.storage.range_walks import SLICE_ENTRIES, Walker
 from stator_node.engine.storage_node.partition_load import (
     FREE_BYTES_UNKNOWN,
     ROUND_SECONDS,
     SAMPLES_MAX,
-    SLICE_ENTRIES,
-    SLICE_REST_SECONDS,
     WALK_RESTS,
     WINDOW_SECONDS,
     PartitionLoads,
@@ -37,9 +36,24 @@ class Held:
     def __init__(self, start: int = 0, end: int = HASH_SPACE) -> None:
         table = music()
         self.partition_id = 1
-        self.stopped = False
+        self.replica_id = 1
+        self.stopped = self.rebuilding = False
+        self.range_since: int | None = 0
         self.state: PartitionState | None = PartitionState(partition(table, 1, start, end), table)
         self.log = SimpleNamespace(applied=1)
+
+
+class SlowWalker(Walker):
+    """Its next walk takes `seconds`."""
+
+    def __init__(self, store: MemoryItemStore, clock: ManualClock) -> None:
+        super().__init__(store)
+        self.clock, self.seconds = clock, 0.0
+
+    async def recent(self, job):
+        self.clock.advance(self.seconds)
+        self.seconds = 0.0
+        return await super().recent(job)
 
 
 class Measured:
@@ -49,7 +63,8 @@ class Measured:
         self.clock = ManualClock()
         self.store = MemoryItemStore()
         self.held = Held()
-        self.loads = PartitionLoads(self.store, self.clock, None)
+        self.walker = SlowWalker(self.store, self.clock)
+        self.loads = PartitionLoads(self.walker, self.clock, None)
         self.loads.of(self.held)  # type: ignore[arg-type]
 
     @property
@@ -150,7 +165,8 @@ def test_a_pod_that_starts_has_sizes_long_before_its_first_walk(measured: Measur
 
     measured.measure(measured.held, seconds=0.02)
 
-    assert (measured.report["item_count"], measured.report["size_bytes"]) == (1, 0)
+    assert (measured.report["item_count"], measured.report["size_bytes"]) == (1, 100)
+    assert measured.report["byte_median"] is None
 
 
 def test_only_what_has_changed_is_walked_again(measured: Measured) -> None:
@@ -168,17 +184,9 @@ def test_only_what_has_changed_is_walked_again(measured: Measured) -> None:
 
 def test_a_walk_that_takes_long_is_seldom(measured: Measured) -> None:
     """Else the walks over a big partition that is written to would never end."""
-    took = 100.0
-
-    async def slow() -> None:
-        walk = asyncio.ensure_future(measured.loads.run({1: measured.held}))
-        await asyncio.sleep(ROUND_SECONDS + SLICE_REST_SECONDS / 2)  # Behind its first slice.
-        measured.clock.advance(took)
-        await asyncio.sleep(1)
-        walk.cancel()
-
+    took = measured.walker.seconds = 100.0
     measured.put(1, 100)
-    run(slow())
+    measured.measure(measured.held)
     measured.put(2, 100)
     measured.held.log.applied += 1
 
@@ -193,16 +201,9 @@ def test_a_walk_that_takes_long_is_seldom(measured: Measured) -> None:
 def test_a_table_that_is_filled_is_walked_seldom_and_then_at_once(measured):
     served = measured.held.state
     measured.held.state = replace(served, table=served.table.changed(fill=Fill(None)))
-
-    async def slow():
-        walk = asyncio.ensure_future(measured.loads.run({1: measured.held}))
-        await asyncio.sleep(ROUND_SECONDS + SLICE_REST_SECONDS / 2)
-        measured.clock.advance(1)
-        await asyncio.sleep(1)
-        walk.cancel()
-
+    measured.walker.seconds = 1.0
     measured.put(1, 100)
-    run(slow())
+    measured.measure(measured.held)
     measured.put(2, 100)
     measured.held.log.applied += 1
     measured.clock.advance(2 * WALK_RESTS)
@@ -257,10 +258,10 @@ def test_a_replica_without_a_state_is_not_measured(measured: Measured) -> None:
 
 
 def test_free_space_is_that_of_the_folders_disk(tmp_path: Path) -> None:
-    loads = PartitionLoads(MemoryItemStore(), ManualClock(), tmp_path)
+    loads = PartitionLoads(Walker(MemoryItemStore()), ManualClock(), tmp_path)
 
     assert 0 < loads.free_bytes() < FREE_BYTES_UNKNOWN * 1024
-    unknown = PartitionLoads(MemoryItemStore(), ManualClock(), None)
+    unknown = PartitionLoads(Walker(MemoryItemStore()), ManualClock(), None)
     assert unknown.free_bytes() == FREE_BYTES_UNKNOWN
 
 

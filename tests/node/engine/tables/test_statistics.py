@@ -8,10 +8,12 @@ from typing import Any
 import pytest
 
 from stator_core.model.tables.table import Table
+from stator_node.engine.tables.quiet_start import QUIET_SECONDS
 from stator_node.engine.tables.range_count import SAMPLE_ENTRIES
 from stator_node.engine.tables.statistics import COUNTS_PREFIX, ROUND_SECONDS
 from stator_node.interfaces import Family, StorageFailed
 from stator_node.memory import MemoryCursor
+from support.counted_reads import CountedReads
 from support.one_node import Node, item, key, table_body
 from support.slow_disk import SlowDisk
 from support.table_bodies import attributes, index
@@ -159,11 +161,37 @@ def test_counts_outlive_a_crash_and_damaged_ones_are_counted_anew(damaged: bool)
         node = Node(await node.crash())
 
         assert node.counter.statistics(table).item_count == (SAMPLE_ENTRIES if damaged else count)
+        node.clock.advance(QUIET_SECONDS)
         await one_round(node)
         assert node.counter.statistics(table).item_count == count
         await node.call("DeleteTable", TableName="Music")
         await node.rest()
         assert node.store.get_from("meta", kept) is None
+
+    run(story())
+
+
+@pytest.mark.parametrize("was_walked", [False, True])
+def test_no_table_is_read_in_the_minute_after_a_start(was_walked: bool) -> None:
+    async def story() -> None:
+        node, count = Node(), SAMPLE_ENTRIES + 200
+        table = await filled(node, count)
+        counting = asyncio.ensure_future(node.counter.run(node.catalog.tables))
+        await asyncio.sleep(ROUND_SECONDS * 1.5 * was_walked)
+        counting.cancel()
+        node.store.sync()
+        node = Node(await node.crash())
+        reads = CountedReads(node.store)
+
+        counting = asyncio.ensure_future(node.counter.run(node.catalog.tables))
+        node.clock.advance(QUIET_SECONDS - 1)
+        await asyncio.sleep(ROUND_SECONDS * 1.5)
+        assert reads.entries == 0
+        node.clock.advance(1)
+        await asyncio.sleep(ROUND_SECONDS)
+        assert reads.entries >= count
+        assert node.counter.statistics(table).item_count == count
+        counting.cancel()
 
     run(story())
 

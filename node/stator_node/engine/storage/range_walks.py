@@ -1,0 +1,110 @@
+"""Walks key ranges of the store for a pure function of their entries, such as a count or a digest.
+
+In: a `RangeJob`. Out: what its fold makes of the entries. `Walker` does that on the event loop, in
+the slices that the scheduler gives it.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from typing import Generic, Protocol, TypeVar
+
+from stator_core.engine.scheduling import WorkClass
+from stator_core.model.formats import log_format
+from stator_node.interfaces import Cursor, Family, ItemStore
+from stator_node.scheduler import running_scheduler
+
+T = TypeVar("T")
+T_co = TypeVar("T_co", covariant=True)
+
+Entries = list[tuple[bytes, bytes]]
+KeyRange = tuple[Family, bytes, bytes]  # [start, end)
+
+SLICE_ENTRIES = 100  # Requests wait for a slice.
+
+
+class Fold(Protocol[T_co]):
+    """Makes one value of entries. It depends on nothing but them, and changes nothing else."""
+
+    def add(self, entries: Entries) -> None:
+        """The next ones in key order; at least one."""
+
+    def result(self) -> T_co: ...
+
+
+@dataclass(frozen=True)
+class RangeJob(Generic[T]):
+    """A fold over ranges, one after the other, which hold about `size_bytes`."""
+
+    begin: Callable[[], Fold[T]]  # a class or a function of a module, or a `partial` of one
+    ranges: Sequence[KeyRange]
+    size_bytes: int
+    work_class: WorkClass = WorkClass.HOUSEKEEPING
+
+
+@dataclass(frozen=True)
+class Walked(Generic[T]):
+    """What a job has made of a replica's entries as they were at an applied index."""
+
+    value: T
+    applied: int
+
+
+class Walker:
+    """Each way of walking raises StorageFailed, and whatever the fold raises."""
+
+    def __init__(self, store: ItemStore) -> None:
+        self.store = store
+
+    async def recent(self, job: RangeJob[T]) -> T:
+        """Walk the entries as they are now or later. Writes meanwhile may or may not be seen."""
+        return await _fold(job, (found for it in job.ranges for found in slices(self.store, it)))
+
+    def still(self, job: RangeJob[T], partition_id: int) -> asyncio.Task[Walked[T]]:
+        """Walk a replica's entries exactly as they are at this call. Cancel the task to stop."""
+        applied = applied_index(self.store, partition_id)
+        cursors = [self.store.cursor(*each) for each in job.ranges]
+
+        async def walk() -> Walked[T]:
+            return Walked(await _fold(job, slices_of(cursors)), applied)
+
+        return asyncio.create_task(walk())
+
+
+def applied_index(store: ItemStore, partition_id: int) -> int:
+    """Up to where the store has a replica's log applied. Raises StorageFailed, LogDamaged."""
+    key = log_format.record_key(partition_id, b"A")
+    stored = store.get_from("log", key)
+    return 0 if stored is None else log_format.decode_applied(key, stored)[0]
+
+
+def slices(store: ItemStore, walked: KeyRange, entries: int = SLICE_ENTRIES) -> Iterator[Entries]:
+    """All entries of a range, so many at a time. Raises StorageFailed.
+
+    Each slice seeks anew behind the last: a walk may take minutes, and a cursor held that long
+    would keep old versions of everything, and the database from being closed.
+    """
+    family, start, end = walked
+    while found := store.cursor(family, start, end).take(entries):
+        yield found
+        if len(found) < entries:
+            return
+        start = found[-1][0] + b"\0"
+
+
+def slices_of(cursors: Iterable[Cursor]) -> Iterator[Entries]:
+    """All that the cursors have, in slices. Raises StorageFailed."""
+    for cursor in cursors:
+        while found := cursor.take(SLICE_ENTRIES):
+            yield found
+
+
+async def _fold(job: RangeJob[T], found: Iterator[Entries]) -> T:
+    scheduler, fold = running_scheduler(), job.begin()
+    while True:
+        await scheduler.give_way(job.work_class, SLICE_ENTRIES)
+        if (entries := next(found, None)) is None:
+            return fold.result()
+        fold.add(entries)

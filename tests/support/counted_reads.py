@@ -1,0 +1,27 @@
+"""Counts the entries of items that are taken from a store's cursors."""
+
+
+class CountedReads:
+    def __init__(self, store):
+        self.entries = 0
+        opened = store.cursor
+
+        def cursor(family, *bounds, **options):
+            found = opened(family, *bounds, **options)
+            return CountingCursor(found, self) if family == "items" else found
+
+        store.cursor = cursor
+
+
+class CountingCursor:
+    def __init__(self, cursor, reads):
+        self._cursor, self._reads = cursor, reads
+
+    def take(self, count):
+        found = self._cursor.take(count)
+        self._reads.entries += len(found)
+        return found
+
+    def __iter__(self):
+        while found := self.take(1):
+            yield from found
