@@ -49,6 +49,7 @@ from stator_node.processes.features import Features
 from stator_node.processes.storage import storage_role
 from support.encrypted_stores import Encryption
 from support.memory_store import MemoryStore
+from support.slow_reads import RandomReads
 
 CLUSTER_ID = "simulated"
 PORT = 7000
@@ -196,6 +197,9 @@ class ClusterWorld:
             thread=HangingSyncs,
         )
         keep_time(product, node.time)
+        if self.world.seed % 4 == 3:  # These seeds have more data than memory.
+            chance = random.Random(f"reads {self.world.seed} {node.name} {node.lives}")
+            product.items.disk_reads = RandomReads(node.loop, chance).disk_reads
         product.host.on_changed = self.observer.changed
         features = Features()
         features.triggers.call = self.call

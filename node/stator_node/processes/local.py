@@ -15,6 +15,7 @@ from stator_core.model.formats.item_format import Damaged
 from stator_node.clock import SystemClock
 from stator_node.engine.commit.group_commit import GroupCommit
 from stator_node.engine.commit.replica import Replica
+from stator_node.engine.disk_reads.waiting import DiskReads
 from stator_node.engine.local import clock_behind
 from stator_node.engine.local.expiries import LocalExpiries
 from stator_node.engine.local.router import Router
@@ -23,6 +24,7 @@ from stator_node.engine.local.table_work import LocalTableWork
 from stator_node.engine.operations.streams import StreamOperation, StreamOperations
 from stator_node.engine.storage.folder import DataFolder, FolderRefused
 from stator_node.engine.storage.memory_budget import MemoryBudget, allowance
+from stator_node.engine.storage.rocks_misses import RocksMisses
 from stator_node.engine.storage.rocksdb import RocksItemStore
 from stator_node.engine.storage.space_watch import SpaceWatch
 from stator_node.engine.storage.volume import Volume
@@ -64,6 +66,7 @@ async def _serve(settings: LocalSettings) -> int:
     except (FolderRefused, StorageFailed) as error:
         folder.close()
         raise CannotStart(f"{error}{verify * isinstance(error, StorageFailed)}") from error
+    disk_reads = DiskReads(asyncio.get_running_loop(), encryption.misses_over(RocksMisses(below)))
     try:
         try:
             control, data = local_control(settings, features, store)
@@ -72,15 +75,19 @@ async def _serve(settings: LocalSettings) -> int:
         below.failures.on_damage = damaged_files.DamageWatch(
             control.problems, folder.path, damaged_files.OF_ONE_PROCESS, is_mended=lambda: False
         ).met
+        data.replica.disk_reads = disk_reads
+        control.add_metrics(disk_reads.families)
         tell = partial(setattr, data.commit, "space")
         watch = SpaceWatch(data.volume, below, control.problems, tell)
         watch.look()
         control.run(watch.run)
         router = partial(_router, control, data)
         await serve_locally(settings, features, control, router, asyncio.Event())
+        disk_reads.close()  # No write that has waited for a read may begin from here on.
         await _flush(data.commit, store)
         return 0
     finally:
+        disk_reads.close()
         store.close()
         folder.close()
 

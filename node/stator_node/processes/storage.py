@@ -26,6 +26,7 @@ from stator_node.engine.cluster import metrics
 from stator_node.engine.cluster.agreed_clock import AgreedClock
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.cluster.view import RESOURCES
+from stator_node.engine.disk_reads.waiting import DiskReads
 from stator_node.engine.object_store.bucket import Store
 from stator_node.engine.object_store.store import open_store
 from stator_node.engine.storage import node_identity
@@ -33,6 +34,7 @@ from stator_node.engine.storage.folder import DataFolder, FolderRefused
 from stator_node.engine.storage.memory_budget import node_budget
 from stator_node.engine.storage.node_identity import NodeIdentity
 from stator_node.engine.storage.queued_store import QueuedStore
+from stator_node.engine.storage.rocks_misses import RocksMisses
 from stator_node.engine.storage.rocksdb import RocksItemStore
 from stator_node.engine.storage.space_watch import SpaceWatch
 from stator_node.engine.storage.volume import Volume
@@ -140,6 +142,7 @@ async def _serve_folder(
     except (FolderRefused, StorageFailed, TlsRefused) as error:
         folder.close()
         raise CannotStart(str(error)) from error
+    disk_reads = DiskReads(asyncio.get_running_loop(), encryption.misses_over(RocksMisses(rocks)))
     try:
         objects, agreed = open_store(settings.store), AgreedClock(SystemClock(), folder.folder_id)
         clock: Clock = MovableClock(agreed) if settings.test_clock else agreed
@@ -159,6 +162,8 @@ async def _serve_folder(
         rocks.failures.on_damage = _damage_watch(node, folder.path).met
         _watch_space(node, Volume(folder.path, settings.disk_reserve), queued.database)
         role = storage_role(features, node, objects, settings.regions, folder.path)
+        node.items.disk_reads = disk_reads
+        role.add_metrics(disk_reads.families)
         node.background.append(asyncio.create_task(_sync_leftovers(queued, node)))
         node.background.append(asyncio.create_task(_probe_idle_disk(node)))
         await _serve_until(settings, role, health, stopped, fence)
@@ -173,6 +178,7 @@ async def _serve_folder(
         where = host_and_port(settings.host, settings.port)
         raise CannotStart(f"cannot listen on {where}: {error}") from error
     finally:
+        disk_reads.close()
         store.close()
         folder.close()
 

@@ -25,6 +25,7 @@ from stator_core.model.feeds.stream import NEW_IMAGES, OLD_IMAGES
 from stator_core.model.formats import change_format, item_format
 from stator_core.model.formats.change_format import ChangeFlag, Version
 from stator_core.model.formats.entry_format import StoredFamily, StoredWrite
+from stator_core.model.formats.transaction_format import TOMBSTONE
 from stator_core.model.keys import keys
 from stator_core.model.replicas.versions import following, tombstone_writes, version_of
 from stator_core.model.tables.replication import region_number
@@ -77,6 +78,25 @@ class Evaluation:
     unchanged: bool = False
     size: int = 0
     index_changes: Sequence[IndexChange] = ()
+
+
+def point_reads(
+    table: Table, request: WriteRequest | None, key: bytes, *, needs_item: bool
+) -> list[tuple[StoredFamily, bytes]]:
+    """What evaluating a write may read, so that it can be brought into memory before.
+
+    No `request` is a plain put. `needs_item`: the caller reads the old item itself.
+    """
+    if request is not None:
+        needs_item |= request.needs_previous or request.return_consumed_capacity != "NONE"
+    if table.is_plain and not needs_item:
+        return []
+    reads: list[tuple[StoredFamily, bytes]] = [("items", key)]
+    if table.replication is not None:
+        reads.append(("transactions", TOMBSTONE + key))
+    if table.local_indexes and request is not None:
+        reads.append(("indexes", keys.collection_counter_key(table, request.key_item())))
+    return reads
 
 
 def evaluate_write(

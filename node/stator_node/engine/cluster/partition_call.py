@@ -216,10 +216,12 @@ class PartitionCall(Pending[bytes]):
     def _is_refused(self, node_id: str, body: bytes) -> bool:
         """By most replicas. But one is enough for a search, and one that is loading may yet do."""
         is_search = self._operation is OperationCode.SEARCH_VECTORS
-        if is_search:
-            self._refusal = refused_error(body)
-            if isinstance(self._refusal, ServiceUnavailable):
-                return False
+        error = refused_error(body)
+        is_passing = isinstance(error, ServiceUnavailable)
+        if is_search or is_passing:  # The client is told this cause if the time runs out.
+            self._refusal = error
+        if is_search and is_passing:
+            return False
         self._refusers = getattr(self, "_refusers", frozenset()) | {node_id}
         voters, is_up = self._partition.voters, self._calls.view.links.is_up
         if is_search:

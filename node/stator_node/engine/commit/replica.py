@@ -25,6 +25,7 @@ from stator_core.engine.partitions.partition import (
     WriteRequest,
     answer_get,
     evaluate_write,
+    point_reads,
 )
 from stator_core.engine.throttling.refusals import THROTTLED
 from stator_core.engine.transactions.evaluation import WriteView
@@ -39,6 +40,8 @@ from stator_core.requests.ranges.page import PageReader, whole_page
 from stator_core.requests.ranges.read import RangeRead
 from stator_node.engine.commit.group_commit import STORAGE_FAILED, Commit, Group
 from stator_node.engine.commit.storage_errors import STORAGE_ERRORS, for_client
+from stator_node.engine.disk_reads.misses import PointRead
+from stator_node.engine.disk_reads.waiting import DiskReads
 from stator_node.engine.usage.meters import Meters
 from stator_node.interfaces import Clock, Cursor, ItemStore, Operation
 from stator_node.pending import Pending, as_pending, failed
@@ -95,6 +98,7 @@ class Replica:
         self._clock = clock
         self._stamps = stamps
         self.strong_items: StrongTableItems = _NoStrongTables()
+        self.disk_reads = DiskReads(loop)  # Who has a disk replaces it.
         is_one_of_many = partition_id is not None
         self.view = View(
             commit.item, commit.index_entry, partition_id, is_one_of_many, record=commit.record
@@ -148,6 +152,11 @@ class Replica:
         writes[identifier] = writes.get(identifier, 0) + 1
         group = commit.stage(evaluation.key, evaluation.value, evaluation.beside)
         return commit.answer_after(group, evaluation.answer)
+
+    def reads_of(self, table: Table, request: WriteRequest) -> Sequence[PointRead]:
+        """What `write` may read of the store."""
+        key = keys.item_key(table, request.key_item())
+        return point_reads(table, request, key, needs_item=self.meters.of(table).enforces)
 
     def write_all(
         self, writes: Sequence[tuple[Table, WriteRequest]], *, is_free: bool = False

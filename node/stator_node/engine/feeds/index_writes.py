@@ -17,19 +17,24 @@ from stator_core.model.feeds.index_entries import BATCH_SECONDS_MAX, TOMBSTONE_S
 from stator_core.model.tables.table import Table
 from stator_node.engine.commit.raft_commit import RaftCommit
 from stator_node.engine.commit.storage_errors import STORAGE_ERRORS, STORAGE_FAILED, for_client
+from stator_node.engine.disk_reads.waiting import DiskReads
 from stator_node.engine.operations.fence import Fence
 from stator_node.engine.operations.items import Answer
-from stator_node.interfaces import Clock, Operation
+from stator_node.interfaces import Clock, Family, Operation
 from stator_node.pending import Pending
 
 assert BATCH_SECONDS_MAX < TOMBSTONE_SECONDS, "an older batch might miss a tombstone"
+READ_FAMILIES: tuple[Family, ...] = ("items", "indexes")  # of an entry, and of its tombstone
 TOO_LATE = "The entries were on their way for too long, or the clocks of two pods differ by far."
 
 
 class IndexWrites:
     """Stores entries for one replica."""
 
-    def __init__(self, table: Table, fence: Fence, commit: RaftCommit, clock: Clock) -> None:
+    def __init__(
+        self, table: Table, fence: Fence, commit: RaftCommit, clock: Clock, disk_reads: DiskReads
+    ) -> None:
+        self._disk = disk_reads
         self._table = table
         self._fence = fence
         self._commit = commit
@@ -43,6 +48,8 @@ class IndexWrites:
         if self._commit.failed is not None:
             raise InternalServerError(STORAGE_FAILED)
         check_following_write(self._commit.space)
+        if self._disk.is_checking:
+            self._disk.need([(family, each.key) for each in entries for family in READ_FAMILIES])
         for entry in entries:
             self._fence.check(entry.key)
         commit = self._commit

@@ -8,12 +8,15 @@ DynamoDBError.
 
 from __future__ import annotations
 
+import marshal
 from collections.abc import Mapping
+from functools import partial
 from typing import Any
 
 from stator_core.errors import UnknownOperationException
 from stator_node.engine.commit.replica import Replica
 from stator_node.engine.commit.storage_errors import STORAGE_ERRORS, for_client
+from stator_node.engine.disk_reads.misses import NotInMemory
 from stator_node.engine.operations.items import Answer, ItemOperations
 from stator_node.engine.operations.statements import StatementOperations
 from stator_node.engine.operations.streams import StreamOperation, StreamOperations
@@ -23,6 +26,7 @@ from stator_node.engine.tables.lifecycle import TableLifecycle
 from stator_node.engine.transactions.deduplication import SINGLE_WRITES, Repeatable, call_of
 from stator_node.engine.transactions.one_process import OneProcess
 from stator_node.interfaces import Caller
+from stator_node.pending import after
 
 
 class Router:
@@ -51,6 +55,25 @@ class Router:
 
     def execute(self, operation: str, body: dict[str, Any], caller: Caller) -> Answer:
         """Answer one operation. Raises, or fails with, DynamoDBError."""
+        disk = self._replica.disk_reads
+        disk.begin()
+        if not disk.is_checking:
+            return self._execute(operation, body, caller)
+        try:
+            # Parsing makes numbers canonical in place, and a second try needs them as they came.
+            sent = marshal.dumps({**body})
+        except ValueError:  # It is no plain JSON, so it reads on the loop.
+            sent, disk.is_checking = b"", False
+        try:
+            return self._execute(operation, body, caller)
+        except NotInMemory as missing:
+            as_sent = type(body)(marshal.loads(sent))
+            again = partial(self._execute, operation, as_sent, caller)
+            return after(disk.load(missing.misses), again)
+        finally:
+            disk.is_checking = False
+
+    def _execute(self, operation: str, body: dict[str, Any], caller: Caller) -> Answer:
         handler = self._items.get(operation)
         if handler is not None:
             if caller.invocation and operation in SINGLE_WRITES:

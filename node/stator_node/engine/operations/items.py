@@ -40,6 +40,7 @@ from stator_core.requests.ranges import query, scan
 from stator_core.requests.ranges.read import RangeRead
 from stator_node.engine.commit.replica import Charge, Replica
 from stator_node.engine.commit.storage_errors import STORAGE_ERRORS, for_client
+from stator_node.engine.disk_reads.misses import Walk
 from stator_node.engine.operations.batch_totals import merge_metrics
 from stator_node.engine.operations.fence import Fence
 from stator_node.pending import Pending, after
@@ -55,6 +56,7 @@ START_PLACE = "StatorStartPlace"
 END_PLACE = "StatorEndPlace"
 IS_OWN = "StatorIsOwn"  # whether the body was an `OwnScan`
 IS_STATEMENT = "StatorIsStatement"  # whether it was `Translated`, which placeholders may not tell
+USUAL_ITEM_BYTES = 2_048  # A page of larger items with a Limit reads its rest on the event loop.
 
 
 class OwnScan(dict[str, Any]):
@@ -102,6 +104,8 @@ class ItemOperations:
     def _write(self, request: WriteRequest) -> Answer:
         table = self._serving(request.table_name)
         request.check(table)
+        if (disk := self._replica.disk_reads).is_checking:
+            disk.need(self._replica.reads_of(table, request))
         if self._fence is not None:
             self._fence.check(keys.item_key(table, request.key_item()))
         return self._replica.write(table, request)
@@ -110,6 +114,8 @@ class ItemOperations:
         request = get_item.parse(body)
         table = self._serving(request.table_name)
         request.check(table)
+        if (disk := self._replica.disk_reads).is_checking:
+            disk.need([("items", keys.item_key(table, request.key))])
         if self._fence is not None:
             self._fence.check(keys.item_key(table, request.key))
         if table.strong and request.consistent_read:
@@ -126,6 +132,8 @@ class ItemOperations:
     def _query(self, body: dict[str, Any]) -> Answer:
         request = query.parse(body)
         read = request.bind(self._serving(request.table_name))
+        if (disk := self._replica.disk_reads).is_checking:
+            disk.need(walks=_walks(read))
         if self._fence is not None:
             self._fence.check_query(read)
         if type(body) is Translated and type(left := body.get(PAGE_BYTES)) is int:
@@ -144,6 +152,8 @@ class ItemOperations:
             goes_on = any(low < place_key(identifier_of(low), start) for low, _ in read.ranges)
             read = self._fence.clip(read, start, int(body[END_PLACE], 16))
             read.page_bytes_max = min(read.page_bytes_max, body.get(PAGE_BYTES, PAGE_BYTES_MAX))
+        if (disk := self._replica.disk_reads).is_checking:
+            disk.need(walks=_walks(read))
         if is_own:
             return self._page(read, lambda _units, _items: None)
         operation = "ExecuteStatement" if is_statement else "Scan"
@@ -181,6 +191,8 @@ class ItemOperations:
             [keys.item_key(table, key) for key in wanted.keys]
             for wanted, table in zip(request.tables, tables, strict=True)
         ]
+        if (disk := self._replica.disk_reads).is_checking:
+            disk.need([("items", key) for wanted in stored_keys for key in wanted])
         if self._fence is not None:
             self._fence.check_all([key for wanted in stored_keys for key in wanted])
         prefixes = [key[:PREFIX_BYTES] for wanted in stored_keys for key in wanted]
@@ -241,6 +253,8 @@ class ItemOperations:
             for wanted, table in zip(request.tables, tables, strict=True)
             for write in wanted.writes
         ]
+        if (disk := self._replica.disk_reads).is_checking:
+            disk.need([read for each in writes for read in self._replica.reads_of(*each)])
         if self._fence is not None:
             self._fence.check_all([keys.item_key(of, write.key_item()) for of, write in writes])
         answer: Pending[bytes] = Pending()
@@ -253,6 +267,14 @@ class ItemOperations:
 
         self._replica.write_all(writes).listen(written)
         return answer
+
+
+def _walks(read: RangeRead) -> list[Walk]:
+    """What a page is likely to read. Further ranges than the first are seldom reached."""
+    size = read.page_bytes_max
+    if read.limit is not None:
+        size = min(size, read.limit * USUAL_ITEM_BYTES)
+    return [Walk(read.family, start, end, read.reverse, size) for start, end in read.ranges[:1]]
 
 
 def _batch_write_answer(

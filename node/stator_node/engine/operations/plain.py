@@ -20,7 +20,7 @@ import orjson
 from stator_core.capacity import write_units
 from stator_core.clock import HybridClock
 from stator_core.engine.full_disk import FULL
-from stator_core.engine.partitions.partition import NOTHING, View, evaluate_plain_put
+from stator_core.engine.partitions.partition import NOTHING, View, evaluate_plain_put, point_reads
 from stator_core.errors import InternalServerError, ResourceNotFoundException, ServiceUnavailable
 from stator_core.model.formats import item_format
 from stator_core.model.keys.key_format import identifier_of
@@ -30,6 +30,7 @@ from stator_core.requests.items.put_item import PutItem
 from stator_core.requests.members.return_values import NONE
 from stator_node.engine.commit.raft_commit import RaftCommit
 from stator_node.engine.commit.storage_errors import STORAGE_ERRORS, STORAGE_FAILED, for_client
+from stator_node.engine.disk_reads.waiting import DiskReads
 from stator_node.engine.operations.fence import Fence
 from stator_node.engine.operations.items import Answer, ItemOperation
 from stator_node.engine.usage.meters import Meters
@@ -68,6 +69,7 @@ class PlainOperations:
         writes: dict[int, int],
         usual_put: ItemOperation,
         meters: Meters,
+        disk_reads: DiskReads,
     ) -> None:
         """`table` raises ResourceNotFoundException where the table serves nobody now.
 
@@ -82,6 +84,7 @@ class PlainOperations:
         self._writes = writes
         self._usual_put = usual_put
         self._meter_of = meters.of
+        self._disk = disk_reads
 
     def put(self, body: bytes) -> Answer:
         """Store the item. Raises DynamoDBError, OutsideRange; struct.error for no such body."""
@@ -92,6 +95,9 @@ class PlainOperations:
         if not (table.is_plain or table.has_only_feed):
             usual: dict[str, Any] = {"TableName": table.name, "Item": orjson.loads(payload)}
             return self._usual_put(usual)
+        if self._disk.is_checking:
+            enforces = self._meter_of(table).enforces
+            self._disk.need(point_reads(table, None, key, needs_item=enforces))
         self._fence.check(key)
         commit = self._commit
         if commit.failed is not None:
@@ -117,6 +123,8 @@ class PlainOperations:
     def get(self, key: bytes) -> Answer:
         """The item under a stored key. Raises DynamoDBError, OutsideRange."""
         table = self._table_of(key)
+        if self._disk.is_checking:
+            self._disk.need([("items", key)])
         self._fence.check(key)
         commit = self._commit
         if commit.reads_failed:

@@ -18,14 +18,12 @@ import os
 import shutil
 from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 from rocksdict import (
     AccessType,
-    BlockBasedOptions,
     BottommostLevelCompaction,
     Cache,
-    ChecksumType,
     CompactOptions,
     DBCompressionType,
     DBRecoveryMode,
@@ -57,7 +55,7 @@ INFO_LOGS_IN_A_FILE = 16  # for the size of each of the files LOG and LOG.old.*
 INFO_LOGS_MAX = 4
 BUFFERED_LOG_OPTIONS = Path(__file__).with_name("buffered_log")
 LOG_BUFFER_BYTES = 8 * 1024 * 1024  # what a buffered log gets beyond it is written in place
-BLOOM_BITS_PER_KEY = 10
+TABLE_OPTIONS = Path(__file__).with_name("table_options")
 BACKGROUND_JOBS_MAX = 2
 WALK_ENTRIES = 100  # that an iteration one by one fetches at a time
 # Opening writes what the logs hold into table files, and a new log, before it deletes the old ones.
@@ -66,8 +64,17 @@ STALLED = "Result incomplete"  # how RocksDB's refusal to wait begins
 CLOSED = "the database is closed"
 # Transactions share a column family, under keys of their own: a release that does not know one of
 # a folder's column families cannot open it.
-_COLUMN_OF: dict[Family, Family] = {name: name for name in FAMILIES} | {"transactions": "meta"}
-COLUMNS = tuple(dict.fromkeys(_COLUMN_OF.values()))
+COLUMN_OF: dict[Family, Family] = {name: name for name in FAMILIES} | {"transactions": "meta"}
+COLUMNS = tuple(dict.fromkeys(COLUMN_OF.values()))
+
+
+class LiveFile(NamedTuple):
+    """A table file, by a name like `000012.sst`."""
+
+    name: str
+    level: int
+    first_key: bytes
+    last_key: bytes
 
 
 def table_file_bytes(path: Path) -> int:
@@ -113,16 +120,8 @@ def family_options(
     cache: Cache, budget: MemoryBudget, file_bytes: int = TABLE_FILE_BYTES_MAX
 ) -> Options:
     """The options of one column family; all share one block cache."""
-    blocks = BlockBasedOptions()
-    blocks.set_block_cache(cache)
-    blocks.set_bloom_filter(BLOOM_BITS_PER_KEY, False)
-    blocks.set_cache_index_and_filter_blocks(True)
-    blocks.set_pin_l0_filter_and_index_blocks_in_cache(True)
-    # RocksDB's defaults of today, pinned: `table_files.py` reads what they say.
-    blocks.set_format_version(6)
-    blocks.set_checksum_type(ChecksumType.xxh3())
-    options = Options(raw_mode=True)
-    options.set_block_based_table_factory(blocks)
+    _, families = Options.load_latest(str(TABLE_OPTIONS), cache=cache)
+    options: Options = families["default"]
     options.set_compression_type(DBCompressionType.lz4())
     options.set_write_buffer_size(min(file_bytes, budget.write_buffers_bytes // len(COLUMNS)))
     options.set_target_file_size_base(file_bytes)
@@ -303,9 +302,9 @@ class RocksItemStore:
             raise kind("; ".join(damages)) from error
         self._database = database
         self._handles = {
-            name: database.get_column_family_handle(of) for name, of in _COLUMN_OF.items()
+            name: database.get_column_family_handle(of) for name, of in COLUMN_OF.items()
         }
-        self._families = {name: database.get_column_family(of) for name, of in _COLUMN_OF.items()}
+        self._families = {name: database.get_column_family(of) for name, of in COLUMN_OF.items()}
         self.get = _get_of(self._families["items"].get, self.failures)
 
     def get_from(self, family: Family, key: bytes) -> bytes | None:
@@ -313,6 +312,18 @@ class RocksItemStore:
         if self._database is None:
             raise StorageFailed(CLOSED)
         return _get_of(self._families[family].get, self.failures)(key)
+
+    def is_in_memory(self, family: Family, key: bytes) -> bool:
+        """Whether a read of the key needs no block that RocksDB's cache lacks."""
+        if self._database is None:
+            return True
+        may_exist, value = self._families[family].key_may_exist(key, True)
+        # Where a partition of the index is not in the cache, RocksDB gives an empty value.
+        return not may_exist or bool(value)
+
+    def load(self, family: Family, key: bytes) -> None:
+        """Bring a key's blocks into the cache. For a thread: others run while it waits."""
+        self._families[family].get([key])  # Only the form with a list lets go of the interpreter.
 
     def cursor(
         self, family: Family, start: bytes, end: bytes, *, reverse: bool = False
@@ -423,10 +434,23 @@ class RocksItemStore:
 
     def key_ranges(self) -> dict[str, tuple[bytes, bytes]]:
         """The same with the first and the last key. Raises StorageFailed."""
+        return {each.name: (each.first_key, each.last_key) for each in self.live_files()}
+
+    def live_files(self) -> list[LiveFile]:
+        """The table files of all column families. Raises StorageFailed."""
         if self._database is None:
             raise StorageFailed(CLOSED)
-        files = self._database.live_files()
-        return {each["name"].lstrip("/"): (each["start_key"], each["end_key"]) for each in files}
+        return [
+            LiveFile(each["name"].lstrip("/"), each["level"], each["start_key"], each["end_key"])
+            for each in self._database.live_files()
+        ]
+
+    def files_version(self) -> object:
+        """It changes when a table file comes or goes. Raises StorageFailed."""
+        if self._database is None:
+            raise StorageFailed(CLOSED)
+        number = "rocksdb.current-super-version-number"
+        return id(self._database), [it.property_int_value(number) for it in self._families.values()]
 
     def compact(
         self,

@@ -1,8 +1,8 @@
-"""Verifies the parts of RocksDB's table files (.sst) that reading all entries does not touch.
+"""Reads the parts of RocksDB's table files (.sst) that rocksdict gives no access to.
 
-In: the path of one file. Out: what is damaged in it, or None. Called by `verify.py`, which reads
-the data blocks and the index through RocksDB itself; a flipped byte in a filter or in the
-properties is not met that way, since RocksDB does without them where it must. Reads only.
+`damage_of` is for `verify.py`, which reads the data blocks through RocksDB itself. A flipped byte
+in a filter or in the properties is not met that way, since RocksDB does without them where it must.
+`read_index` is for `rocks_misses.py`, which needs to know where in a file a range of keys lies.
 
 The layout (RocksDB: table/format.h; format version 6, checksum XXH3), integers little-endian:
 
@@ -12,13 +12,25 @@ The layout (RocksDB: table/format.h; format version 6, checksum XXH3), integers 
                metaindex size u32 | 24 zeros | format version u32 | magic u64
     metaindex  entries (shared, unshared and value length as varints, key, value = offset and size
                of a block as varints), then the restart points; never compressed
+    properties as the metaindex, with names and their values
+    index      entries (0, key length, key, offset and size of a block, all but the key as varints),
+               then the offset of each entry and their number as u32. No key of the block is above
+               its entry's key. The top of the index lists its partitions, which list data blocks.
+               The top of the filter lists the filter's partitions in the same form.
+
+Releases up to a8fa3c1b wrote index and filter as one block each, and compressed the index.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+import os
+import struct
+from bisect import bisect_left
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
 from pathlib import Path
 from struct import Struct
+from typing import NamedTuple
 
 from xxhash import xxh3_64_intdigest
 
@@ -29,14 +41,124 @@ FORMAT_VERSION = 6
 CHECKSUM_XXH3 = 4
 TRAILER_BYTES = 5
 FOOTER_CHECKSUM_AT = 5
+INDEX = "rocksdb.index"
+PROPERTIES = "rocksdb.properties"
+FILTER_TOP = "partitionedfilter.rocksdb.BuiltinBloomFilter"
+FAMILY_NAME = "rocksdb.column.family.name"
+TAIL_BYTES = 16 * 1024  # hold the footer, the metaindex and the properties, and mostly the index
+_OFFSET = Struct("<I")
 _LAST_BYTE_FACTOR = 0x6B9083D9
 _U32 = 0xFFFFFFFF
 
 assert FOOTER.size == 53
 
 
+class Extent(NamedTuple):
+    """Bytes of a file. That of a block does not include its trailer."""
+
+    offset: int
+    size: int
+
+
+class IndexBlock:
+    """The top or a partition of an index. Raises ValueError or IndexError if it is none."""
+
+    __slots__ = ("_content", "_offsets_at", "count")
+
+    def __init__(self, content: bytes) -> None:
+        self._content = content
+        self.count = int.from_bytes(content[-4:], "little")
+        self._offsets_at = len(content) - 4 - 4 * self.count
+        if self._offsets_at <= 0 or not self.count:
+            raise ValueError("this is no block of an index")
+
+    def place_of(self, key: bytes) -> int:
+        """The entry whose block would hold a key; the last one for a key above all."""
+        return bisect_left(range(self.count - 1), key, key=lambda at: self._key(at)[0])
+
+    def block(self, place: int) -> Extent:
+        return _extent(self._content, self._key(place)[1])
+
+    def _key(self, place: int) -> tuple[bytes, int]:
+        """An entry's key, and where its value begins."""
+        (entry_at,) = _OFFSET.unpack_from(self._content, self._offsets_at + 4 * place)
+        size, at = _varint(self._content, entry_at + 1)
+        return self._content[at : at + size], at + size
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class TableIndex:
+    """The column family of a table file, and the top of its index."""
+
+    family: str
+    top: IndexBlock
+    data_bytes: int  # at the start of the file
+    file_bytes: int
+
+    def extent(
+        self, start: bytes, end: bytes, reverse: bool, size: int, read: Callable[[Extent], bytes]
+    ) -> Extent:
+        """The data blocks of [start, end), up to `size` bytes beyond the one that a walk begins in.
+
+        `read` gives the partitions of the index. Raises what it does, and ValueError.
+        """
+        near_key, far_key = (end, start) if reverse else (start, end)
+        try:
+            near_at, far_at = self.top.place_of(near_key), self.top.place_of(far_key)
+            partition = self._partition(near_at, read)
+            near = partition.block(partition.place_of(near_key))
+            if abs(far_at - near_at) > 1:  # A partition lists a megabyte of blocks or so.
+                far = Extent(0 if reverse else self.data_bytes - TRAILER_BYTES, 0)
+            else:
+                if far_at != near_at:
+                    partition = self._partition(far_at, read)
+                far = partition.block(partition.place_of(far_key))
+        except IndexError:
+            raise ValueError("the index is damaged") from None
+        if reverse:
+            low, high = max(far.offset, near.offset - size), sum(near)
+        else:
+            low, high = near.offset, min(sum(far), sum(near) + size)
+        if not low < high <= self.data_bytes:
+            raise ValueError("the index is damaged")
+        return Extent(low, high + TRAILER_BYTES - low)
+
+    def _partition(self, place: int, read: Callable[[Extent], bytes]) -> IndexBlock:
+        """Nobody has checked the top's checksum, so it may name any bytes."""
+        block = self.top.block(place)
+        if not self.data_bytes <= block.offset <= sum(block) <= self.file_bytes:
+            raise ValueError("the index is damaged")
+        return IndexBlock(read(block))
+
+
+def read_index(path: str) -> TableIndex | None:
+    """None: the file is gone, is damaged, or has no partitioned index. It may block."""
+    try:
+        with open(path, "rb", buffering=0) as file:  # Its caller has thousands.
+            tail_at = max(0, file.seek(0, os.SEEK_END) - TAIL_BYTES)
+            tail = os.pread(file.fileno(), TAIL_BYTES, tail_at)
+            file_bytes = tail_at + len(tail)
+
+            def read(block: Extent) -> bytes:
+                if block.offset >= tail_at or sum(block) > file_bytes:
+                    return tail[block.offset - tail_at :][: block.size]
+                return os.pread(file.fileno(), block.size, block.offset)
+
+            size = FOOTER.unpack(tail[-FOOTER.size :])[4]
+            metaindex = Extent(file_bytes - FOOTER.size - TRAILER_BYTES - size, size)
+            blocks = _blocks(read(metaindex))
+            if FILTER_TOP not in blocks:
+                return None
+            properties = dict(_entries(read(blocks[PROPERTIES])))
+            data_bytes, _ = _varint(properties["rocksdb.data.size"], 0)
+            top = IndexBlock(read(blocks[INDEX]))
+            return TableIndex(properties[FAMILY_NAME].decode(), top, data_bytes, file_bytes)
+    except (OSError, ValueError, LookupError, struct.error):
+        return None
+
+
 def damage_of(path: Path) -> str | None:
-    """What is wrong with the footer or with a block that the metaindex names. Raises OSError."""
+    """What is wrong with the footer, or with a block that holds no entries. Raises OSError."""
     content = path.read_bytes()
     footer_at = len(content) - FOOTER.size
     if footer_at < 0:
@@ -54,29 +176,40 @@ def damage_of(path: Path) -> str | None:
     metaindex_at = footer_at - TRAILER_BYTES - metaindex_size
     if metaindex_at < 0 or not _is_whole(content, metaindex_at, metaindex_size, context):
         return "the checksum of the metaindex does not match"
-    metaindex = content[metaindex_at : metaindex_at + metaindex_size]
-    for name, offset, size in _entries(metaindex):
+    blocks = _blocks(content[metaindex_at : metaindex_at + metaindex_size])
+    for name, (offset, size) in blocks.items():
         if not _is_whole(content, offset, size, context):
             return f"the checksum of {name} at byte {offset} does not match"
+    for name in (FILTER_TOP, INDEX) if FILTER_TOP in blocks else ():
+        top = IndexBlock(content[blocks[name].offset : sum(blocks[name])])
+        for offset, size in map(top.block, range(top.count)):
+            if not _is_whole(content, offset, size, context):
+                return f"the checksum of a partition of {name} at byte {offset} does not match"
     return None
 
 
-def _entries(metaindex: bytes) -> Iterator[tuple[str, int, int]]:
-    """(name, offset, size) of every block that a metaindex of right checksum lists."""
-    restarts = int.from_bytes(metaindex[-4:], "little")
-    end = len(metaindex) - 4 - 4 * restarts
+def _blocks(metaindex: bytes) -> dict[str, Extent]:
+    return {name: _extent(value, 0) for name, value in _entries(metaindex)}
+
+
+def _entries(block: bytes) -> Iterator[tuple[str, bytes]]:
+    """The names and values of the metaindex or of the properties."""
+    restarts = int.from_bytes(block[-4:], "little")
+    end = len(block) - 4 - 4 * restarts
     position = 0
     name = b""
     while position < end:
-        shared, position = _varint(metaindex, position)
-        unshared, position = _varint(metaindex, position)
-        value_size, position = _varint(metaindex, position)
-        name = name[:shared] + metaindex[position : position + unshared]
-        position += unshared
-        offset, behind = _varint(metaindex, position)
-        size, _ = _varint(metaindex, behind)
-        position += value_size
-        yield name.decode("ascii", "replace"), offset, size
+        shared, position = _varint(block, position)
+        unshared, position = _varint(block, position)
+        value_size, position = _varint(block, position)
+        name = name[:shared] + block[position : position + unshared]
+        position += unshared + value_size
+        yield name.decode("ascii", "replace"), block[position - value_size : position]
+
+
+def _extent(content: bytes, position: int) -> Extent:
+    offset, position = _varint(content, position)
+    return Extent(offset, _varint(content, position)[0])
 
 
 def _varint(content: bytes, position: int) -> tuple[int, int]:

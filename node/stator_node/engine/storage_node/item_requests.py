@@ -70,7 +70,8 @@ class ItemRequests:
             operations: dict[int, OfBytes] = {
                 code: _of_json(usual[NAMES[code]]) for code in OF_INDEX
             }
-            writes = IndexWrites(hosted.state.table, fence, hosted.commit, host.clock)
+            table, disk_reads = hosted.state.table, replica.disk_reads
+            writes = IndexWrites(table, fence, hosted.commit, host.clock, disk_reads)
             operations[OperationCode.INDEX_WRITE] = writes.write
             return operations
         usual = ItemOperations(_serving(hosted), replica, fence).by_name()
@@ -85,6 +86,7 @@ class ItemRequests:
             self._writes,
             usual["PutItem"],
             host.meters,
+            replica.disk_reads,
         )
         operations[OperationCode.PLAIN_PUT] = plain.put
         operations[OperationCode.PLAIN_GET] = plain.get

@@ -11,6 +11,8 @@ A write or strong read that meets locks is set aside while their primary partiti
 those that are decided are finished. Then it is handled once more: a write that still meets one is
 refused, and a read takes the old item. That was the latest when the primary answered, or when a
 newer lock was taken.
+
+A request whose keys are not in memory is set aside too, and handled once more (`disk_reads/`).
 """
 
 from __future__ import annotations
@@ -41,6 +43,8 @@ from stator_node.engine.commit.open_records import ItemsLocked, LockCheck
 from stator_node.engine.commit.raft_commit import NotLeading, OutcomeUnknown
 from stator_node.engine.commit.replica import Replica
 from stator_node.engine.commit.storage_errors import StorageError, for_client, key_refusal
+from stator_node.engine.disk_reads.misses import NotInMemory
+from stator_node.engine.disk_reads.waiting import DiskReads
 from stator_node.engine.feeds.index_feeder import IndexFeeder
 from stator_node.engine.feeds.read_positions import ReadPositions
 from stator_node.engine.operations.fence import Fence, OutsideRange
@@ -61,6 +65,7 @@ TOO_MUCH_WAITS = "Too many writes of this partition wait for a disk. Nothing was
 HAND_OVER_MILLISECONDS = 2_000
 # A leader may be replaced a second before its followers can know, so reads are 5 s old at most.
 AGE_MILLISECONDS_MAX = 3_500
+HAS_WAITED_FOR_DISK = 1 << 8  # a flag of a request; those that a frame carries are one byte
 OF_CLIENTS = frozenset(NAMES) | {
     *(OperationCode.PLAIN_GET, OperationCode.PLAIN_PUT, OperationCode.WRITE_ONCE),
     *(OperationCode.PREPARE, OperationCode.DECIDE, OperationCode.READ_TOGETHER),
@@ -113,6 +118,7 @@ class PartitionRequests:
         self._loads = loads
         self._operations: dict[int, Served] = {}
         self.writes: dict[int, int] = {}  # by table identifier, for statistics
+        self.disk_reads = DiskReads(host.loop)  # Who has a disk replaces it, before any request.
         self.read_positions = ReadPositions(host.store)
         self._registered: list[RequestKinds] = []
         self._reads: set[int] = set()
@@ -233,6 +239,11 @@ class PartitionRequests:
             self._execute(hosted, request, asked)
 
     def _execute(self, hosted: HostedPartition, request: Request, asked: bool) -> None:
+        disk = self.disk_reads
+        if request.flags & HAS_WAITED_FOR_DISK:
+            disk.is_checking = False
+        else:
+            disk.begin()
         try:
             _, operations, fence, _ = self._of(hosted)
             fence.guard = (
@@ -246,9 +257,16 @@ class PartitionRequests:
             else:
                 self._lock_resolver.settle(met.locks).listen(partial(self._heard, request))
             return
+        except NotInMemory as missing:
+            request.flags |= HAS_WAITED_FOR_DISK
+            loaded = disk.load(missing.misses, len(request.body))
+            loaded.listen(partial(self._loaded, request, asked))
+            return
         except Exception as error:  # noqa: BLE001  # _refuse logs what is not an answer.
             self._refuse(hosted, request, error)
             return
+        finally:
+            disk.is_checking = False
         if isinstance(answer, bytes):
             request.answer(RESULT, answer)
         else:
@@ -270,6 +288,12 @@ class PartitionRequests:
             request.answer(Status.UNAVAILABLE, b"")  # Either item might be the wrong one.
         else:
             self.handle(request, asked=True)
+
+    def _loaded(self, request: Request, asked: bool, loaded: Pending[None]) -> None:
+        if isinstance(loaded.error, DynamoDBError):  # Another replica's disk may do better.
+            request.answer(Status.UNAVAILABLE, refusal(loaded.error))
+        else:
+            self.handle(request, asked=asked)
 
     def _settle(self, hosted: HostedPartition, request: Request, pending: Pending[bytes]) -> None:
         if pending.error is None:
@@ -322,6 +346,7 @@ class PartitionRequests:
             hosted.partition_id,
             host.meters,
         )
+        replica.disk_reads = self.disk_reads
         fence = Fence(_range_of(hosted), self._noter(hosted.partition_id))
         operations: dict[int, OfBytes] = {}
         for kinds in self._registered:

@@ -60,6 +60,8 @@ class Repeatable:
             return replica.write(self.table, self.request)
         name = blake2b(self.sent, digest_size=DIGEST_BYTES).digest()
         memo_key = MEMO + self.key[:ANCHOR_BYTES] + name
+        if (disk := replica.disk_reads).is_checking:
+            disk.need([("transactions", memo_key), *replica.reads_of(self.table, self.request)])
 
         def step(write_view: WriteView) -> bytes:
             if (memo := steps.remembered(memo_key, write_view)) is not None:

@@ -17,7 +17,7 @@ from stator_core.model.tables.table import Table
 from stator_core.requests.transactions.actions import Action, Token, Written, cancelled, reason_of
 from stator_node.engine.commit.replica import Replica
 from stator_node.engine.operations.transaction_engine import Found
-from stator_node.engine.transactions.staging import charge_reads, read_items, run_step
+from stator_node.engine.transactions.staging import charge_reads, need_reads, read_items, run_step
 from stator_node.pending import Pending, as_pending, then
 
 PRIMARY = bytes(ANCHOR_BYTES)  # of all tokens; no table has the identifier 0
@@ -32,6 +32,7 @@ class OneProcess:
     def write(self, actions: Sequence[Action], token: Token | None) -> Pending[Written]:
         if space := self._replica.commit.space:
             check_writes(space, ((each.table, each.request) for each in actions))
+        need_reads(self._replica, actions)
         written: Written
 
         def decide(write_view: WriteView) -> bytes:
@@ -48,6 +49,8 @@ class OneProcess:
         return then(durable, lambda _: written)
 
     def read(self, items: Sequence[tuple[Table, bytes]]) -> Pending[list[Found]]:
+        if (disk := self._replica.disk_reads).is_checking:
+            disk.need([("items", key) for _, key in items])
         durable = self._replica.read_durable([key[:ANCHOR_BYTES] for _, key in items], bytes)
         if isinstance(durable, bytes):
             return as_pending(self._found(items))

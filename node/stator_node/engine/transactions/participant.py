@@ -29,7 +29,7 @@ from stator_node.engine.commit.replica import Replica
 from stator_node.engine.operations.fence import Fence
 from stator_node.engine.replicas.hosted import HostedPartition
 from stator_node.engine.transactions.deduplication import Repeatable
-from stator_node.engine.transactions.staging import charge_reads, read_items, run_step
+from stator_node.engine.transactions.staging import charge_reads, need_reads, read_items, run_step
 from stator_node.pending import Pending
 
 # A hundred small updates of large items write 40 MB, and a frame carries 18.
@@ -140,6 +140,8 @@ class Participant:
         """A `reading.Seen` for each key."""
         table, commit = self._serving(), self._commit
         asked = messages.read_keys(body.removeprefix(messages.AGAIN))
+        if (disk := self._replica.disk_reads).is_checking:
+            disk.need([("items", key) for key in asked])
         self._fence.check_all(asked)
         items = [(table, key) for key in asked]
         found = read_items(commit.store, items)
@@ -176,6 +178,7 @@ class Participant:
             Action(table, keys.item_key(table, request.key_item()), request, None)
             for request in requests
         ]
+        need_reads(self._replica, actions)
         self._fence.check_all([each.key for each in actions])
         if self._commit.space:
             check_writes(self._commit.space, ((table, request) for request in requests))

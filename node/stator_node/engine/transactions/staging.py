@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
 
+from stator_core.engine.partitions.partition import point_reads
 from stator_core.engine.throttling.bill import Bill
 from stator_core.engine.throttling.refusals import THROTTLED
 from stator_core.engine.transactions.evaluation import WriteView
@@ -16,7 +17,7 @@ from stator_core.limits import TRANSACTION_BYTES_MAX
 from stator_core.model.formats import item_format
 from stator_core.model.formats.item_format import StoredItem
 from stator_core.model.tables.table import Table
-from stator_core.requests.transactions.actions import RESPONSE_TOO_LARGE
+from stator_core.requests.transactions.actions import RESPONSE_TOO_LARGE, Action
 from stator_node.engine.commit.replica import Replica
 from stator_node.engine.commit.storage_errors import STORAGE_ERRORS, for_client
 from stator_node.interfaces import ItemStore
@@ -36,6 +37,16 @@ def run_step(
     except STORAGE_ERRORS as error:
         raise for_client(error, tables) from None
     return replica.commit.answer_after(replica.commit.collecting, answer)
+
+
+def need_reads(replica: Replica, actions: Iterable[Action]) -> None:
+    """Raises NotInMemory where evaluating these would wait for the disk."""
+    if (disk := replica.disk_reads).is_checking:
+        disk.need(
+            read
+            for each in actions
+            for read in point_reads(each.table, each.request, each.key, needs_item=True)
+        )
 
 
 def read_items(store: ItemStore, items: Sequence[tuple[Table, bytes]]) -> list[StoredItem | None]:

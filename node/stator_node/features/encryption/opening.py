@@ -14,11 +14,13 @@ from stator_node.interfaces import DiskStore
 from stator_node.roles.settings import LocalSettings
 
 if TYPE_CHECKING:
+    from stator_node.engine.disk_reads.misses import Misses
     from stator_node.engine.storage.queued_store import QueuedStore
     from stator_node.engine.storage.rocksdb import RocksItemStore
     from stator_node.features.encryption.encrypted_folder import EncryptedFolder
     from stator_node.features.encryption.key_manager import KeyManager
     from stator_node.features.encryption.key_source import KeySource
+    from stator_node.features.encryption.store import EncryptedStore
 
 
 class KeySettings(Protocol):
@@ -77,6 +79,7 @@ class Encryption:
     def __init__(self, folder: DataFolder, source: KeySource | None) -> None:
         """Raises FolderRefused, and then has touched nothing; and StorageFailed."""
         self._sealing: EncryptedFolder | None = None
+        self._sealed: EncryptedStore | None = None
         self.key_manager: KeyManager | None = None  # once there is a store, and if there is a key
         if source is not None:
             from stator_node.features.encryption.encrypted_folder import EncryptedFolder
@@ -91,4 +94,13 @@ class Encryption:
         if self._sealing is None:
             return store
         sealed, self.key_manager = self._sealing.serve(store)
+        self._sealed = sealed
         return sealed
+
+    def misses_over(self, below: Misses) -> Misses:
+        """The `Misses` of the store that `over` has given."""
+        if self._sealed is None:
+            return below
+        from stator_node.features.encryption.misses import EncryptedMisses
+
+        return EncryptedMisses(self._sealed, below)

@@ -75,7 +75,7 @@ class EncryptedStore:
         self.key_sets = key_sets
         self.scratch_cipher = EphemeralCipher()  # for the scratch files beside this store
         self.owners = Owners()
-        self._entries = Entries(key_sets, self.owners)
+        self.entries = Entries(key_sets, self.owners)
         # The families that have plain entries, and from where `move` looks for them.
         self.plain: dict[Family, bytes] = {}
         self._passed_over: set[Family] = set()
@@ -126,7 +126,7 @@ class EncryptedStore:
     # Reading.
 
     def _get(self, key: bytes) -> bytes | None:
-        entries, get = self._entries, self._store.get
+        entries, get = self.entries, self._store.get
         known = entries.collection("items", key)
         stored = known[1] + key[len(known[0]) :] if known else entries.stored_key("items", key)
         if stored is not None and (encrypted := get(stored)) is not None:
@@ -134,16 +134,16 @@ class EncryptedStore:
         return get(key) if "items" in self.plain else None
 
     def get_from(self, family: Family, key: bytes) -> bytes | None:
-        stored = self._entries.stored_key(family, key)
+        stored = self.entries.stored_key(family, key)
         if stored is not None and (encrypted := self._store.get_from(family, stored)) is not None:
-            return self._entries.value(family, key, encrypted)
+            return self.entries.value(family, key, encrypted)
         return self._store.get_from(family, key) if family in self.plain else None
 
     def cursor(self, family: Family, start: bytes, end: bytes, *, reverse: bool = False) -> Cursor:
         end = min(end, ENCRYPTED)
         if start >= end:
             return WalkCursor(iter(()))
-        found = walk(self._store, self._entries, family, start, end, reverse)
+        found = walk(self._store, self.entries, family, start, end, reverse)
         if family in self.plain and (start := max(start, self._plain_from(family))) < end:
             plain = self._store.cursor(family, start, end, reverse=reverse)
             found = WalkCursor(iter(heapq.merge(found, plain, reverse=reverse)))
@@ -158,7 +158,7 @@ class EncryptedStore:
         return self._store.offer(self._encrypted(operations), sync=sync)
 
     def _encrypted(self, operations: Sequence[Operation]) -> list[Operation]:
-        entries, plain = self._entries, self.plain
+        entries, plain = self.entries, self.plain
         batch: list[Operation] = []
         nonces = self.key_sets.nonces(len(operations))
         for (family, key, value), nonce in zip(operations, nonces, strict=True):
@@ -215,7 +215,7 @@ class EncryptedStore:
                 ):
                     continue  # Of the other family in this column, whose queued writes do not show.
                 try:
-                    batch += self._entries.sealed(family, key, value), (family, key, None)
+                    batch += self.entries.sealed(family, key, value), (family, key, None)
                 except StorageLocked:
                     self._passed_over.add(family)
         except StorageDamaged:

@@ -27,23 +27,33 @@ def walk(
     store: SeekingStore, entries: Entries, family: Family, start: bytes, end: bytes, reverse: bool
 ) -> Cursor:
     """The plain entries of [start, end), as of this call."""
+    low, high, beginnings = stored_range(entries, family, start, end)
+    cursor = store.cursor(family, low, high, reverse=reverse)
+    if beginnings is not None:
+        return _InOrder(cursor, entries, family, beginnings[0], len(beginnings[1]))
+    groups = _Groups(cursor, entries, family, (start, end), reverse)
+    return WalkCursor(chain.from_iterable(groups.walk()))
+
+
+def stored_range(
+    entries: Entries, family: Family, start: bytes, end: bytes
+) -> tuple[bytes, bytes, tuple[bytes, bytes] | None]:
+    """The stored keys among which those of [start, end) are.
+
+    Last, if these lie in their plain order: what they all begin with, plain and stored.
+    """
     if family in WITHOUT_ANCHORS:
-        cursor = store.cursor(family, ENCRYPTED + start, ENCRYPTED + end, reverse=reverse)
-        return _InOrder(cursor, entries, family, b"", _SKIP)
+        return ENCRYPTED + start, ENCRYPTED + end, (b"", ENCRYPTED)
     at = anchor_end(family, start)
     collection = entries.collection(family, start) if start[:at] == end[:at] else None
     if collection is not None and end <= successor(collection[0]):
         # One item collection, as every Query asks for.
         plain, stored, _ = collection
-        low, high = stored + start[len(plain) :], _bound(end, plain, stored)
-        cursor = store.cursor(family, low, high, reverse=reverse)
-        return _InOrder(cursor, entries, family, plain, len(stored))
+        return stored + start[len(plain) :], _bound(end, plain, stored), (plain, stored)
     low, high = start[: at or None], end
     if 0 < (at := anchor_end(family, end)) < len(end):
         high = successor(end[:at])
-    cursor = store.cursor(family, ENCRYPTED + low, ENCRYPTED + high, reverse=reverse)
-    groups = _Groups(cursor, entries, family, (start, end), reverse)
-    return WalkCursor(chain.from_iterable(groups.walk()))
+    return ENCRYPTED + low, ENCRYPTED + high, None
 
 
 def _bound(bound: bytes, plain: bytes, stored: bytes) -> bytes:

@@ -11,6 +11,7 @@ from stator_core.model.feeds import index_entries
 from stator_core.model.feeds.index_entries import BATCH_SECONDS_MAX, BatchRefused, IndexEntry
 from stator_core.model.formats.item_format import encode
 from stator_node.engine.commit.raft_commit import RaftCommit
+from stator_node.engine.disk_reads.waiting import DiskReads
 from stator_node.engine.feeds.index_writes import IndexWrites
 from stator_node.engine.operations.fence import Fence, OutsideRange
 from stator_node.memory import ManualClock, MemoryItemStore
@@ -44,7 +45,7 @@ class Led:
         self.asked = 0
         self.commit = RaftCommit(self.store, self._propose_soon, lambda: True)
         fence = Fence(lambda: (0, HALF), lambda _: None)
-        self.writes = IndexWrites(TABLE, fence, self.commit, self.clock)
+        self.writes = IndexWrites(TABLE, fence, self.commit, self.clock, DiskReads(None))
 
     def _propose_soon(self) -> None:
         self.asked += 1

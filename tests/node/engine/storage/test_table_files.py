@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from stator_node.engine.storage.rocksdb import RocksItemStore
-from stator_node.engine.storage.table_files import FOOTER, damage_of
+from stator_node.engine.storage.table_files import FOOTER, damage_of, read_index
 from support.damaged_files import flip
 
 
@@ -44,6 +44,21 @@ def test_every_flipped_byte_behind_the_data_is_found(table_file: Path) -> None:
         flip(table_file, offset, offset % 8)
         assert damage_of(table_file) is not None, offset
         flip(table_file, offset, offset % 8)
+
+
+def test_every_partition_of_a_large_file_s_filter_and_index_is_checked(tmp_path: Path) -> None:
+    store = RocksItemStore(tmp_path / "rocksdb")
+    store.write([("items", b"key%05d" % number, bytes(500)) for number in range(8_000)], sync=False)
+    store.flush()
+    store.close()
+    (path,) = (tmp_path / "rocksdb").glob("*.sst")
+    index = read_index(str(path))
+    assert index.top.count > 2
+
+    for offset in range(index.data_bytes, index.file_bytes, 499):
+        flip(path, offset)
+        assert damage_of(path) is not None, offset
+        flip(path, offset)
 
 
 def first_found(path: Path) -> int:

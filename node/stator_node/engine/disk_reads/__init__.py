@@ -1,0 +1,17 @@
+"""Keeps the event loop from waiting for the disk: threads bring into memory what a request reads.
+
+rocksdict holds the interpreter during a read, so a read that waits stops every other request.
+An operation therefore names the keys and ranges that it will read before it begins anything
+(`DiskReads.need`). If some are not in memory, it raises `NotInMemory`. The request is set aside,
+reader threads load the blocks, and the request is then handled again from its beginning.
+
+The promise: waiting for a read never changes an answer. It holds because the threads hand nothing
+to the request. They only fill RocksDB's block cache and the kernel's page cache. The second try
+checks the lease, the range, the table and its key again, and reads the store as it is then. So a
+write, a split or a lost lease in between is no different from one just before the request came.
+What would break it: an operation that stages a write or takes units before it calls `need`, for it
+would do that twice.
+
+A wrong guess costs time only. The second try reads on the loop whatever is still missing, and meets
+there the error that a thread has met.
+"""

@@ -1,0 +1,43 @@
+"""What a store says of the reads that would wait for its disk."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Hashable, Iterable
+from typing import NamedTuple, Protocol
+
+from stator_node.interfaces import Family
+
+PointRead = tuple[Family, bytes]
+
+
+class Miss(NamedTuple):
+    """`load(*arguments)` brings something into memory. It may block, and may raise anything."""
+
+    load: Callable[..., object]
+    arguments: tuple[Hashable, ...]
+
+
+class Walk(NamedTuple):
+    """A read of about `size` bytes of [start, end), from its start or, in reverse, from its end."""
+
+    family: Family
+    start: bytes
+    end: bytes
+    reverse: bool
+    size: int
+
+
+class Misses(Protocol):
+    """Both methods answer from memory, and raise nothing."""
+
+    def of_keys(self, reads: Iterable[PointRead]) -> list[Miss]: ...
+
+    def of_walk(self, walk: Walk) -> list[Miss]: ...
+
+
+class NotInMemory(Exception):
+    """A request would wait for the disk. Nothing was begun."""
+
+    def __init__(self, misses: list[Miss]) -> None:
+        super().__init__()
+        self.misses = misses

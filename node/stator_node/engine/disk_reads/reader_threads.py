@@ -1,0 +1,73 @@
+"""The threads that wait for the disk in place of the event loop.
+
+A volume in a cloud answers many reads at once, each after a millisecond, so there are many threads.
+An executor would do the same with two futures and a wake-up of the loop for each read.
+Invariant: `loaded` is called by the loop, once for each `begin` whose read has ended.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import threading
+import time
+from collections import deque
+from collections.abc import Callable
+from queue import SimpleQueue
+from typing import Final
+
+from stator_node.engine.disk_reads.misses import Miss
+
+THREADS_MAX: Final = 64
+CLOSE_SECONDS: Final = 2.0
+
+Loaded = Callable[[Miss, float], None]  # is told how many seconds the thread took
+
+
+class ReaderThreads:
+    """A thread is started when all others are busy."""
+
+    def __init__(self, loop: asyncio.AbstractEventLoop, loaded: Loaded) -> None:
+        self._loop = loop
+        self._loaded = loaded
+        self._wanted: SimpleQueue[Miss | None] = SimpleQueue()  # None ends a thread
+        self._ended: deque[tuple[Miss, float]] = deque()
+        self._is_woken = False  # whether the loop will look at `_ended`
+        self._under_way = 0
+        self._threads: list[threading.Thread] = []
+
+    def begin(self, miss: Miss) -> None:
+        self._under_way += 1
+        if len(self._threads) < min(self._under_way, THREADS_MAX):
+            # A daemon, so that a read that hangs does not keep the process from ending.
+            thread = threading.Thread(target=self._run, name="reader", daemon=True)
+            with contextlib.suppress(RuntimeError):  # At a limit of threads, the others do it.
+                thread.start()
+                self._threads.append(thread)
+        self._wanted.put(miss)
+
+    def close(self) -> None:
+        """Wait a little for the reads under way: they keep the database open."""
+        threads, self._threads = self._threads, []
+        for _ in threads:
+            self._wanted.put(None)
+        deadline = time.monotonic() + CLOSE_SECONDS
+        for thread in threads:
+            thread.join(max(0.0, deadline - time.monotonic()))
+
+    def _run(self) -> None:
+        while (miss := self._wanted.get()) is not None:
+            began = time.monotonic()
+            with contextlib.suppress(Exception):  # The request's own read meets it, and tells.
+                miss.load(*miss.arguments)
+            self._ended.append((miss, time.monotonic() - began))
+            if not self._is_woken:
+                self._is_woken = True
+                with contextlib.suppress(RuntimeError):  # The loop is closed: nobody waits.
+                    self._loop.call_soon_threadsafe(self._tell)
+
+    def _tell(self) -> None:
+        self._is_woken = False  # First: what ends from here on wakes the loop again.
+        for _ in range(len(self._ended)):
+            self._under_way -= 1
+            self._loaded(*self._ended.popleft())

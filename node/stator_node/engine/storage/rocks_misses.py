@@ -1,0 +1,150 @@
+"""Tells which reads of the database would wait for the disk: the product's `Misses`.
+
+RocksDB itself says whether it has a key in memory, and its read of a list of keys lets go of the
+interpreter. It has neither for an iterator. So for a walk, the indexes of the table files say which
+bytes it will read, and a thread reads those into the page cache.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import time
+from bisect import bisect_left
+from collections import defaultdict
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+from threading import Thread
+from typing import Final
+
+from stator_node.engine.disk_reads.misses import Miss, PointRead, Walk
+from stator_node.engine.storage.rocksdb import COLUMN_OF, LiveFile, RocksItemStore
+from stator_node.engine.storage.table_files import Extent, TableIndex, read_index
+from stator_node.interfaces import StorageFailed
+
+NO_WAIT: Final[int] = getattr(os, "RWF_NOWAIT", 0)  # Only Linux has it.
+# Listing the files holds the interpreter, for longer the more there are.
+LISTING_SHARE: Final = 0.01
+LISTING_SECONDS_MIN: Final = 0.1
+
+
+@dataclass(frozen=True, slots=True)
+class _File:
+    path: str
+    first_key: bytes
+    index: TableIndex
+
+
+@dataclass(frozen=True, slots=True)
+class _Run:
+    """Table files that share no key, in order: a level, or one file of level 0."""
+
+    last_keys: list[bytes]
+    files: list[_File]
+
+    def first_of(self, walk: Walk) -> _File | None:
+        """The file in which a walk begins."""
+        at = bisect_left(self.last_keys, walk.end if walk.reverse else walk.start)
+        if walk.reverse and (at == len(self.files) or self.files[at].first_key >= walk.end):
+            at -= 1
+        if not 0 <= at < len(self.files):
+            return None
+        is_met = self.files[at].first_key < walk.end and self.last_keys[at] >= walk.start
+        return self.files[at] if is_met else None
+
+
+class RocksMisses:
+    """For the event loop. What its misses load runs in threads."""
+
+    def __init__(self, store: RocksItemStore) -> None:
+        self._store = store
+        self._runs: dict[str, list[_Run]] = {}  # by column family; replaced as a whole
+        self._indexes: dict[str, TableIndex | None] = {}  # by file; None: it cannot be used
+        self._version: object = None  # of the files that were listed
+        self._list_at = 0.0
+        self.lister: Thread | None = None
+        self._list_if_changed()
+
+    def of_keys(self, reads: Iterable[PointRead]) -> list[Miss]:
+        store = self._store
+        return [Miss(store.load, read) for read in reads if not store.is_in_memory(*read)]
+
+    def of_walk(self, walk: Walk) -> list[Miss]:
+        """A file that is newer than the last listing is left out: it was written a moment ago."""
+        self._list_if_changed()
+        files = (run.first_of(walk) for run in self._runs.get(COLUMN_OF[walk.family], ()))
+        return [
+            Miss(_load, (file.path, file.index, walk))
+            for file in files
+            if file is not None and not _is_cached(file, walk)
+        ]
+
+    def _list_if_changed(self) -> None:
+        began = time.monotonic()
+        if not NO_WAIT or began < self._list_at or (self.lister and self.lister.is_alive()):
+            return
+        with contextlib.suppress(StorageFailed, RuntimeError):  # closed, or no thread to be had
+            if (version := self._store.files_version()) != self._version:
+                self._version, files = version, self._store.live_files()
+                if files or self._runs:
+                    self.lister = Thread(target=self._list, args=(files,), daemon=True)
+                    self.lister.start()
+        took = time.monotonic() - began
+        self._list_at = began + max(took / LISTING_SHARE, LISTING_SECONDS_MIN)
+
+    def _list(self, files: list[LiveFile]) -> None:
+        """In a thread, because it reads the top of each new file's index."""
+        known, self._indexes = self._indexes, {}
+        runs = defaultdict[tuple[str, int, str], _Run](lambda: _Run([], []))
+        for each in sorted(files, key=lambda each: each.first_key):
+            path = str(self._store.path / each.name)
+            index = self._indexes[path] = known[path] if path in known else read_index(path)
+            if index is not None:
+                run = runs[index.family, each.level, "" if each.level else each.name]
+                run.last_keys.append(each.last_key)
+                run.files.append(_File(path, each.first_key, index))
+        by_family = defaultdict[str, list[_Run]](list)
+        for (family, _, _), run in runs.items():
+            by_family[family].append(run)
+        self._runs = by_family
+
+
+@contextlib.contextmanager
+def _opened(path: str) -> Iterator[int]:
+    """Files are not kept open: one that a compaction deletes must give its room back."""
+    descriptor = os.open(path, os.O_RDONLY)
+    try:
+        yield descriptor
+    finally:
+        os.close(descriptor)
+
+
+def _is_cached(file: _File, walk: Walk) -> bool:
+    """Whether the page cache has the index partition, and both ends of what the walk reads."""
+
+    def read(extent: Extent) -> bytes:
+        found = bytearray(extent.size)
+        if os.preadv(descriptor, (found,), extent.offset, NO_WAIT) < extent.size:
+            raise BlockingIOError
+        return bytes(found)
+
+    try:
+        with _opened(file.path) as descriptor:
+            offset, size = file.index.extent(walk.start, walk.end, walk.reverse, walk.size, read)
+            read(Extent(offset, 1))
+            read(Extent(offset + size - 1, 1))
+    except BlockingIOError:
+        return False
+    except (OSError, ValueError):  # It is gone or damaged, or the file system cannot tell.
+        return True
+    return True
+
+
+def _load(path: str, index: TableIndex, walk: Walk) -> None:
+    def read(extent: Extent) -> bytes:
+        return os.pread(descriptor, extent.size, extent.offset)
+
+    with _opened(path) as descriptor:
+        # Otherwise the kernel reads on, beyond what is asked for.
+        os.posix_fadvise(descriptor, 0, 0, os.POSIX_FADV_RANDOM)
+        read(index.extent(walk.start, walk.end, walk.reverse, walk.size, read))

@@ -1,0 +1,229 @@
+"""Every operation names what it will read, and waiting for that changes no answer."""
+
+from __future__ import annotations
+
+import asyncio
+from dataclasses import replace
+
+import pytest
+
+from stator_core.errors import (
+    ConditionalCheckFailedException,
+    ResourceNotFoundException,
+    ServiceUnavailable,
+)
+from stator_node.pending import as_pending, wait
+from support import virtual_hosts
+from support.metered import Cluster, OneProcess
+from support.one_node import CALLER, item
+from support.slow_reads import SlowReads
+from support.table_bodies import attributes, index, ranged_body
+
+KEY, OTHER = item("a"), item("b")
+MUSIC = {"TableName": "Music"}
+COUNT = {"UpdateExpression": "ADD n :one", "ExpressionAttributeValues": {":one": {"N": "1"}}}
+OF_A = {"KeyConditionExpression": "pk = :a", "ExpressionAttributeValues": {":a": {"S": "a"}}}
+DELETE = "DELETE FROM Music WHERE pk = 'c' AND sk = '1'"
+OPERATIONS = [
+    ("GetItem", MUSIC | {"Key": KEY}),
+    ("GetItem", MUSIC | {"Key": KEY, "ConsistentRead": True, "ProjectionExpression": "n"}),
+    ("PutItem", MUSIC | {"Item": KEY}),
+    ("PutItem", MUSIC | {"Item": item("c"), "ConditionExpression": "attribute_not_exists(pk)"}),
+    ("UpdateItem", MUSIC | {"Key": KEY} | COUNT),
+    ("Query", MUSIC | OF_A),
+    ("Query", MUSIC | OF_A | {"Limit": 1, "ScanIndexForward": False}),
+    ("Scan", MUSIC),
+    ("BatchGetItem", {"RequestItems": {"Music": {"Keys": [KEY, OTHER]}}}),
+    ("BatchWriteItem", {"RequestItems": {"Music": [{"PutRequest": {"Item": OTHER}}]}}),
+    ("TransactGetItems", {"TransactItems": [{"Get": MUSIC | {"Key": KEY}}]}),
+    ("TransactWriteItems", {"TransactItems": [{"Update": MUSIC | {"Key": KEY} | COUNT}]}),
+    ("ExecuteStatement", {"Statement": "SELECT * FROM Music WHERE pk = 'a' AND sk = '1'"}),
+    ("ExecuteTransaction", {"TransactStatements": [{"Statement": DELETE}]}),
+    ("DeleteItem", MUSIC | {"Key": OTHER, "ReturnValues": "ALL_OLD"}),
+]
+INDEXED = {
+    "AttributeDefinitions": attributes(pk="S", sk="S", a="S"),
+    "GlobalSecondaryIndexes": [index("by-a", "a")],
+    "LocalSecondaryIndexes": [index("local", "pk", "a")],
+}
+both = pytest.mark.parametrize("kind", [OneProcess, Cluster])
+
+
+class Cold:
+    """A table with one item, on disks of which nothing is in memory."""
+
+    def __init__(self, kind, **table):
+        self.served, self._table = kind(), table
+
+    async def __aenter__(self):
+        served, self.disks = await self.served.__aenter__(), []
+        if isinstance(served, OneProcess):
+            holders = [(served.replica, served.store)]
+        else:
+            holders = [(pod.node.items, pod.store) for pod in served.pods]
+        for holder, store in holders:
+            self.disks.append(disk := SlowReads(asyncio.get_running_loop()))
+            disk.watch(store)
+            holder.disk_reads = disk.disk_reads
+        types = {"AttributeDefinitions": attributes(pk="S", sk="S")}
+        await served.create(ranged_body(**types | self._table))
+        await served.put(item("a", n=0, a="x"))
+        self.forget()
+        return self
+
+    async def __aexit__(self, *_):
+        await self.served.__aexit__()
+
+    def forget(self):
+        for disk in self.disks:
+            disk.loaded.clear()
+
+    async def hung(self, operation, **body):
+        """A request whose read hangs. Later reads do not."""
+        for disk in self.disks:
+            disk.hanging = self.hanging = []
+        call = asyncio.create_task(self.served.call(operation, **MUSIC, **body))
+        await asyncio.sleep(0.02)
+        self._ends = [(disk, miss) for disk in self.disks for miss in disk.hanging]
+        assert self._ends
+        assert not call.done()
+        for disk in self.disks:
+            disk.hanging = None
+        return call
+
+    def end_reads(self):
+        for disk, miss in self._ends:
+            disk.end(miss)
+
+    def have_in_memory(self):
+        """The key whose read hangs, as after a write of it."""
+        for disk, miss in self._ends:
+            disk.loaded.update(miss.arguments)
+
+
+@both
+@pytest.mark.parametrize("table", [{}, INDEXED], ids=["plain", "indexed"])
+def test_no_operation_reads_on_the_loop_what_it_has_not_had_loaded(kind, table):
+    async def run():
+        async with Cold(kind, **table) as cold:
+            for operation, body in OPERATIONS:
+                cold.forget()
+                begun = sum(disk.begun for disk in cold.disks)
+                await cold.served.call(operation, **body)
+                await asyncio.sleep(0.1)  # for a global index
+                assert [read for disk in cold.disks for read in disk.on_the_loop] == [], operation
+                assert sum(disk.begun for disk in cold.disks) > begun, operation
+
+    virtual_hosts.run(run())
+
+
+def test_a_write_that_needs_no_old_item_waits_for_no_read():
+    async def run():
+        async with Cold(lambda: OneProcess(enforces=False)) as cold:
+            await cold.served.put(OTHER)
+            await cold.served.call("DeleteItem", **MUSIC, Key=KEY)
+            assert (cold.disks[0].begun, cold.disks[0].on_the_loop) == (0, [])
+
+    virtual_hosts.run(run())
+
+
+def test_a_write_that_has_waited_is_done_and_charged_once_and_its_repeat_is_recognised():
+    async def run():
+        async with Cold(OneProcess) as cold:
+            cold.served.totals()
+            for _ in range(2):
+                body, caller = MUSIC | {"Key": KEY} | COUNT, replace(CALLER, invocation="1")
+                await wait(as_pending(cold.served.router.execute("UpdateItem", body, caller)))
+                cold.forget()
+
+            assert cold.disks[0].on_the_loop == []
+            assert cold.served.totals()["ConsumedWriteCapacityUnits"] == 1
+            assert (await cold.served.call("GetItem", **MUSIC, Key=KEY))["Item"]["n"] == {"N": "1"}
+
+    virtual_hosts.run(run())
+
+
+@both
+def test_a_request_sees_the_write_that_overtook_it(kind):
+    async def run():
+        async with Cold(kind) as cold:
+            zero = {"ExpressionAttributeValues": {":zero": {"N": "0"}}}
+            deleted = await cold.hung(
+                "DeleteItem", Key=KEY, ConditionExpression="n = :zero", **zero
+            )
+            cold.have_in_memory()
+            await cold.served.put(item("a", n=7))
+            cold.end_reads()
+
+            with pytest.raises(ConditionalCheckFailedException):
+                await deleted
+
+    virtual_hosts.run(run())
+
+
+def test_a_table_that_is_deleted_amid_a_read_is_not_found():
+    async def run():
+        async with Cold(OneProcess) as cold:
+            updated = await cold.hung("UpdateItem", Key=KEY, **COUNT)
+            await cold.served.call("DeleteTable", **MUSIC)
+            await cold.served.rest()
+            cold.end_reads()
+
+            with pytest.raises(ResourceNotFoundException):
+                await updated
+            assert list(cold.served.store.cursor("items", b"", b"\xff")) == []
+
+    virtual_hosts.run(run())
+
+
+def test_a_leader_that_is_replaced_amid_a_strong_read_does_not_answer_it():
+    async def run():
+        async with Cold(Cluster) as cold:
+            cluster, old = cold.served, cold.served.leader()
+            read = await cold.hung("GetItem", Key=KEY, ConsistentRead=True)
+            old.partitions[1].step = lambda _: None  # It hears of no election, and of no write.
+            old.partitions[1].resign()
+            await cluster.until(cluster.has_leader)
+            await cluster.put(item("a", n=7))
+            assert not read.done()
+            cold.end_reads()
+
+            assert (await read)["Item"]["n"] == {"N": "7"}
+
+    virtual_hosts.run(run())
+
+
+@both
+def test_a_read_that_hangs_fails_its_own_request_and_says_why(kind):
+    async def run():
+        async with Cold(kind) as cold:
+            updated = await cold.hung("UpdateItem", Key=KEY, **COUNT)
+            await cold.served.call("UpdateItem", **MUSIC, Key=OTHER, **COUNT)
+            assert not updated.done()
+
+            with pytest.raises(ServiceUnavailable, match="The disk has not answered a read"):
+                await updated
+            cold.end_reads()
+            found = await cold.served.call("GetItem", **MUSIC, Key=KEY, ConsistentRead=True)
+            assert found["Item"]["n"] == {"N": "0"}
+
+    virtual_hosts.run(run())
+
+
+@both
+def test_the_second_try_reads_the_request_as_it_was_sent(kind):
+    """The first has made its numbers canonical in place, and `1` beside `1.0` are two keys."""
+
+    async def run():
+        async with Cold(kind) as cold:
+            table = ranged_body(TableName="Years", AttributeDefinitions=attributes(pk="S", sk="N"))
+            await cold.served.create(table)
+            wanted = [{"pk": {"S": "a"}, "sk": {"N": each}} for each in ("1", "1.0")]
+
+            answer = await cold.served.call(
+                "BatchGetItem", RequestItems={"Years": {"Keys": wanted}}
+            )
+
+            assert answer == {"Responses": {"Years": []}, "UnprocessedKeys": {}}
+
+    virtual_hosts.run(run())

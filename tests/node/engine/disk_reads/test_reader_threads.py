@@ -1,0 +1,41 @@
+"""Real threads: reads overlap, and each is told once, whatever it raises."""
+
+from __future__ import annotations
+
+import asyncio
+import threading
+
+from stator_node.engine.disk_reads.misses import Miss
+from stator_node.engine.disk_reads.reader_threads import THREADS_MAX, ReaderThreads
+
+
+async def loaded_all(misses):
+    told = asyncio.Queue()
+    threads = ReaderThreads(asyncio.get_running_loop(), lambda miss, _: told.put_nowait(miss))
+    for miss in misses:
+        threads.begin(miss)
+    started = [each for each in threading.enumerate() if each.name == "reader"]
+    async with asyncio.timeout(60):
+        found = [await told.get() for _ in misses]
+    threads.close()
+    assert told.empty()
+    return found, started
+
+
+def test_as_many_reads_wait_at_once_as_there_may_be_threads():
+    barrier = threading.Barrier(THREADS_MAX, timeout=30)
+    misses = [Miss(lambda _: barrier.wait(), (number,)) for number in range(3 * THREADS_MAX)]
+
+    found, started = asyncio.run(loaded_all(misses))
+
+    assert not barrier.broken
+    assert set(found) == set(misses)
+    assert len(started) == THREADS_MAX
+
+
+def test_a_read_that_fails_is_told_like_any_other():
+    misses = [Miss(divmod, (1, number % 2)) for number in range(2_000)]
+
+    found, _ = asyncio.run(loaded_all(misses))
+
+    assert sorted(each.arguments for each in found) == sorted(each.arguments for each in misses)

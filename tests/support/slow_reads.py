@@ -1,0 +1,84 @@
+"""Reads of a disk in virtual time, for a store that is in memory."""
+
+from __future__ import annotations
+
+import itertools
+import sys
+
+from stator_node.engine.disk_reads.misses import Miss
+from stator_node.engine.disk_reads.waiting import DiskReads
+
+
+class SlowReads:
+    """`Misses`, and the threads that load them. Nothing is in memory until it is loaded."""
+
+    def __init__(self, loop, seconds=lambda: 0.001):
+        self.loaded = set()
+        self.hanging = None  # a list: the reads that have begun since, and do not end
+        self.begun = 0
+        self._loop, self._seconds = loop, seconds
+        self.disk_reads = DiskReads(loop, self, self._threads, itertools.count().__next__)
+
+    def of_keys(self, reads):
+        return [Miss(self._load, (each,)) for each in reads if not self.has(each)]
+
+    def of_walk(self, walk):
+        return self.of_keys([(walk.family, walk.start, walk.end)])
+
+    def has(self, read):
+        return read in self.loaded
+
+    def _load(self, read):
+        self.loaded.add(read)
+
+    def _threads(self, _loop, loaded):
+        self._tell = loaded
+        return self
+
+    def begin(self, miss):
+        self.begun += 1
+        if self.hanging is None:
+            seconds = self._seconds()
+            self._loop.call_later(seconds, self.end, miss, seconds)
+        else:
+            self.hanging.append(miss)
+
+    def end(self, miss, seconds=0.0):
+        miss.load(*miss.arguments)
+        self._tell(miss, seconds)
+
+    def close(self):
+        pass
+
+    def watch(self, store):
+        """Note each read of the store that a client's operation makes without loading it first."""
+        self.on_the_loop = found = []
+        get, get_from, cursor = store.get, store.get_from, store.cursor
+
+        def note(*read):
+            frame = sys._getframe()
+            while frame and not (
+                frame.f_code.co_name == "_execute"
+                and frame.f_code.co_filename.endswith(("local/router.py", "partition_requests.py"))
+            ):
+                frame = frame.f_back
+            if frame and not self.has(read):
+                found.append(read)
+
+        store.get = lambda key: note("items", key) or get(key)
+        store.get_from = lambda *read: note(*read) or get_from(*read)
+        store.cursor = lambda *read, **how: note(*read) or cursor(*read, **how)
+
+
+class RandomReads(SlowReads):
+    """For the simulator: a third of the reads miss, and they overtake each other."""
+
+    def __init__(self, loop, chance):
+        super().__init__(loop, lambda: chance.random() * chance.choice((0.002, 0.002, 0.02, 0.2)))
+        self._chance = chance
+
+    def has(self, read):
+        return self._chance.random() < 2 / 3
+
+    def _load(self, read):
+        pass
