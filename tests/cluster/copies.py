@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from cluster.frames import FramePeer
+from cluster.frames import FrameAnswer, FramePeer
 from cluster.zones import TABLE, ZONES, Zones
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.operations.items import END_PLACE, START_PLACE
@@ -35,8 +35,14 @@ def items_of(zones: Zones, zone: str, partition: dict[str, Any]) -> list[Any]:
     body: dict[str, Any] = {"TableName": partition["table"], START_PLACE: start, END_PLACE: end}
     items: list[Any] = []
     with FramePeer(cluster, cluster.nodes[zone]) as peer:
-        while True:
+
+        def served() -> FrameAnswer | None:
+            """The status is up to a second old, so it may call whole what is being rebuilt."""
             answer = peer.ask(OperationCode.SCAN, body, partition["partition_id"], flags=EVENTUAL)
+            return None if answer.status is Status.UNAVAILABLE else answer
+
+        while True:
+            answer = wait_for(served, f"{zone} serves partition {partition['partition_id']}")
             assert answer.status is Status.RESULT, answer
             items += answer.body["Items"]
             if "LastEvaluatedKey" not in answer.body:

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from cluster.copies import items_of
 from cluster.load import under_load, write_much
 from cluster.zones import TABLE, Zones
 from stator_node.engine.storage.rocksdb import RocksItemStore
@@ -110,6 +111,7 @@ def test_damaged_bytes_are_read_from_a_peer_and_replaced(zones: Zones, tmp_path:
                 assert "Item" in client.get_item(TableName=TABLE, Key=key), number
             assert time.monotonic() < deadline, "nobody has noticed the damage"
         began = time.monotonic()
+        items_of(zones, "zone-1", zones.partitions()[0])  # It serves again.
         zones.wait_until_whole()
         load.wait_for_success()
         print(f"damaged bytes: whole again {time.monotonic() - began:.1f} s after they were found")

@@ -220,13 +220,7 @@ def use_the_archive(deployment):
     moment = int(deployment.calendar.now()) + 1
     source = {"SourceTableName": "Orders", "RestoreDateTime": moment}
     restores.append(["RestoreTableToPointInTime", source, story.items(server, "Orders")])
-
-    def is_restorable():
-        said = call(server, "DescribeContinuousBackups", TableName="Orders")
-        window = said["ContinuousBackupsDescription"]["PointInTimeRecoveryDescription"]
-        return window["LatestRestorableDateTime"] > moment
-
-    story.wait_until(is_restorable, "the archive has the writes")
+    story.wait_until_restorable(server, "Orders", moment)
     story.write(server, "Orders", 14)
     call(server, "RestoreTableFromBackup", TargetTableName="Restored", **backup)
     (bucket := deployment.data / "buckets" / "files").mkdir(parents=True)

@@ -108,6 +108,17 @@ def wait_until(holds, what):
     wait_for(lambda: holds() or time.sleep(0.05), what, 60)
 
 
+def wait_until_restorable(server, name, moment):
+    """The archive follows the writes, and after a start it must catch up first."""
+
+    def is_restorable():
+        said = call(server, "DescribeContinuousBackups", TableName=name)
+        window = said["ContinuousBackupsDescription"]["PointInTimeRecoveryDescription"]
+        return window["LatestRestorableDateTime"] > moment
+
+    wait_until(is_restorable, f"the archive has the writes of {name}")
+
+
 def wait_until_done(server, names):
     """Wait until these tables are ACTIVE, and each of their indexes has what the table has."""
 

@@ -109,6 +109,8 @@ def payments_are_whole(server, paid):
 
 def the_archive_restores(server, restores):
     for operation, source, items in restores:
+        if moment := source.get("RestoreDateTime"):
+            story.wait_until_restorable(server, source["SourceTableName"], moment)
         answers.call(server, operation, TargetTableName=operation, **source)
         story.wait_until_done(server, [operation])
         assert story.items(server, operation) == items

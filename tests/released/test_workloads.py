@@ -189,6 +189,7 @@ def test_a_bulk_put_goes_on_and_counts_each_record_once(opened):
 def test_a_table_is_restored_to_a_moment_that_no_segment_had_yet(opened):
     moment, items = opened.expected["moments"][0]
     tables = {"SourceTableName": "Recovered", "TargetTableName": "Restored"}
+    story.wait_until_restorable(opened.server, "Recovered", moment)
 
     answers.call(opened.server, "RestoreTableToPointInTime", **tables, RestoreDateTime=moment)
 
