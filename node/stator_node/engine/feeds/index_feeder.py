@@ -53,6 +53,9 @@ CALL_SECONDS = 2.0  # for one batch, until the cluster is looked at anew
 LOOK_SECONDS = 0.25
 # Writes to a table are throttled while a change waits for its index for longer than this.
 LAG_SECONDS_MAX = 10.0
+# A new leader inherits changes that have waited for an election, or for a zone to return, and not
+# for the index. So it throttles nobody until it has tried for this part of that time.
+FIRST_TRIES_PART = 0.5
 
 
 @dataclass(frozen=True, slots=True)
@@ -120,7 +123,7 @@ class IndexFeeder:
         """The index that is so far behind that the partition shall take no writes; else None."""
         for index in table.global_indexes:
             feed = self._feeds.get((partition_id, index_consumer(index.identifier)))
-            if feed is not None and feed.lag_seconds() > self._lag_seconds_max:
+            if feed is not None and feed.is_late(self._lag_seconds_max):
                 return index
         return None
 
@@ -210,9 +213,16 @@ class Feed:
         self._oldest = 0  # the stamp of the change that waits longest; 0: none waits
         self._seen_clear = False
         self._waits_since: float | None = None  # by the loop's time, if its beginning was seen
+        self._began_at = feeder.loop.time()
         self.waiting = 0
         self.news = asyncio.Event()
         self.task = feeder.loop.create_task(self._run())
+
+    def is_late(self, seconds_max: float) -> bool:
+        """Whether a change has waited for longer than this, and the index has had its chance."""
+        if self.lag_seconds() <= seconds_max:
+            return False
+        return self._feeder.loop.time() - self._began_at > FIRST_TRIES_PART * seconds_max
 
     def lag_seconds(self) -> float:
         """For how long the oldest waiting change has waited.

@@ -174,8 +174,10 @@ def build(
     host.register(EntryKind.SCRUB, Scrubbing(walker, loads, host.rebuild).apply)
     view = ClusterView(links, clock, hello.zone, host.problems)
     partition_calls = PartitionCalls(view, clock, chance.random)
-    feeder = IndexFeeder(host, view, partition_calls, clock)
     lock_resolver = LockResolver(partition_calls)
+    # Nobody polls a node's view, so these calls refresh it whenever they have to wait.
+    looking = PartitionCalls(view, clock, chance.random, lock_resolver.look)
+    feeder = IndexFeeder(host, view, looking, clock)
     host.on_feed_changed = feeder.wake
     contact = PeerContact(host, Contacts(links))
     items = PartitionRequests(host, loads, feeder, lock_resolver, contact.age_of)
@@ -201,7 +203,6 @@ def build(
     catching_up = CatchingUp(host, view)
     ended = asyncio.Event()
     parts = host, feeder, server, links, requests, items, members
-    looking = PartitionCalls(view, clock, chance.random, lock_resolver.look)
     disks = loads.free_bytes, *_watch_disks(host, view, requests, background)
     node = Node(*parts, partition_calls, looking, catching_up, background, ended, *disks)
     return node

@@ -11,6 +11,12 @@ from stator_core.engine.partitions.state import index_consumer
 from stator_core.engine.placement.types import SplitPartition
 from stator_core.errors import InternalServerError, ThrottlingException
 from stator_core.model.keys.key_format import HASH_SPACE
+from stator_node.engine.feeds.index_feeder import (
+    CALL_SECONDS,
+    FIRST_TRIES_PART,
+    LAG_SECONDS_MAX,
+    IndexFeeder,
+)
 from stator_node.engine.replicas.hosted import HostedPartition
 from stator_node.movable_clock import MovableClock
 from support import virtual_hosts
@@ -244,6 +250,49 @@ def test_writes_are_throttled_while_an_index_takes_nothing_and_go_on_afterwards(
             await follows(cluster, {"song-1": "genre-0"})
             await put(cluster, song(2))
             await follows(cluster, {"song-1": "genre-0", "song-2": "genre-0"})
+
+    virtual_hosts.run(run())
+
+
+def test_an_index_that_has_split_gets_its_entries_at_once() -> None:
+    async def run() -> None:
+        async with SmallCluster() as cluster:
+            await cluster.create_table(**BY_GENRE)
+            await put(cluster, song(0))
+            await follows(cluster, {"song-0": "genre-0"})  # The feeder knows one partition now.
+            await split(cluster, cluster.catalog.tables["Music"].global_indexes[0].identifier, HALF)
+            began = cluster.clock.monotonic()
+            for number in range(1, 8):  # One at a time, so that some batch is for the new half.
+                await put(cluster, song(number, number))
+                await follows(cluster, {f"song-{n}": f"genre-{n}" for n in range(number + 1)})
+            assert cluster.clock.monotonic() - began < CALL_SECONDS
+
+    virtual_hosts.run(run())
+
+
+@pytest.mark.long
+def test_a_change_that_waited_for_zones_to_return_throttles_only_if_it_goes_on_waiting(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    async def refuse(*_: object) -> bool:
+        await asyncio.sleep(0.05)
+        return False
+
+    async def run() -> None:
+        async with SmallCluster() as cluster:
+            await cluster.create_table(**BY_GENRE)
+            monkeypatch.setattr(IndexFeeder, "deliver", refuse)
+            await put(cluster, song(1))
+            for pod in cluster.pods[1:]:
+                await pod.kill()
+            await asyncio.sleep(LAG_SECONDS_MAX + 1)
+            await cluster.pods[1].start()
+
+            await put(cluster, song(2), song(3))
+
+            await asyncio.sleep(FIRST_TRIES_PART * LAG_SECONDS_MAX + 0.1)
+            with pytest.raises(ThrottlingException):
+                await put(cluster, song(4))
 
     virtual_hosts.run(run())
 
