@@ -16,7 +16,7 @@ from stator_node.clock import SystemClock
 from stator_node.engine.commit.group_commit import GroupCommit
 from stator_node.engine.commit.replica import Replica
 from stator_node.engine.disk_reads.waiting import DiskReads
-from stator_node.engine.local import clock_behind
+from stator_node.engine.local import clock_behind, sync_watch
 from stator_node.engine.local.expiries import LocalExpiries
 from stator_node.engine.local.router import Router
 from stator_node.engine.local.streams import LocalStreams
@@ -114,6 +114,7 @@ def local_control(
     role.run(expiries.run)
     role.run(streams.run)
     role.run(partial(clock_behind.run, commit.stamps, of_tables, role.problems))
+    role.run(partial(sync_watch.run, commit.times, role.problems, str(settings.folder)))
     role.run(partial(counter.run, catalog.tables))
     role.run(partial(memo_sweep.run_alone, commit, of_tables))
     return role, data

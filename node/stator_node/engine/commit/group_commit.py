@@ -27,6 +27,7 @@ from stator_node.engine.commit.open_records import OpenRecords
 from stator_node.engine.commit.stamp_mark import StampMark
 from stator_node.engine.commit.sync_pace import SyncPace, stall_pauses
 from stator_node.engine.commit.sync_thread import SyncThread
+from stator_node.engine.commit.sync_times import SyncTimes
 from stator_node.interfaces import Clock, ItemStore, Operation, StorageFailed, StorageLocked
 from stator_node.pending import Pending, wait
 
@@ -141,6 +142,7 @@ class GroupCommit:
         self.failed: str | None = None  # the store's own message, while it refuses
         self.reads_failed = False  # the store holds writes whose sync failed: do not show them
         self.reopenings = 0  # after each, the store may lack what `on_written` was told
+        self.times = SyncTimes()  # of the syncs in the thread
         self._mark = StampMark(store)
         self.stamps = self._mark.stamps  # what the timestamps of these writes come from
         self._loop = loop
@@ -303,12 +305,14 @@ class GroupCommit:
             _read(group)
             return
         self.syncing = group
+        self.times.begin()
         self._thread.begin()
 
     def _synced(self, error: BaseException | None) -> None:
         group = self.syncing
         assert group is not None
         self._pace.end()
+        self.times.end()
         self.syncing = None
         if error is not None:
             self.storage_failed(error, reads_too=True)

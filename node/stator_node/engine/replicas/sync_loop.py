@@ -17,7 +17,7 @@ import logging
 from collections.abc import Callable, Sequence
 
 from stator_node.engine.commit.sync_thread import SyncThread
-from stator_node.engine.replicas.sync_times import SyncTimes
+from stator_node.engine.commit.sync_times import SyncTimes
 from stator_node.interfaces import ItemStore, Operation, StorageFailed
 
 logger = logging.getLogger(__name__)
@@ -87,8 +87,7 @@ class SyncLoop:
         waiting = self._write()
         if waiting:
             self._syncing = waiting
-            self.times.is_syncing = True
-            self.times.begun += 1
+            self.times.begin()
             self._thread.begin()
 
     def _sync(self) -> None:
@@ -108,7 +107,7 @@ class SyncLoop:
     def _synced(self, error: BaseException | None) -> None:
         waiting, self._syncing = self._syncing, None
         assert waiting is not None
-        self.times.is_syncing = False
+        self.times.end()
         if error is not None:
             self._break(error)
             return

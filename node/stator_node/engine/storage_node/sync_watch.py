@@ -6,8 +6,8 @@ import asyncio
 
 from stator_core.engine import hanging_disk
 from stator_core.problems import Cause
+from stator_node.engine.commit.sync_times import LOOK_SECONDS
 from stator_node.engine.replicas.host import PartitionHost
-from stator_node.engine.replicas.sync_times import LOOK_SECONDS
 from stator_node.engine.storage_node.peer_health import PeerHealth
 
 

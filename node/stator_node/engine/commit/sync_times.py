@@ -1,4 +1,4 @@
-"""Measures how long a node's syncs take, in the time that the process was really running.
+"""Measures how long a process' syncs take, in the time that the process was really running.
 
 A process that was starved or stopped finds, when it runs again, that its last sync began long ago.
 That says nothing about its disk. So a sync's time grows only with each `look`, and by little.
@@ -26,6 +26,13 @@ class SyncTimes:
     def slowest_seconds(self) -> float:
         """The longest wait for one sync in the last seconds."""
         return max(self._recent)
+
+    def begin(self) -> None:
+        self.is_syncing = True
+        self.begun += 1
+
+    def end(self) -> None:
+        self.is_syncing = False
 
     def look(self) -> None:
         is_same_sync = self.is_syncing and self.begun == self._seen

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from stator_node.engine.replicas.sync_times import LOOK_SECONDS, REMEMBERED_LOOKS, SyncTimes
+from stator_node.engine.commit.sync_times import LOOK_SECONDS, REMEMBERED_LOOKS, SyncTimes
 
 
 def test_only_a_sync_that_several_looks_meet_takes_time_and_it_is_forgotten_later():
