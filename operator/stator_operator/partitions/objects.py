@@ -23,6 +23,7 @@ Object = dict[str, Any]
 
 WRITES_MAX: Final = 20  # in one round
 LAG_MIN: Final = 1_000  # a replica that is closer to its leader keeps up
+_CONDITIONS: Final = ("Ready", "FullyReplicated")
 _SAMPLED: Final = ("operationsPerSecond", "sampledAt")  # of the moment in which the rest changed
 
 
@@ -81,6 +82,20 @@ def plan(
         if name not in names
     ]
     return [*gone, *made, *changed][:WRITES_MAX]
+
+
+def plan_without_supervisor(present: Mapping[str, Object], now: str) -> list[WritePartition]:
+    """Make the conditions Unknown. The rest of each status stays as the supervisor said it last."""
+    text = "no supervisor answers: the leader and the replicas are those that one named last"
+    unknown = [Condition(each, None, "SupervisorAway", text) for each in _CONDITIONS]
+    writes = []
+    for found in present.values():
+        before, generation = found["status"], found["metadata"].get("generation", 1)
+        conditions = merged(unknown, before.get("conditions", []), generation, now)
+        if before and conditions != before.get("conditions"):
+            body = {"apiVersion": API_VERSION, "metadata": found["metadata"]}
+            writes.append(WritePartition(body, before | {"conditions": conditions}, is_new=False))
+    return writes[:WRITES_MAX]
 
 
 def is_behind(actions: list[Action]) -> bool:

@@ -10,11 +10,12 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Callable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 
 from stator_operator import naming
 from stator_operator.kubernetes.api import KubernetesApi
+from stator_operator.kubernetes.conditions import time_text
 from stator_operator.kubernetes.errors import Conflict, NotFound
 from stator_operator.kubernetes.kinds import Object
 from stator_operator.metrics import Metrics
@@ -25,15 +26,17 @@ from stator_operator.partitions.objects import (
     WritePartition,
     is_behind,
     plan,
+    plan_without_supervisor,
 )
 from stator_operator.pools.observe import Observer
-from stator_operator.pools.supervisor_client import Supervisors
+from stator_operator.pools.supervisor_client import SupervisorAway, SupervisorRefused, Supervisors
 
 logger = logging.getLogger(__name__)
 
 ROUND_SECONDS = 10.0
 BEHIND_SECONDS = 2.0  # where partitions have no object yet: a pool may have thousands
 READ_AGAIN_SECONDS = 300.0
+UNKNOWN_SECONDS = 60.0  # without a supervisor; a takeover is not worth two writes of each object
 
 PoolName = tuple[str, str]  # namespace, name
 
@@ -57,23 +60,42 @@ class PartitionPublisher:
     metrics: Metrics
     wall: Callable[[], datetime]
     _known: dict[PoolName, _Known] = field(default_factory=dict)
+    _unheard_since: dict[PoolName, datetime] = field(default_factory=dict)
 
     async def once(self, namespace: str, pool: str) -> float:
         """One round for a pool. Raises ApiError, SupervisorAway and SupervisorRefused."""
         body = await self.api.get("StoragePool", namespace, pool)
         supervisor = await self.observer.supervisor(namespace, pool)
-        if body is None or supervisor is None or "deletionTimestamp" in body["metadata"]:
+        if body is None or "deletionTimestamp" in body["metadata"]:
             self._known.pop((namespace, pool), None)
+            self._unheard_since.pop((namespace, pool), None)
             return ROUND_SECONDS
-        said = await self.supervisors.ask(supervisor, "GET", "/v1/partitions")
+        unheard = PoolView(pool, namespace, body["metadata"]["uid"], {})
+        if supervisor is None:
+            await self._without_supervisor(unheard)
+            return ROUND_SECONDS
+        try:
+            said = await self.supervisors.ask(supervisor, "GET", "/v1/partitions")
+        except (SupervisorAway, SupervisorRefused):
+            await self._without_supervisor(unheard)
+            raise
+        self._unheard_since.pop((namespace, pool), None)
         pods = await self._pods(namespace, pool, said["nodes"])
-        view = PoolView(pool, namespace, body["metadata"]["uid"], pods)
+        view = replace(unheard, pods=pods)
         known = await self._objects(view)
-        now = self.wall().strftime("%Y-%m-%dT%H:%M:%SZ")
-        actions = plan(view, said["partitions"], known.objects, now)
+        actions = plan(view, said["partitions"], known.objects, time_text(self.wall()))
         for action in actions:
             await self._carry_out(view, known, action)
         return BEHIND_SECONDS if is_behind(actions) else ROUND_SECONDS
+
+    async def _without_supervisor(self, view: PoolView) -> None:
+        """Once this has lasted, the objects say that nobody knows how their partitions are."""
+        now = self.wall()
+        since = self._unheard_since.setdefault((view.namespace, view.name), now)
+        if (now - since).total_seconds() >= UNKNOWN_SECONDS:
+            known = await self._objects(view)
+            for action in plan_without_supervisor(known.objects, time_text(now)):
+                await self._write(known, action)
 
     async def _pods(self, namespace: str, pool: str, nodes: list[Object]) -> dict[str, str]:
         """The names of pods by the ids of the nodes that run in them."""

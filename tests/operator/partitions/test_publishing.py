@@ -3,12 +3,19 @@
 from __future__ import annotations
 
 import asyncio
+from contextlib import suppress
+from copy import deepcopy
+from datetime import timedelta
+from types import SimpleNamespace
 from typing import Any
+
+import pytest
 
 from real_supervisor import NAMESPACE, NOON, Kept, play
 from stator_operator import naming
 from stator_operator.metrics import Metrics
 from stator_operator.partitions.publishing import PartitionPublisher
+from stator_operator.pools.supervisor_client import SupervisorAway
 
 
 def publisher_of(kept: Kept) -> PartitionPublisher:
@@ -86,6 +93,44 @@ def test_a_pool_without_a_supervisor_is_left_as_it_is() -> None:
         assert kept.server.writes == []
         assert len(shown(kept)) == 1
         await asyncio.sleep(0)
+
+    play(scene)
+
+
+@pytest.mark.parametrize("is_found", [False, True])
+def test_after_a_minute_without_a_supervisor_the_conditions_are_unknown(
+    is_found: bool, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def silent(*_: object) -> None:
+        if is_found:
+            raise SupervisorAway("nobody answers")
+
+    async def scene(kept: Kept) -> None:
+        async def status_after(seconds: float) -> dict[str, Any]:
+            publisher.wall = lambda: NOON + timedelta(seconds=seconds)
+            with suppress(SupervisorAway):
+                await publish(publisher)
+            return deepcopy(shown(kept)["default-1"]["status"])
+
+        publisher = publisher_of(kept)
+        kept.put_table()
+        await kept.until_rest()
+        before = await status_after(0)
+        with monkeypatch.context() as patch:
+            if is_found:
+                patch.setattr(publisher, "supervisors", SimpleNamespace(ask=silent))
+            else:
+                patch.setattr(publisher, "observer", SimpleNamespace(supervisor=silent))
+            assert await status_after(10) == await status_after(69) == before
+            unknown = await status_after(70)
+            kept.server.asked.clear()
+            await status_after(80)
+            assert kept.server.writes == []
+
+        said = [(each["status"], each["reason"]) for each in unknown["conditions"]]
+        assert said == [("Unknown", "SupervisorAway")] * 2
+        assert unknown["replicas"] == before["replicas"]
+        assert [each["status"] for each in (await status_after(90))["conditions"]] == ["True"] * 2
 
     play(scene)
 
