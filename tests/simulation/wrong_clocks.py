@@ -12,6 +12,7 @@ import random
 from simulation.clocks import EPOCH_SECONDS, NANOSECONDS
 from simulation.promise import PromiseBroken
 from stator_core.clock import milliseconds_of
+from stator_core.engine.agreed_time import Certainty
 
 STEPS_SECONDS = (3.0, 20.0, 3_600.0, 2 * 86_400.0, 10 * 365 * 86_400.0)
 DRIFTS = (0.01, 0.1, 1.0)  # seconds each second
@@ -73,8 +74,11 @@ class WrongClocks:
             self._least, self._most = min(self._least, least - true), max(self._most, most - true)
         for node in nodes:
             ahead = {}
-            if node.running and node.time is not node.clock and node.time.known.is_set():
+            is_awake = node.running and not node.loop.frozen  # A clock that is asked checks itself.
+            if is_awake and node.time is not node.clock and node.time.known.is_set():
                 ahead["time"] = node.time.now() - true
+                if node.time._time.certainty is Certainty.DOUBTED:  # It woke and has heard nobody.
+                    ahead["time"] = max(0.0, ahead["time"])
             if node.running and (host := getattr(node.product, "host", None)):
                 ahead["last stamp"] = max(0.0, milliseconds_of(host.stamps.last) / 1000 - true)
             for what, seconds in ahead.items():

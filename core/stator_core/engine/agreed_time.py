@@ -53,6 +53,7 @@ class Certainty(Enum):
     UNKNOWN = "unknown"
     ASSUMED = "assumed"
     AGREED = "agreed"
+    DOUBTED = "doubted"  # It was agreed, and may have fallen behind since: see `check`.
 
 
 class _Majority(NamedTuple):
@@ -74,6 +75,7 @@ class AgreedTime:
         self._looked_at = now
         self.check_at = now + FRESH_SECONDS  # From then on, call `check` before using the offset.
         self._checked = now, wall
+        self._doubted_at = now  # Readings from before may be of another monotonic time.
         self._met_release_at: float | None = None
         self._step_due_since: float | None = None
         self._wrong_since: float | None = None
@@ -82,11 +84,14 @@ class AgreedTime:
         """Take back a leap of the monotonic clock that the wall clock has not made.
 
         It may as well be a wall clock that was set back while the process stood still. The earlier
-        of the two times destroys nothing, and the next majority corrects it.
+        of the two times destroys nothing. But it is a guess, so it is told to nobody, and the first
+        node that knows the time corrects it, as at a start.
         """
         checked_at, wall_then = self._checked
         if now > self.check_at and wall_then - wall > TOLERANCE_SECONDS:
             self.offset -= min(wall_then - wall, now - checked_at)
+            if self.certainty in (Certainty.AGREED, Certainty.DOUBTED):
+                self.certainty, self._doubted_at = Certainty.DOUBTED, now
         self._checked, self.check_at = (now, wall), now + FRESH_SECONDS
 
     def look(
@@ -95,10 +100,11 @@ class AgreedTime:
         """Move the offset. `zones` names the zone of every storage node, heard or not."""
         self.check(now, wall)
         passed, self._looked_at = now - self._looked_at, now
+        since = max(now - FRESH_SECONDS, self._doubted_at)
         heard = {
             node: reading
             for node, reading in readings.items()
-            if node in zones and now - reading.heard_at <= FRESH_SECONDS
+            if node in zones and reading.heard_at >= since
         }
         if self._own_node is not None:
             heard[self._own_node] = Reading(now, Bounds(wall, wall))

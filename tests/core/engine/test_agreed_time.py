@@ -146,3 +146,25 @@ def test_a_dispute_beside_a_release_stops_a_node_and_no_supervisor(own, certaint
     time = Process(DAY, own).look(DAY, 5, b=0, c=RELEASE)
     assert time.certainty is Certainty(certainty)
     assert time.wrong
+
+
+@pytest.mark.parametrize("own", ["a", None])
+@pytest.mark.parametrize("error", [-3, -DAY])
+@pytest.mark.parametrize("told", [{"b": (0, 0)}, {"b": 0, "c": 0}])
+def test_a_clock_set_back_while_the_process_is_frozen_counts_only_until_it_is_told(
+    own, error, told
+):
+    process = running(own)
+    process.now += 4
+    time = process.look(error, 5)
+    assert time.certainty is Certainty.DOUBTED
+    assert -4.5 <= time.offset <= -3
+    assert process.look(error, **told).certainty is Certainty.AGREED
+    assert time.offset == pytest.approx(0, abs=0.002)
+
+
+def test_a_reading_from_before_a_leap_ends_no_doubt():
+    time = running().time
+    before = Reading(0.9, Bounds(0, 0), Bounds(0, 0))
+    time.look(2.8, -1.8, ZONES, {"b": before, "c": before})
+    assert (time.offset, time.certainty) == (-1.8, Certainty.DOUBTED)

@@ -52,8 +52,9 @@ class AgreedClock:
 
     def told(self) -> bytes:
         """What a storage node appends to a PONG."""
+        now = self.now()  # first, since it may find a reason for doubt
         is_agreed = self._time.certainty is Certainty.AGREED
-        return TOLD.pack(self._machine.now(), self.now() if is_agreed else math.nan)
+        return TOLD.pack(self._machine.now(), now if is_agreed else math.nan)
 
     def follow(self, view: ClusterView, problems: Problems) -> asyncio.Task[None]:
         """Keep to the clocks of this view's nodes, until the task is cancelled."""
@@ -82,7 +83,7 @@ class AgreedClock:
         bounds = (Bounds(c - now, c - asked_at) if math.isfinite(c) else None for c in clocks)
         is_first = node_id not in self._readings
         self._readings[node_id] = Reading(now, *bounds)
-        if is_first or not self.known.is_set():
+        if is_first or self._time.certainty in (Certainty.UNKNOWN, Certainty.DOUBTED):
             self._look()
 
     def _look(self) -> None:

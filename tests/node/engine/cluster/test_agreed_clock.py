@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import asyncio
+import math
 from contextlib import asynccontextmanager
 
 import pytest
 
 from stator_core.problems import Cause
-from stator_node.engine.cluster.agreed_clock import AgreedClock
+from stator_node.engine.cluster.agreed_clock import TOLD, AgreedClock
 from stator_node.engine.cluster.view import ClusterView
 from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import Address, Links
@@ -62,6 +63,22 @@ def test_a_leap_of_the_monotonic_clock_counts_only_if_the_wall_clock_makes_it_to
     machine.advance(DAY)
     machine.set_now(1_000.0 + wall_seconds)
     assert clock.now() == 1_000.0 + wall_seconds
+
+
+def test_a_process_that_wakes_to_a_clock_set_back_tells_no_time_and_takes_the_first_it_hears():
+    async def story():
+        async with gateway_beside("abc", tell_time=True) as (clock, _):
+            await clock.until_known()
+            await asyncio.sleep(0.6)
+            clock._machine.ahead -= 3
+            asyncio.get_running_loop().jumping.now += 4  # No callback runs meanwhile.
+            assert math.isnan(TOLD.unpack(clock.told())[1])
+
+            true = SetClock().now()
+            clock._hear("a", clock.monotonic(), TOLD.pack(true, true))
+            assert TOLD.unpack(clock.told())[1] == pytest.approx(true, abs=0.005, rel=0)
+
+    run(story())
 
 
 @pytest.mark.parametrize("nodes, tell_time, seconds", [("abc", False, 0.02), ("a", True, 1)])
