@@ -46,6 +46,10 @@ class KnownTables(Protocol):
     def unconfirmed(self) -> Set[str]:
         """The tables whose policies and tags may be older than those in force."""
 
+    @property
+    def unconfirmed_since_start(self) -> Set[str]:
+        """Those of them that it found when it began. Their first policy may be long in force."""
+
     def serving(self, name: str) -> Table:
         """The table that item operations of this name or ARN reach. Raises DynamoDBError."""
 

@@ -118,6 +118,7 @@ class ClusterView:
         self.tables: dict[str, Table] = {}
         self.with_policies: set[str] = set()  # the names of tables that have resource policies
         self.unconfirmed: set[str] = set()  # the names of those known only from a minority
+        self.unconfirmed_since_start: set[str] = set()  # those of them that are older than it
         self.maps: dict[int, PartitionMap] = {}
         self.hints = LeaderHints()
         self.changes = 0  # grows when partitions, leaders or tables change; not with figures
@@ -135,6 +136,7 @@ class ClusterView:
         self._feeds: dict[int, dict[int, FeedView]] = {}
         self._described: dict[int, tuple[bool, Table]] = {}  # and whether a leader says so
         self._newest = NewestDescriptions()
+        self._found: set[int] = set()  # identifiers of the tables in any node's first report
 
     def join(self, node_id: str, zone: str, address: Address) -> None:
         """There is a storage pod at this address."""
@@ -420,7 +422,7 @@ class ClusterView:
 
     def _take(self, node: NodeView, report: dict[str, Any]) -> None:
         """Take in a node's report, with the delta of its replicas."""
-        node.heard_at = self._clock.monotonic()
+        is_first, node.heard_at = node.heard_at is None, self._clock.monotonic()
         node.pod = report.get("pod", "")
         node.members = report.get("members", node.members)
         started_at = self._clock.now() - report.get("life", 0) / 1000
@@ -437,6 +439,8 @@ class ClusterView:
                 continue
             here.add(replica.descriptor.partition_id)
             self._keep(node, replica)
+            if is_first:
+                self._found.add(replica.descriptor.table_identifier)
         if "held" in report or report.get("is_whole", True):
             for partition_id in node.replicas.keys() - here:
                 self._drop(node, partition_id)
@@ -492,7 +496,7 @@ class ClusterView:
         for identifier in changed:
             self._combine_table(identifier)
         if changed <= {SYSTEM_IDENTIFIER}:
-            self.unconfirmed = self._unconfirmed_of(self.unconfirmed)
+            self._note_unconfirmed(self.unconfirmed)
             return
         self.feeds = {key: feed for feeds in self._feeds.values() for key, feed in feeds.items()}
         by_name: dict[str, tuple[bool, Table]] = {}
@@ -502,14 +506,17 @@ class ClusterView:
                 by_name[described.name] = leads, described
         self.tables = {name: described for name, (_, described) in by_name.items()}
         self.with_policies = {name for name, each in self.tables.items() if each.policies}
-        self.unconfirmed = self._unconfirmed_of(self.tables)
+        self._note_unconfirmed(self.tables)
 
-    def _unconfirmed_of(self, names: Iterable[str]) -> set[str]:
+    def _note_unconfirmed(self, names: Iterable[str]) -> None:
         is_confirmed, tables = self._newest.is_confirmed, self.tables
-        return {
+        self.unconfirmed = {
             name
             for name in names
             if not is_confirmed(tables[name].identifier, self.replicas_of, self._surely_leads)
+        }
+        self.unconfirmed_since_start = {
+            name for name in self.unconfirmed if tables[name].identifier in self._found
         }
 
     def _surely_leads(self, replica: ReportedReplica) -> bool:
@@ -528,6 +535,7 @@ class ClusterView:
         if not replicas:
             self._by_table.pop(identifier, None)
             self._newest.forget(identifier)
+            self._found.discard(identifier)
             return
         leaders = [each for each in replicas if self.leads(each)]
         led = {id(each.descriptor) for each in leaders}  # A follower that shares one adds nothing.

@@ -77,6 +77,7 @@ class Catalog:
         self._serving: dict[str, Table] = {}
         self.with_policies: set[str] = set()  # the names of tables that have resource policies
         self.unconfirmed: frozenset[str] = frozenset()  # Only a gateway's view has any.
+        self.unconfirmed_since_start = self.unconfirmed
         for _, descriptor in read_descriptors(store):
             if not isinstance(descriptor, Table):
                 raise descriptor

@@ -77,6 +77,19 @@ def test_a_table_is_confirmed_by_a_majority_that_follows_a_leader_and_stays_so()
     assert not gateway.view.unconfirmed
 
 
+def test_only_a_table_in_a_nodes_first_report_is_unconfirmed_since_the_start():
+    started, running = Gateway(), Gateway()
+    running.hears(n1=[])
+    for each in (started, running):
+        each.hears(n1=[held(OPEN, 1)])
+
+    assert started.view.unconfirmed == running.view.unconfirmed == {"Music"}
+    assert started.view.unconfirmed_since_start == {"Music"}
+    assert not running.view.unconfirmed_since_start
+    started.hears(n1=[held(OPEN, 1, leader="n3")], n2=[held(OPEN, 1, leader="n3")])
+    assert not started.view.unconfirmed_since_start
+
+
 def test_a_leader_alone_confirms_it_once_it_would_have_stepped_down():
     gateway = Gateway()
     gateway.hears(n1=[held(OPEN, 1, leads=True)])

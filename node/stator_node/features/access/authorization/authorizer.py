@@ -77,8 +77,8 @@ class Authorizer:
     def execute(
         self, operation: str, body: dict[str, Any], caller: Caller
     ) -> bytes | Pending[bytes]:
-        principal = caller.principal
-        if principal is None and not self._known.with_policies:
+        principal, known = caller.principal, self._known
+        if principal is None and not known.with_policies and not known.unconfirmed_since_start:
             if operation not in self._always_evaluated or (
                 operation in POLICY_MEMBERS and POLICY_MEMBERS[operation] not in body
             ):

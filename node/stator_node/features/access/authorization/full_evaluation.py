@@ -7,6 +7,7 @@ So are the policy and tags of a table that the gateway knows only from a minorit
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import replace
@@ -66,6 +67,8 @@ UNCONFIRMED: Final = (
     "This gateway cannot tell who has access to table {}: it has heard neither a leader nor a "
     "majority of the table's replicas."
 )
+CONFIRM_SECONDS: Final = 3.0  # A request waits so long for an election that would end the doubt.
+CONFIRM_LOOK_SECONDS: Final = 0.05
 Refusals = dict[int, tuple[Permission, AccessDeniedException]]  # by the number of the statement
 
 
@@ -135,8 +138,13 @@ class FullEvaluation:
         return self._authorized(operation, body, caller, table_lookup, needs)
 
     def _is_in_doubt(self, table: Table, who: Principal | None) -> bool:
-        """Where no policy is known administrators are served, also with two zones away."""
-        return table.name in self._known.unconfirmed and bool(who or table.policies)
+        """Only a policy binds administrators, so they are served where none can have been missed.
+
+        That is so for a table that was made while this gateway ran.
+        """
+        known = self._known
+        is_bound = who or table.policies
+        return table.name in (known.unconfirmed if is_bound else known.unconfirmed_since_start)
 
     def _in_doubt(self, needs: list[Permission], caller: Caller, of: TableLookup) -> list[str]:
         if not self._known.unconfirmed or of.is_remote:
@@ -149,8 +157,10 @@ class FullEvaluation:
         own = [need for need in needs if need.table is not None and need.table.name == name]
         found: Found = None
         if not any("/stream/" in need.resource for need in own):  # A lookup lacks their policies.
-            with suppress(ServiceUnavailable):
+            with suppress(DynamoDBError):  # The supervisor of an early release cannot look up.
                 (found,) = await self._found([Lookup("", TABLE, name)], caller)
+        if found == [] and caller.principal is None and not any(need.policy for need in own):
+            return  # The table was deleted, and an administrator may make another of its name.
         if not isinstance(found, list) or not found:
             raise ServiceUnavailable(UNCONFIRMED.format(name))
         for need in own:
@@ -166,14 +176,29 @@ class FullEvaluation:
         table_lookup: TableLookup,
         needs: list[Permission],
     ) -> bytes:
-        with self._counting(operation, body):
+        deadline = asyncio.get_running_loop().time() + CONFIRM_SECONDS
+        try:
             for name in in_doubt:
                 await self._confirm(name, needs, caller)
+        except ServiceUnavailable as error:
+            if await self._are_confirmed_by(deadline, in_doubt):
+                return await wait(as_pending(self.execute(operation, body, caller)))
+            self._turned_away(operation, body, error)
+            raise
+        with self._counting(operation, body):
             found = dict(zip(lookups, await self._found(lookups, caller), strict=True))
             needs = list(completed(needs, found, self._place.account, self._place.region))
         return await wait(
             as_pending(self._authorized(operation, body, caller, table_lookup, needs))
         )
+
+    async def _are_confirmed_by(self, deadline: float, names: list[str]) -> bool:
+        """Wait until the replicas themselves have ended the doubt, as they do after a start."""
+        while not self._known.unconfirmed.isdisjoint(names):
+            if asyncio.get_running_loop().time() >= deadline:
+                return False
+            await asyncio.sleep(CONFIRM_LOOK_SECONDS)
+        return True
 
     async def _found(self, lookups: list[Lookup], caller: Caller) -> list[Found]:
         if self._look_up is None or not lookups:

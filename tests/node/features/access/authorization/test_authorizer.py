@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from copy import deepcopy
 from dataclasses import replace
 from random import Random
@@ -315,16 +316,17 @@ def unconfirmed_front(supervisor: Any, **table: Any) -> Front:
     def look_up(body: Any, caller: Any) -> Any:
         if supervisor is None:
             raise ServiceUnavailable("away")
-        return ResourceLookup({"Music": supervisor}, REGION, {}, None).look_up(body, caller)
+        return ResourceLookup({supervisor.name: supervisor}, REGION, {}, None).look_up(body, caller)
 
     front = Front(**table)
-    front.catalog.unconfirmed = frozenset({"Music"})
+    front.catalog.unconfirmed = front.catalog.unconfirmed_since_start = frozenset({"Music"})
     front.guard = authorizer.Authorizer(Served(), *front.parts, look_up=look_up)
     return front
 
 
-def outcome_of_get(front: Front, who: Any) -> str:
+def outcome_of_get(front: Front, who: Any, a_second_later: Any = lambda: None) -> str:
     async def get() -> str:
+        asyncio.get_running_loop().call_later(1.0, a_second_later)
         try:
             await wait(as_pending(front.get(who)))
         except DynamoDBError as error:
@@ -343,4 +345,33 @@ def test_a_policy_that_only_a_minority_has_reported_is_not_relied_on() -> None:
     assert outcome_of_get(unconfirmed_front(MUSIC), ann) == "served"
     assert outcome_of_get(unconfirmed_front(None, **loose), None) == "ServiceUnavailable"
     assert outcome_of_get(unconfirmed_front(shut, **loose), None) == "AccessDeniedException"
-    assert outcome_of_get(unconfirmed_front(None), None) == "served"
+
+
+def test_a_first_policy_that_a_new_gateway_may_have_missed_binds_administrators() -> None:
+    shut = MUSIC.changed(policies=of_table(deny(Principal="*")))
+
+    assert outcome_of_get(unconfirmed_front(None), None) == "ServiceUnavailable"
+    assert outcome_of_get(unconfirmed_front(shut), None) == "AccessDeniedException"
+    assert outcome_of_get(unconfirmed_front(MUSIC), None) == "served"
+    assert outcome_of_get(unconfirmed_front(MUSIC.changed(name="Other")), None) == "served"
+
+
+def test_administrators_do_not_wait_for_a_table_that_is_newer_than_the_gateway() -> None:
+    front = unconfirmed_front(None)
+    front.catalog.unconfirmed_since_start = frozenset()
+
+    assert front.get(None) == b"{}"
+
+
+@pytest.mark.parametrize(
+    "policies, outcome",
+    [((), "served"), (of_table(deny(Principal="*")), "AccessDeniedException")],
+)
+def test_without_a_supervisor_a_request_waits_for_the_replicas(policies: Any, outcome: str) -> None:
+    front = unconfirmed_front(None)
+
+    def confirm() -> None:
+        front.catalog.save(MUSIC.changed(policies=policies))
+        front.catalog.unconfirmed = front.catalog.unconfirmed_since_start = frozenset()
+
+    assert outcome_of_get(front, None, confirm) == outcome
