@@ -9,6 +9,7 @@ written all the same.
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import logging
 import random
 import secrets
@@ -40,7 +41,7 @@ from stator_node.engine.transport.server import FrameServer
 from stator_node.engine.transport.tls_files import TlsRefused, for_connecting
 from stator_node.engine.transport.tls_renewal import renewing
 from stator_node.health import Health
-from stator_node.interfaces import DiskStore, StorageFailed
+from stator_node.interfaces import DiskStore, StorageDamaged, StorageFailed
 from stator_node.memory import MemoryItemStore
 from stator_node.printing import announce, host_and_port
 from stator_node.processes import cluster_file, damaged_files, process
@@ -69,9 +70,12 @@ async def _serve(settings: SupervisorSettings) -> int:
         raise CannotStart(str(error)) from error
     try:
         encryption = features.encryption.open(folder, settings)
-        store = encryption.over(ControlStore(folder.database_path, forgetful=encryption.forgetful))
+        below = ControlStore(folder.database_path, forgetful=encryption.forgetful)
+        store = encryption.over(below)
         try:
-            await _Supervising(settings, features, folder, store, health).run()
+            supervising = _Supervising(settings, features, folder, store, health)
+            below.failures.on_damage = supervising.met_damage
+            await supervising.run()
             store.flush()
             return 0
         finally:
@@ -105,13 +109,22 @@ class _Supervising:
         self._pool_key = PoolKey(settings.pool_key)
         self._stopped = asyncio.Event()
         self._clock = AgreedClock(SystemClock())
+        self._loop = asyncio.get_running_loop()
+        self._damage: StorageDamaged | None = None
         self._role: Role | None = None
         self._stands_by = self._has_led = False
         name, problems = f"supervisor on {socket.gethostname()}", health.problems
         disk = DiskWatch(store, FileProbe(folder.database_path.parent), problems, f"the {name}")
         self._fitness = Fitness(disk, problems, SystemClock(), name)
 
+    def met_damage(self, damage: StorageDamaged) -> None:
+        """End, so that another leads from a sound copy. Any thread may call it."""
+        self._damage = damage
+        with contextlib.suppress(RuntimeError):  # The process is ending, and its loop is closed.
+            self._loop.call_soon_threadsafe(self._stopped.set)
+
     async def run(self) -> None:
+        """Raises StorageDamaged once any read has met damage."""
         process.stop_on_signals(self._stopped)
         # An election may take long, and is no reason to start the process again.
         self._health.catches_up(process.nothing_to_hand_over, self._families)
@@ -121,6 +134,8 @@ class _Supervising:
                 await self._stand_by_and_lead()
         finally:
             watching.cancel()
+        if self._damage is not None:
+            raise self._damage
 
     async def _stand_by_and_lead(self) -> None:
         """Under a new name with new links, so that nothing of an earlier epoch can go out."""

@@ -30,7 +30,7 @@ from stator_node.engine.system.epochs import STEERED_SECONDS, SupervisorLinks
 from stator_node.engine.system.folder_copy import FolderCopy, FolderState
 from stator_node.engine.system.leadership import Leadership, ReplicatedLeadership
 from stator_node.engine.system.replicated_store import ReplicatedStore
-from stator_node.interfaces import ItemStore, StorageFailed
+from stator_node.interfaces import ItemStore, StorageDamaged, StorageFailed
 
 logger = logging.getLogger(__name__)
 
@@ -85,7 +85,7 @@ class Election:
         self._said: tuple[str, float] = "", 0.0
 
     async def lead(self) -> Leadership:
-        """Raises RecordRefused, LogDamaged, Damaged, ValueError; and alone PoolKeyRefused."""
+        """Raises RecordRefused, ValueError, errors of damage; and alone PoolKeyRefused."""
         self._began = self._clock.monotonic()
         while True:
             await self._view.poll()
@@ -102,6 +102,8 @@ class Election:
                 self._has_key = False
                 self._around.on_standby(False)
                 self._say(str(error), at_once=True)
+            except StorageDamaged:
+                raise  # No later try would go better, and the process names the file as it ends.
             except (NotYet, StorageFailed) as why:
                 self._say(str(why))
             pause = LOOK_SECONDS if self._waited() > PATIENCE_SECONDS else HURRIED_SECONDS
