@@ -20,6 +20,7 @@ from stator_core.raft.settings import Settings
 from stator_node.engine.cluster.newest_descriptions import NewestDescriptions
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.cluster.partition_call import PartitionCalls
+from support.control_plane import table_body
 from support.variants import thorough_but
 
 pytestmark = pytest.mark.long
@@ -54,6 +55,42 @@ def test_nothing_that_was_revoked_comes_back_with_a_zone(restarts):
 def test_a_supervisor_that_leads_in_vain_resigns_and_says_why(hurt):
     with pool_of() as pool:
         assert REASONS.get(hurt, "") in gray.leader_is_hurt(pool, hurt)
+
+
+CHANGES = {
+    "iam:CreateUser": {"UserName": "new"},
+    "iam:DeleteUser": {"UserName": "before"},
+    "CreateTable": table_body(TableName="new"),
+    "UpdateTable": {"TableName": "before", "DeletionProtectionEnabled": True},
+    "DeleteTable": {"TableName": "before"},
+}
+
+
+@pytest.mark.parametrize("leads", thorough_but(True, [True, False]))
+@pytest.mark.parametrize("operation", thorough_but("iam:DeleteUser", CHANGES))
+def test_a_hanging_disk_delays_a_change_by_five_seconds_at_most(operation, leads):
+    """The disk is that of the system partition's leader, or of a follower."""
+
+    def is_in_force():
+        gateway = pool.clients["c1"]
+        users, tables = gateway.directory.newest.users, gateway.view.tables
+        return {
+            "iam:CreateUser": lambda: "new" in users,
+            "iam:DeleteUser": lambda: "before" not in users,
+            "CreateTable": lambda: "new" in tables and pool.leader.catalog.tables["new"].is_served,
+            "UpdateTable": lambda: tables["before"].deletion_protection,
+            "DeleteTable": lambda: "before" not in pool.leader.catalog.tables,
+        }[operation]()
+
+    with pool_of() as pool:
+        done(pool, "iam:CreateUser", UserName="before")
+        done(pool, "CreateTable", **table_body(TableName="before"))
+        pool.calm_down()
+        node = next(node for node, each in pool.system_replicas() if each.raft.leads == leads)
+        node.disk.settings.hangs, began = True, pool.world.now
+        done(pool, operation, **CHANGES[operation])
+        assert pool.run(10.0, until=lambda: pool.leader is not None and is_in_force())
+        assert (pool.world.now - began) / 1e9 < 5.0
 
 
 @pytest.mark.thorough

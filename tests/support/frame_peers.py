@@ -79,16 +79,17 @@ class Pod:
         server_tls: ssl.SSLContext | None = None,
         client_tls: ssl.SSLContext | None = None,
         chance: Callable[[], float] = lambda: 0.0,
+        relays: bool = False,
     ) -> None:
         self.node_id = node_id
         self.raft: list[tuple[str, int, bytes]] = []
         self.requests: list[Request] = []
         self.answering = True
         self.news: list[tuple[str, ...]] = []  # ("up", node) and ("down", node, reason)
-        self.server = FrameServer(hello_of(node_id, role, cluster_id), self, tls=server_tls)
-        self.links = Links(
-            hello_of(node_id, role, cluster_id), SystemClock(), chance, tls=client_tls
-        )
+        hello = hello_of(node_id, role, cluster_id)
+        self.links = Links(hello, SystemClock(), chance, tls=client_tls)
+        relays_by = self.links if relays else None
+        self.server = FrameServer(hello, self, tls=server_tls, relays_by=relays_by)
         self.links.on_up = lambda node: self.news.append(("up", node))
         self.links.on_down = lambda node, reason: self.news.append(("down", node, reason))
         RUNNING.append(self)

@@ -1,9 +1,13 @@
 """A replica serves eventual reads while it is sure to be current, or when no other can."""
 
+import orjson
 import pytest
 
+from simulation import link_run
+from simulation.cluster_run import ending
 from simulation.cluster_world import CONSOLE
 from simulation.link_run import Run
+from simulation.workloads import SPREAD, STREAMED, execute
 
 
 @pytest.fixture
@@ -55,3 +59,41 @@ def test_a_replica_that_is_cut_off_is_read_only_when_the_gateway_reaches_no_othe
     run.cluster.run(1.6)
     assert numbers_read(run) == {0}
     assert view.old_reads == 4 * len(run.keys)
+
+
+@pytest.mark.long
+def test_a_replica_that_is_cut_off_sends_readers_of_its_stream_on(monkeypatch):
+    monkeypatch.setattr(link_run, "TABLES", (SPREAD, STREAMED))
+    run = Run(0)
+    gateway, key = (lambda: run.cluster.gateways["g1"]), run.keys[0]
+
+    async def ask(operation, **body):
+        return orjson.loads(await execute(gateway(), operation, body))
+
+    async def iterators():
+        arn = f"{STREAMED.arn}/stream/{STREAMED.latest_stream_label}"
+        shards = (await ask("DescribeStream", StreamArn=arn))["StreamDescription"]["Shards"]
+        first = {"StreamArn": arn, "ShardIteratorType": "TRIM_HORIZON"}
+        return [await ask("GetShardIterator", ShardId=it["ShardId"], **first) for it in shards]
+
+    async def count(begun):
+        return sum([len((await ask("GetRecords", **each))["Records"]) for each in begun])
+
+    def result_of(work):
+        task = run.bank.start("g1", work)
+        run.bank.need(lambda: "" if task.done() else "no answer", 1.0)
+        return task.result()
+
+    with ending(run.world):
+        run.begin()
+        begun = result_of(iterators())
+        before = result_of(count(begun))
+        run.network.partition(["n1"], ["n2", "n3"])
+        run.cluster.run(3.6)
+        run.complete(run.write(CONSOLE, key))
+        run.cluster.run(0.2)
+        assert (result_of(count(begun)), gateway().view.old_reads) == (before + 1, 0)
+
+        run.network.partition(["g1"], ["n2", "n3"])
+        run.cluster.run(1.6)
+        assert (result_of(count(begun)), gateway().view.old_reads) == (before, len(begun))

@@ -5,9 +5,12 @@ from __future__ import annotations
 import asyncio
 from contextlib import suppress
 
+import pytest
+
 from stator_core.errors import InternalServerError
 from stator_core.problems import Cause
 from stator_core.raft.settings import Settings
+from stator_node.engine.supervisor.requests import NotPossible, SupervisorRequests
 from support import virtual_hosts
 from support.slow_syncs import SlowSyncs
 from support.small_cluster import SmallCluster
@@ -99,6 +102,31 @@ def test_a_node_whose_disk_hangs_can_be_drained():
 
             await cluster.until(lambda: not pod.partitions)
             assert list(spare.partitions) == [1]
+            await put(cluster)
+
+    virtual_hosts.run(run())
+
+
+def test_a_node_whose_disk_hangs_can_be_removed_while_it_runs():
+    async def run():
+        async with SmallCluster(nodes=4) as cluster:
+            await cluster.create_table()
+            pod, view = cluster.pods[0], cluster.view
+            requests = SupervisorRequests("c", view, cluster.supervisor, cluster.clock, {})
+            with pytest.raises(NotPossible, match="drain it first"):
+                await requests._remove({"node": pod.node_id})
+            SlowSyncs(pod)
+            await put(cluster)
+            await cluster.until(lambda: view.nodes[pod.node_id].has_hanging_disk)
+
+            await requests._remove({"node": pod.node_id})
+
+            def voters():
+                partition = view.partition_of(cluster.catalog.tables["Music"].identifier, 0)
+                return {each.node_id for each in partition.voters}
+
+            await cluster.until(lambda: voters() == {"n1", "n2", "n3"})
+            await cluster.until(lambda: pod.node_id not in cluster.supervisor.membership.members)
             await put(cluster)
 
     virtual_hosts.run(run())
