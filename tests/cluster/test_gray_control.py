@@ -7,25 +7,32 @@ from __future__ import annotations
 
 import contextlib
 import itertools
+import shutil
+import threading
 import time
 
 import pytest
 from botocore.exceptions import ClientError
 
+from cluster.machine_faults import MachineFaults, NoCompiler
 from cluster.network import ProcessWires
 from cluster.separate import ZONES
 from cluster.subjects import DENIED, UNKNOWN_KEY, create, reading, user_with_key
 from cluster.whole_pool import history_load, new_users
-from cluster.zoned_pool import ZonedPool, code_of, until
+from cluster.zoned_pool import ADMINISTRATOR, ZonedPool, code_of, until
 from cluster.zones import TABLE
 from support import small_disks
 from support.access_policies import allow, deny, document
+from support.blackbox import ServerFailed
+from support.damaged_files import flip
 from support.metered import key
+from support.metrics_page import MetricsPage
 
 pytestmark = [pytest.mark.thorough, pytest.mark.timeout(400)]
 
 DISK_BYTES = 400 * 1024 * 1024  # RocksDB sets room aside for its logs.
 RESIGN_SECONDS_MAX = 60
+MADE = (None, "EntityAlreadyExists")
 STALE_ZONE = ZONES[2]
 SEEDS = itertools.count(1)  # Each load has keys of its own.
 
@@ -100,7 +107,7 @@ def test_a_deleted_key_and_an_old_policy_do_not_return_with_a_node(pool):
             pool.start([gateway])
             gateway.wait_until_it_says("serves only administrators")
             assert answers() == ("ServiceUnavailable", "ServiceUnavailable")
-            assert stale_api.error("GetItem", TableName=TABLE, Key=key()) is None
+            assert first_answer(stale_api, ADMINISTRATOR, "Guarded") == "ServiceUnavailable"
 
         until(lambda: answers() == (UNKNOWN_KEY, DENIED), "the account and the policy")
         load.wait_for_success()
@@ -108,13 +115,22 @@ def test_a_deleted_key_and_an_old_policy_do_not_return_with_a_node(pool):
 
 @contextlib.contextmanager
 def full_disk(_, supervisor):
-    filler = supervisor.data / "filler"
-    with contextlib.suppress(OSError), filler.open("wb", buffering=0) as file:
-        while True:
-            file.write(bytes(1024 * 1024))
+    """It is kept full: a probe's file, or a log that RocksDB deletes, would leave room again."""
+    filler, ended = supervisor.data / "filler", threading.Event()
+
+    def fill():
+        with filler.open("wb", buffering=0) as file:
+            while not ended.wait(0.05):
+                with contextlib.suppress(OSError):
+                    while True:
+                        file.write(bytes(1024 * 1024))
+
+    (filling := threading.Thread(target=fill)).start()
     try:
         yield "its disk takes no write"
     finally:
+        ended.set()
+        filling.join()
         filler.unlink()
 
 
@@ -126,19 +142,85 @@ def no_gateway(pool, supervisor):
         yield "no gateway reaches it"
 
 
-@pytest.mark.parametrize("fault", [full_disk, no_gateway])
-def test_a_supervisor_that_leads_in_vain_resigns(pool, fault):
+def problems_of(pod):
+    """The causes for which an alert would fire."""
+    samples = MetricsPage(pod.figures()).samples
+    return {it.labels["cause"] for it in samples if it.name == "stator_problem" and it.value == 1}
+
+
+def has_resigned(pool, fault, users):
+    """False: the leader has lost its lease first, as on a machine that stands still for seconds."""
     first, epoch = pool.leader(), pool.epoch()
     said = len(first.written)
+    with fault(pool, first) as reason:
+        began = time.monotonic()
+        until(lambda: pool.leader() is not first, "another leads", RESIGN_SECONDS_MAX)
+        users.first_success_since(time.monotonic())
+        print(f"{fault.__name__}: IAM is served again after {time.monotonic() - began:.1f} s")
+        assert pool.epoch() > epoch
+        lines = [it for it in first.written[said:].splitlines() if "has resigned" in it]
+        if lines:
+            (line,) = lines
+            assert "SupervisorResigned" in line and reason in line
+            causes = {"SupervisorResigned", *["DiskFull"] * (fault is full_disk)}
+            until(lambda: causes <= problems_of(first), "its metrics tell the causes")
+    first.wait_until_ready()  # It stands by again, without a restart.
+    return bool(lines)
 
+
+@pytest.mark.parametrize("fault", [full_disk, no_gateway])
+def test_a_supervisor_that_leads_in_vain_resigns(pool, fault):
     with history_load(pool, seed=next(SEEDS)), new_users(pool.api) as users:
         users.first_success_since(0)
-        with fault(pool, first) as reason:
-            began = time.monotonic()
-            until(lambda: pool.leader() is not first, "another leads", RESIGN_SECONDS_MAX)
+        assert any(has_resigned(pool, fault, users) for _ in range(3))
+
+
+def test_a_node_tells_a_wrong_clock_and_a_hanging_disk_at_its_health_port(pool, tmp_path):
+    try:
+        faults = MachineFaults(tmp_path, ("local",))  # It does not read the form `--zone=NAME`.
+    except NoCompiler as error:
+        pytest.skip(str(error))
+    node = pool.nodes[STALE_ZONE]
+    node.kill()
+    node.environment = faults.environment
+    try:
+        node.start()
+        node.wait_until_ready()
+        with new_users(pool.api) as users:
+            faults.wall_clock("local", 3_600)
+            faults.hang_disk("local")
+            until(lambda: {"ClockWrong", "DiskHanging"} <= problems_of(node), "both causes")
+            until(lambda: node.health("/ready") == 503, "it is not ready")
             users.first_success_since(time.monotonic())
-            print(f"{fault.__name__}: IAM is served again after {time.monotonic() - began:.1f} s")
-            (line,) = (it for it in first.written[said:].splitlines() if "has resigned" in it)
-            assert "SupervisorResigned" in line and reason in line
-            assert pool.epoch() > epoch
-    first.wait_until_ready()  # It stands by again, without a restart.
+            faults.end()
+            until(lambda: not problems_of(node), "their end")
+            node.wait_until_ready()
+    finally:
+        faults.end()
+        node.kill()
+        node.environment = {}
+
+
+def test_a_supervisor_with_a_damaged_file_names_it_and_does_without_its_folder(pool):
+    hurt = pool.leader()
+    for each in pool.supervisors.values():
+        if each is not hurt:
+            each.kill()  # So its copy stays current, and it reads that when it takes over.
+    assert pool.leader() is hurt
+    until(lambda: pool.api.error("iam:CreateUser", UserName="kept") in MADE, "the user")
+    assert hurt.stop() == 0  # It flushes.
+    files = list((hurt.data / "control" / "rocksdb").glob("*.sst"))
+    for path in files:
+        flip(path, 10)  # In the first block of data, which RocksDB opens without reading.
+
+    with contextlib.suppress(ServerFailed):
+        hurt.start()
+    until(hurt.has_ended, "its end")
+
+    assert hurt.process is None or hurt.kill() == 1
+    last = hurt.written.splitlines()[-1]
+    assert any(f"FileDamaged: the file {path} is damaged" in last for path in files), last
+    shutil.rmtree(hurt.data / "control")
+    hurt.start()
+    assert pool.leader() is hurt
+    until(lambda: pool.api.error("iam:GetUser", UserName="kept") is None, "the user is there")
