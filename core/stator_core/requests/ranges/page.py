@@ -31,6 +31,8 @@ from stator_core.requests.ranges.read import RangeRead
 # An entry as the shell hands it in: stored key, item JSON, size in bytes as DynamoDB counts it.
 Entry = tuple[bytes, bytes, int]
 
+_ITEMS = b'"Items":['
+
 
 def whole_page(stored: Sequence[tuple[bytes, bytes]], bytes_max: int) -> bytes | None:
     """The answer of a `whole` read that found these entries and no more; None if they are too many.
@@ -45,6 +47,25 @@ def whole_page(stored: Sequence[tuple[bytes, bytes]], bytes_max: int) -> bytes |
         return None
     count = len(payloads)
     return b'{"Count":%d,"ScannedCount":%d,"Items":[%b]}' % (count, count, items)
+
+
+def taken_apart(answer: bytes) -> tuple[dict[str, Any], memoryview | None]:
+    """A page's members, and the JSON between the brackets of its Items, if it has that member.
+
+    The items stay unparsed, because parsing 1 MB takes several milliseconds. Within items, a `]`
+    that is in no string is followed by `}`. And a quote that ends a string is followed by no
+    letter. So only the `]` that ends Items is followed by the name of a member, or by the last `}`.
+    """
+    start = answer.find(_ITEMS)
+    if start < 0:
+        return orjson.loads(answer), None
+    start += len(_ITEMS)
+    end = len(answer) - 2
+    if not answer.endswith(b"]}"):
+        end = answer.rindex(b'],"')
+        while not answer[end + 3 : end + 4].isalpha():
+            end = answer.rindex(b'],"', 0, end)
+    return orjson.loads(answer[:start] + answer[end:]), memoryview(answer)[start:end]
 
 
 class PageReader:

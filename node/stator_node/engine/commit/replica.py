@@ -27,6 +27,7 @@ from stator_core.engine.partitions.partition import (
     evaluate_write,
     point_reads,
 )
+from stator_core.engine.scheduling import WorkClass
 from stator_core.engine.throttling.refusals import THROTTLED
 from stator_core.engine.transactions.evaluation import WriteView
 from stator_core.errors import DynamoDBError, InternalServerError, ServiceUnavailable
@@ -45,9 +46,11 @@ from stator_node.engine.disk_reads.waiting import DiskReads
 from stator_node.engine.usage.meters import Meters
 from stator_node.interfaces import Clock, Cursor, ItemStore, Operation
 from stator_node.pending import Pending, as_pending, failed
+from stator_node.scheduler import scheduler_of
 
-# A page is read in slices of this many entries; the loop serves others between two slices.
+# A Query reads so many entries at once, so that a small one never waits for the scheduler.
 SLICE_ENTRIES = 200
+STEP_ENTRIES = 25  # The rest of a page, and all of a Scan's, is read so many at a time.
 
 
 WRITTEN_IN_PART = "The request may have taken effect in part."
@@ -271,21 +274,22 @@ class Replica:
             syncing = self.syncing_group(_prefixes(read))
         if syncing is not None:
             return PageInSlices(self, read, charge).begin_later(syncing)
+        at_once = _entries_at_once(read)
         try:
             if not read.whole or len(read.ranges) != 1:
                 page = PageInSlices(self, read, charge)
-                complete = page.read_slice()
+                complete = page.read_entries(at_once)
             else:
                 ((start, end),) = read.ranges
                 walk = self.store.cursor(read.family, start, end, reverse=read.reverse)
-                found = walk.take(SLICE_ENTRIES)
-                if len(found) < SLICE_ENTRIES:
+                found = walk.take(at_once)
+                if len(found) < at_once:
                     answer = whole_page(found, read.page_bytes_max)
                     if answer is not None:
                         charge(_units_of_whole(read, found, answer), len(found))
                         return answer
                 page = PageInSlices(self, read, charge, walk)
-                complete = page.feed(found, SLICE_ENTRIES)
+                complete = page.feed(found, at_once)
             if complete:
                 return page.response()
         except STORAGE_ERRORS as error:
@@ -294,7 +298,7 @@ class Replica:
 
 
 class PageInSlices:
-    """A page that is read slice by slice; the loop serves others in between.
+    """A page that is read in the slices that the scheduler gives it.
 
     The storage cursor is a snapshot, so the page is of one moment. Only a read that looks at the
     store anew for each slice (`fetch_base`, `interleaved`) may see later writes, and has to wait
@@ -320,7 +324,7 @@ class PageInSlices:
         return self._replica.syncing_group(_prefixes(self.read))
 
     def response(self) -> bytes:
-        """The answer, once `read_slice` has said that it is complete."""
+        """The answer, once `read_entries` has said that it is complete."""
         self._charge(self._reader.units(), self._reader.count)
         return self._reader.response(self._reader.consumed_capacity())
 
@@ -331,17 +335,17 @@ class PageInSlices:
         return self.answer
 
     def go_on_later(self, syncing: Group | None) -> None:
-        """Read the next slice in a later turn of the loop, or when a group is durable."""
+        """Read on in the next slice, or when a group is durable."""
         if syncing is None:
-            self._replica.loop.call_soon(self._go_on)
+            scheduler_of(self._replica.loop).call_in_slice(WorkClass.PAGES, self._go_on)
         else:
             self._replica.commit.read_after(syncing, lambda: NOTHING).listen(self._synced)
 
     def _synced(self, synced: Pending[bytes]) -> None:
         if synced.error is not None:
             self.answer.fail(synced.error)
-        else:
-            self._read_on()
+        else:  # At once, because another sync may be under way by the next slice.
+            self._read_on(_entries_at_once(self.read))
 
     def _go_on(self) -> None:
         read = self.read
@@ -353,11 +357,14 @@ class PageInSlices:
             if syncing is not None:
                 self.go_on_later(syncing)
                 return
-        self._read_on()
+        self._read_on(STEP_ENTRIES)
 
-    def _read_on(self) -> None:
+    def _read_on(self, count: int) -> None:
+        scheduler = scheduler_of(self._replica.loop)
         try:
-            complete = self.read_slice()
+            complete = self.read_entries(count)
+            while not complete and not scheduler.is_used_up(STEP_ENTRIES):
+                complete = self.read_entries(STEP_ENTRIES)
             response = self.response() if complete else NOTHING
         except Exception as error:  # noqa: BLE001  # The server that waits answers it.
             self.answer.fail(for_client(error, (self.read.table,)))
@@ -367,18 +374,17 @@ class PageInSlices:
         else:
             self.go_on_later(None)
 
-    def read_slice(self) -> bool:
-        """Feed one slice of entries. True: the page is complete."""
+    def read_entries(self, count: int) -> bool:
+        """Feed the next `count` entries. True: the page is complete."""
         read, reader = self.read, self._reader
         if self._walk is None:
             self._walk = _walk(self._replica.store, read)
-        count = SLICE_ENTRIES
         if read.limit is not None:
             count = min(count, read.limit - reader.scanned_count)
         return self.feed(self._walk.take(count), count)
 
     def feed(self, found: list[tuple[bytes, bytes]], count: int) -> bool:
-        """Feed the slice that was found where `count` entries were asked for."""
+        """Feed the entries that were found where `count` were asked for."""
         read, reader = self.read, self._reader
         full = self._feed_fetched(found) if read.fetch_base else reader.feed_stored(found)
         return full or len(found) < count
@@ -395,6 +401,12 @@ class PageInSlices:
             if reader.feed_fetched(key, size, base_payload, base_size):
                 return True
         return False
+
+
+def _entries_at_once(read: RangeRead) -> int:
+    """How many entries are read without asking the scheduler."""
+    is_query = bool(read.hash_values)
+    return SLICE_ENTRIES if is_query or read.interleaved else STEP_ENTRIES
 
 
 def _units_of_whole(read: RangeRead, found: list[tuple[bytes, bytes]], answer: bytes) -> float:

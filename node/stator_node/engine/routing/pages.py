@@ -16,6 +16,7 @@ import orjson
 from stator_core.capacity import merge_consumed
 from stator_core.limits import PAGE_BYTES_MAX
 from stator_core.model.expressions.translated import PAGE_BYTES, Translated
+from stator_core.requests.ranges.page import taken_apart
 from stator_node.engine.operations.items import (
     END_PLACE,
     IS_OWN,
@@ -31,7 +32,7 @@ class ScanOverPartitions:
     def __init__(self, body: dict[str, Any], limit: int | None) -> None:
         self._body = body
         self._limit = limit
-        self._items: list[Any] | None = None
+        self._items: list[bytes | memoryview] | None = None  # pieces of their JSON
         self._count = 0
         self._scanned_count = 0
         self._bytes = 0
@@ -58,12 +59,14 @@ class ScanOverPartitions:
 
     def take(self, answer: bytes) -> None:
         """The page of the next partition."""
-        page = orjson.loads(answer)
+        page, items = taken_apart(answer)
         self._count += page["Count"]
         self._scanned_count += page["ScannedCount"]
         self._bytes += len(answer)
-        if "Items" in page:
-            self._items = (self._items or []) + page["Items"]
+        if items is not None:
+            self._items = self._items or []
+            if items:
+                self._items += (b",", items) if self._items else (items,)
         if "ConsumedCapacity" in page:
             self._consumed.append(page["ConsumedCapacity"])
         self._last = page.get("LastEvaluatedKey")
@@ -71,11 +74,13 @@ class ScanOverPartitions:
 
     def response(self) -> bytes:
         """The client's page."""
-        answer: dict[str, Any] = {"Count": self._count, "ScannedCount": self._scanned_count}
+        parts: list[bytes | memoryview] = [
+            b'{"Count":%d,"ScannedCount":%d' % (self._count, self._scanned_count)
+        ]
         if self._items is not None:
-            answer["Items"] = self._items
+            parts += (b',"Items":[', *self._items, b"]")
         if self._last is not None:
-            answer["LastEvaluatedKey"] = self._last
+            parts += (b',"LastEvaluatedKey":', orjson.dumps(self._last))
         if self._consumed:
-            answer["ConsumedCapacity"] = merge_consumed(self._consumed)
-        return orjson.dumps(answer)
+            parts += (b',"ConsumedCapacity":', orjson.dumps(merge_consumed(self._consumed)))
+        return b"".join((*parts, b"}"))

@@ -385,3 +385,17 @@ async def put_many(node: Node, count: int, **more: Any) -> None:
     answers = [put(node, Item=item("a", f"{number:05}", **more)) for number in range(count)]
     for answer in answers:
         await wait(answer)
+
+
+def test_a_small_query_is_answered_at_once_and_a_scan_gives_way_to_other_requests() -> None:
+    async def story() -> None:
+        node = await node_with_table()
+        await put_many(node, SLICE_ENTRIES - 1)
+        query = orjson.loads(orjson.dumps({"TableName": "Music", **OF_PK_A}))
+        assert isinstance(node.send("Query", query), bytes)
+
+        page = node.send("Scan", {"TableName": "Music"})
+        assert isinstance(page, Pending)
+        assert orjson.loads(await wait(page))["Count"] == SLICE_ENTRIES - 1
+
+    run(story())

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 import orjson
+import pytest
 
 from stator_core.limits import PAGE_BYTES_MAX
 from stator_node.engine.operations.items import END_PLACE, PAGE_BYTES
@@ -99,3 +100,19 @@ def test_capacity_is_added_up() -> None:
 
     answer = orjson.loads(pages.response())
     assert answer["ConsumedCapacity"] == {"TableName": "Music", "CapacityUnits": 2.0}
+
+
+@pytest.mark.parametrize("text", ["],", "]}", '],"LastEvaluatedKey":{', '"Items":[', "],\\"])
+@pytest.mark.parametrize("ends_early", [False, True])
+def test_items_and_keys_that_look_like_the_end_of_a_page_stay_whole(text, ends_early) -> None:
+    key = {text: {"S": text}, "Items": {"S": text}}
+    item = {**key, "a": {"SS": [text, "Z"]}, "LastEvaluatedKey": {"L": [{"L": []}]}}
+    last = {"LastEvaluatedKey": key} if ends_early else {}
+    pages = ScanOverPartitions(BODY, None)
+
+    for items, more in (([], {}), ([item], {}), ([], {}), ([item, item], last)):
+        counts = {"Count": len(items), "ScannedCount": 2}
+        pages.take(orjson.dumps({**counts, "Items": items, **more}))
+
+    whole = {"Count": 3, "ScannedCount": 8, "Items": [item] * 3, **last}
+    assert pages.response() == orjson.dumps(whole)
