@@ -179,7 +179,13 @@ class FillPass:
         position = self._position or bytes.fromhex(follower.filled)
         end = place_key(descriptor.table_identifier, descriptor.range.end)
         self._position = await fill_slice(
-            hosted.commit, state.table, place.partition_id, position, end, place.damaged
+            hosted.commit,
+            state.table,
+            place.partition_id,
+            position,
+            end,
+            place.damaged,
+            lambda: place.follower() is not None and hosted.state is state,
         )
         self._slices += 1
         if self._position is None or self._slices % FOLLOW_SLICES == 0:

@@ -13,15 +13,17 @@ from collections.abc import Callable
 
 import orjson
 
+from stator_core.engine.scheduling import WorkClass
 from stator_core.model.feeds import expiry
 from stator_core.model.formats import item_format
 from stator_core.model.formats.item_format import Damaged
 from stator_core.model.tables.table import Table
-from stator_node.engine.commit.group_commit import Commit
+from stator_node.engine.commit.group_commit import Commit, Group
+from stator_node.engine.commit.sliced_walk import Entries, SlicedWalk
 from stator_node.interfaces import Operation
 from stator_node.pending import wait
 
-SLICE_ENTRIES = 200
+SLICE_ENTRIES = 200  # from one wait for the disk to the next
 
 
 async def settle(commit: Commit) -> None:
@@ -39,26 +41,39 @@ async def fill_slice(
     start: bytes,
     end: bytes,
     damaged: Callable[[Damaged], None],
+    may_write: Callable[[], bool] = lambda: True,
 ) -> bytes | None:
     """Put the entries of the next items; the key to go on from, or None at the end.
 
-    Raises what the commit fails with, or StorageFailed.
+    `may_write` is asked at the start of each of the scheduler's slices, because the table or the
+    partition may have changed meanwhile. Raises what the commit fails with, or StorageFailed.
     """
     assert table.expires_by is not None
-    found = commit.store.cursor("items", start, end).take(SLICE_ENTRIES + 1)
-    operations: list[Operation] = []
-    for key, _ in found[:SLICE_ENTRIES]:
-        stored = commit.item(key)
-        if stored is None:
-            continue
-        try:
-            item = orjson.loads(item_format.payload_of(key, stored))
-        except Damaged as error:
-            damaged(error)
-            continue
-        second = expiry.second_of(item, table.expires_by)
-        if second is not None:
-            operations.append(expiry.entry(partition_id, second, key))
-    if operations:
-        await wait(commit.answer_after(commit.stage_beside(operations), b""))
-    return found[SLICE_ENTRIES][0] if len(found) > SLICE_ENTRIES else None
+    attribute = table.expires_by
+
+    def stage(items: Entries) -> Group | None:
+        operations: list[Operation] = []
+        for key, _ in items:
+            try:
+                second = _second_of(commit, key, attribute)
+            except Damaged as error:
+                damaged(error)
+                continue
+            if second is not None:
+                operations.append(expiry.entry(partition_id, second, key))
+        return commit.stage_beside(operations) if operations else None
+
+    def bounds() -> tuple[bytes, bytes] | None:
+        return (start, end) if may_write() else None
+
+    walk = SlicedWalk(commit.store, "items", start)
+    await walk.write_batch(commit, WorkClass.EXPIRY, SLICE_ENTRIES, bounds, stage)
+    return None if walk.is_over else walk.position
+
+
+def _second_of(commit: Commit, key: bytes, attribute: str) -> int | None:
+    """When an item ends, as its newest write has it. Raises Damaged."""
+    stored = commit.item(key)
+    if stored is None:
+        return None
+    return expiry.second_of(orjson.loads(item_format.payload_of(key, stored)), attribute)

@@ -2,11 +2,11 @@
 
 In: the partitions that are written here (`local/expiries.py`, `cluster_expiries.py`), and the
 time. Each round takes the due entries of every partition's index by expiry, oldest first, in
-slices, and looks at each item again: one that still ends at that second is deleted as a client's
+batches, and looks at each item again: one that still ends at that second is deleted as a client's
 DeleteItem would do it, marked as the service's own; an entry whose item is gone, moved or has got
-another value is taken away. One slice is under way at a time, and the loop is the others' while it
-becomes durable and for a rest after that. A slice grows by what clients have written to its table
-since the last one, so no load outruns the sweep. Nothing walks over items.
+another value is taken away. One batch is under way at a time. It is made in the scheduler's slices,
+and then becomes durable. A slice grows by what clients have written to its table since the last
+one, so no load outruns the sweep. Nothing walks over items.
 
 Invariants: what is deleted was due by this process's clock in that very turn of the event loop;
 what fails is tried again in the next round.
@@ -17,12 +17,13 @@ from __future__ import annotations
 import asyncio
 import logging
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
 from typing import Any, Protocol
 
 import orjson
 
+from stator_core.engine.scheduling import WorkClass
 from stator_core.model.feeds import expiry
 from stator_core.model.formats import item_format
 from stator_core.model.formats.item_format import Damaged
@@ -32,6 +33,7 @@ from stator_core.requests.items.delete_item import DeleteItem
 from stator_node.engine.commit.replica import Replica
 from stator_node.interfaces import Clock, Operation, StorageDamaged
 from stator_node.pending import Pending, rest, wait
+from stator_node.scheduler import running_scheduler
 
 logger = logging.getLogger(__name__)
 
@@ -39,7 +41,7 @@ SLICE_ENTRIES = 32  # where clients write nothing
 SLICE_ENTRIES_MAX = 8_192
 SLICE_BYTES_MAX = 16 * 1024 * 1024  # of items, which the feed may have to take
 ROUND_SECONDS = 5.0
-REST_SECONDS = 0.001  # after each slice, which has also waited for the disk
+ENTRY_STEPS = 20  # what an entry counts for, in the scheduler's steps
 
 
 @dataclass(slots=True)
@@ -79,11 +81,14 @@ class Pass(Protocol):
     """Work that is done slice by slice."""
 
     async def slice(self) -> bool:
-        """Do a little. True: nothing is left. Raises what keeps it from going on."""
+        """Do a little, in the scheduler's slices. True: nothing is left.
+
+        Raises what keeps it from going on.
+        """
 
 
 class SliceSizes:
-    """How many entries the slices of one round take."""
+    """How many entries a slice takes beyond its time: one for each write since the last slice."""
 
     def __init__(self, writes: Mapping[int, int]) -> None:
         """`writes` counts by table identifier, the sweep's own deletes too."""
@@ -93,11 +98,21 @@ class SliceSizes:
     def next(self, table: Table) -> int:
         written = self._writes.get(table.identifier, 0)
         since = written - self._seen.get(table.identifier, written)
-        return min(SLICE_ENTRIES + since, SLICE_ENTRIES_MAX)
+        return min(since, SLICE_ENTRIES_MAX)
 
     def begun(self, table: Table) -> None:
         """A slice's deletes are staged: what is written from now on is the clients'."""
         self._seen[table.identifier] = self._writes.get(table.identifier, 0)
+
+
+@dataclass(slots=True)
+class _Batch:
+    """What the sweep has staged since it last waited for the disk."""
+
+    entries_left: int  # not counting those that clients' writes have added
+    item_bytes: int = 0
+    deletes: list[Pending[bytes]] = field(default_factory=list)
+    removals: list[tuple[Pending[bytes], int]] = field(default_factory=list)  # of so many entries
 
 
 class SweepPass:
@@ -122,42 +137,52 @@ class SweepPass:
             raise
 
     async def _sweep(self) -> bool:
+        batch, is_over = _Batch(SLICE_ENTRIES), False
+        while not is_over and batch.entries_left > 0 and batch.item_bytes < SLICE_BYTES_MAX:
+            await running_scheduler().next_slice(WorkClass.EXPIRY)
+            is_over = self._add_to(batch)
+        for pending, count in batch.removals:
+            await wait(pending)
+            self._counts.stale += count
+        for pending in batch.deletes:
+            await wait(pending)
+            self._counts.deleted += 1
+        return is_over
+
+    def _add_to(self, batch: _Batch) -> bool:
+        """Stage one slice's deletes. True: nothing more is due."""
         table = self._place.table()
         if table is None:
             return True
         now = self._clock.now()
         start, end = expiry.due_bounds(self._place.partition_id, now)
-        store = self._place.replica.commit.store
-        size = self._sizes.next(table)
-        found = store.cursor("expiries", max(start, self._position), end).take(size)
+        commit = self._place.replica.commit
+        added = self._sizes.next(table)
+        size = batch.entries_left + added
+        found = commit.store.cursor("expiries", max(start, self._position), end).take(size)
         if not found:
             return True
         if not self._position:
             self._counts.backlog_seconds = now - expiry.read_key(found[0][0]).second
-        deleting, stale = self._begin(table, found, now)
+        stale = self._begin(table, _within_slice(found, added, batch), now, batch)
         self._sizes.begun(table)
-        commit = self._place.replica.commit
         if stale:
-            await wait(commit.answer_after(commit.stage_beside(stale), b""))
-            self._counts.stale += len(stale)
-        for pending in deleting:
-            await wait(pending)
-            self._counts.deleted += 1
+            batch.removals.append(
+                (commit.answer_after(commit.stage_beside(stale), b""), len(stale))
+            )
         return len(found) < size and self._position > found[-1][0]
 
     def _begin(
-        self, table: Table, found: Sequence[tuple[bytes, bytes]], now: float
-    ) -> tuple[list[Pending[bytes]], list[Operation]]:
-        """In one turn: the deletes of items that still end when their entries say, and the rest.
+        self, table: Table, found: Iterable[tuple[bytes, bytes]], now: float, batch: _Batch
+    ) -> list[Operation]:
+        """Delete the items that still end when their entries say. Returns what removes the rest.
 
         Moves the position past the entries that it has looked at.
         """
         place, replica = self._place, self._place.replica
-        deleting: list[Pending[bytes]] = []
         stale: list[Operation] = []
-        item_bytes = 0
         for key, entry in found:
-            if item_bytes >= SLICE_BYTES_MAX:
+            if batch.item_bytes >= SLICE_BYTES_MAX:
                 break
             self._position = key + b"\0"
             try:
@@ -174,19 +199,33 @@ class SweepPass:
             except Damaged as error:
                 place.damaged(error)
                 continue
-            item_bytes += len(payload)
+            batch.item_bytes += len(payload)
             item = orjson.loads(payload)
             assert table.expires_by is not None
             if expiry.second_of(item, table.expires_by) != second:
                 stale.append(("expiries", key, None))
             elif expiry.is_due(second, now):
                 request = DeleteItem(table.name, keys.key_of(table, item))
-                deleting.append(replica.write(table, request, by_service=True))
-        return deleting, stale
+                batch.deletes.append(replica.write(table, request, by_service=True))
+        return stale
+
+
+def _within_slice(
+    found: Sequence[tuple[bytes, bytes]], added: int, batch: _Batch
+) -> Iterator[tuple[bytes, bytes]]:
+    """As many entries as the slice has time for, at least one, and then `added` more."""
+    scheduler, in_time = running_scheduler(), 0
+    for entry in found:
+        yield entry
+        in_time += 1
+        if scheduler.is_used_up(ENTRY_STEPS):
+            break
+    batch.entries_left -= in_time
+    yield from found[in_time : in_time + added]
 
 
 class Rounds:
-    """Does passes in rounds: all that there are, a slice of each in turn, with rests in between."""
+    """Does passes in rounds: all that there are, a slice of each in turn."""
 
     def __init__(
         self, passes: Callable[[], Sequence[Pass]], *, round_seconds: float = ROUND_SECONDS
@@ -226,7 +265,6 @@ class Rounds:
                     is_over = True
                 if is_over:
                     left.remove(each)
-                await asyncio.sleep(REST_SECONDS)
         if not failures:
             self._warning = ""
 

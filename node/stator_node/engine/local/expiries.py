@@ -177,8 +177,15 @@ class FillPass:
             self._range = start, end
         if self._setting:
             start, end = self._range
-            damaged = self._place.damaged
-            position = await fill_slice(self._commit, table, identifier, start, end, damaged)
+            position = await fill_slice(
+                self._commit,
+                table,
+                identifier,
+                start,
+                end,
+                self._place.damaged,
+                lambda: self._place.table() is table,
+            )
             if position is not None:
                 self._range = position, end
                 return False

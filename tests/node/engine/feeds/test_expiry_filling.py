@@ -36,7 +36,7 @@ def test_a_slice_puts_the_entries_of_its_items_and_says_where_to_go_on() -> None
             position = await fill_slice(*arguments)  # type: ignore[arg-type]
             found.append(len(entries(node)))
 
-        assert found[0] in (SLICE_ENTRIES, SLICE_ENTRIES - 1)
+        assert SLICE_ENTRIES - 1 <= found[0] < SLICE_ENTRIES + 10
         assert found[1:] == [SLICE_ENTRIES + 10]
         assert entries(node) == expected_entries(node)
         await node.crash()
@@ -92,6 +92,23 @@ def test_settled_means_that_earlier_writes_are_stored() -> None:
 
         assert len(list(node.store.cursor("items", b"", b"\xff"))) == 1
         await writing
+        await node.crash()
+
+    run(main())
+
+
+def test_nothing_more_is_staged_once_the_partition_may_not_be_written() -> None:
+    async def main() -> None:
+        node, table = await node_with(SLICE_ENTRIES)
+        ((start, end),) = keys.scan_bounds(table, None)
+        of_table = node.commit, table, table.identifier
+
+        position = await fill_slice(*of_table, start, end, print, iter([True, False]).__next__)
+
+        assert position is not None
+        assert 0 < len(entries(node)) < SLICE_ENTRIES
+        assert await fill_slice(*of_table, position, end, print) is None
+        assert entries(node) == expected_entries(node)
         await node.crash()
 
     run(main())

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import asyncio
 import logging
+from itertools import pairwise
 from typing import Any
 
 import pytest
 
+from stator_core.engine.scheduling import SLICE_SECONDS, Slice, WorkClass
 from stator_core.model.feeds import expiry
 from stator_core.model.feeds.expiry import PAST_SECONDS_MAX
 from stator_core.model.formats import change_format
@@ -16,7 +18,7 @@ from stator_core.model.keys import keys
 from stator_node.engine.commit.group_commit import REOPEN_SECONDS
 from stator_node.engine.feeds import expiry_sweep
 from stator_node.engine.feeds.expiry_sweep import (
-    REST_SECONDS,
+    ENTRY_STEPS,
     ROUND_SECONDS,
     SLICE_ENTRIES,
     Rounds,
@@ -164,20 +166,28 @@ def test_an_entry_without_its_item_is_taken_away() -> None:
     run(main())
 
 
-def test_many_go_in_slices_with_rests_and_others_are_served_in_between() -> None:
+async def left_after_each_turn(node: Node) -> list[int]:
+    """Sweep, and say how many items there were in between."""
+    sweeping, left = asyncio.ensure_future(node.expiries.round()), {}
+    while not sweeping.done():
+        await asyncio.sleep(0)
+        left[len(names(node))] = None
+    return list(left)
+
+
+def test_many_go_in_slices_and_others_are_served_in_between() -> None:
     async def main() -> None:
         node = Node(sync=False)
         await expiring(node)
         for number in range(3 * SLICE_ENTRIES + 5):
             await ending(node, f"{number}", 1)
         node.clock.advance(2)
-        sweeping = asyncio.ensure_future(node.expiries.round())
-        left = set()
-        while not sweeping.done():
-            await asyncio.sleep(0.0001)
-            left.add(len(names(node)))
 
-        assert {2 * SLICE_ENTRIES + 5, SLICE_ENTRIES + 5, 5, 0} <= left
+        left = await left_after_each_turn(node)
+
+        in_a_slice = Slice(WorkClass.EXPIRY, SLICE_SECONDS).steps // ENTRY_STEPS + 1
+        assert max(before - after for before, after in pairwise(left)) == in_a_slice
+        assert (left[0], left[-1]) == (3 * SLICE_ENTRIES + 5, 0)
         assert entries(node) == set()
         await node.crash()
 
@@ -189,17 +199,19 @@ def test_however_much_clients_write_the_sweep_removes_more() -> None:
         node = Node(sync=False)
         await expiring(node)
         each = 3 * SLICE_ENTRIES
-        left = []
-        for turn in range(3):
+
+        async def write(turn: int) -> None:
             node.clock.advance(1)
             await asyncio.gather(*(ending(node, f"{turn}-{n}", -1) for n in range(each)))
-            if not turn:
-                sweeping = asyncio.ensure_future(node.expiries.round())
-            await asyncio.sleep(REST_SECONDS if turn else REST_SECONDS / 2)
-            left.append(len(names(node)))
-        await sweeping
 
-        assert left == [2 * SLICE_ENTRIES, SLICE_ENTRIES, 0]
+        for turn in range(6):
+            await write(turn)
+        sweeping = asyncio.ensure_future(node.expiries.round())
+        for turn in range(6, 36):
+            await write(turn)
+
+        assert len(names(node)) < 6 * each
+        await sweeping
         await node.crash()
 
     run(main())
@@ -213,10 +225,7 @@ def test_a_slice_of_large_items_ends_early_and_the_next_goes_on(
         await expiring(node)
         for number in range(5):
             await ending(node, f"{number}", -1, text="x" * 1_000)
-        sweeping = asyncio.ensure_future(node.expiries.round())
-        await asyncio.sleep(REST_SECONDS / 2)
-        assert len(names(node)) == 3
-        await sweeping
+        assert await left_after_each_turn(node) == [5, 3, 1, 0]
         assert names(node) == entries(node) == set()
         await node.crash()
 

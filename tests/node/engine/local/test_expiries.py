@@ -68,13 +68,15 @@ def test_writes_go_on_while_the_index_is_filled() -> None:
     run(main())
 
 
-@pytest.mark.parametrize("seconds", [0.0, 0.001, 0.002, 0.003])
-def test_a_crash_on_the_way_has_the_index_made_anew(seconds: float) -> None:
+@pytest.mark.parametrize("filled", [0, 1, SLICE_ENTRIES, 2 * SLICE_ENTRIES])
+def test_a_crash_on_the_way_has_the_index_made_anew(filled: int) -> None:
     async def main() -> None:
         node = await filled_later(MANY)
         filling = asyncio.ensure_future(node.expiries.round())
-        await asyncio.sleep(seconds)
-        assert not filling.done()
+        await asyncio.sleep(0)
+        while len(entries(node)) < filled:  # noqa: ASYNC110
+            await asyncio.sleep(0)
+        assert len(entries(node)) < MANY
         filling.cancel()
         again = Node(await node.crash(), sync=False)
         again.clock.set_now(node.clock.now())
@@ -199,7 +201,8 @@ def test_a_kill_amid_the_sweep_loses_no_living_item_and_no_delete_is_doubled() -
             await ending(node, f"living {number}", 1000)
         node.clock.advance(2)
         sweeping = asyncio.ensure_future(node.expiries.round())
-        await asyncio.sleep(0.0015)
+        while len(names(node)) > 150:  # noqa: ASYNC110
+            await asyncio.sleep(0)
         assert not sweeping.done()
         sweeping.cancel()
         again = Node(await node.crash())
@@ -219,6 +222,7 @@ def test_running_it_sweeps_by_itself_and_sooner_when_woken() -> None:
         node = Node(sync=False)
         await expiring(node)
         task = asyncio.ensure_future(node.expiries.run())
+        await asyncio.sleep(0.1)  # Its first round is over.
         await ending(node, "a", 1)
         node.clock.advance(2)
         await asyncio.sleep(0.1)
