@@ -24,6 +24,7 @@ from dataclasses import dataclass
 from stator_core.clock import milliseconds_of
 from stator_core.engine.partitions.changes import follow_body
 from stator_core.engine.partitions.state import FeedConsumer, index_consumer, place_key
+from stator_core.engine.scheduling import WorkClass
 from stator_core.errors import DynamoDBError
 from stator_core.model.feeds import index_entries
 from stator_core.model.feeds.index_entries import IndexEntry
@@ -39,9 +40,9 @@ from stator_node.engine.cluster.partition_call import PartitionCalls, Scattered
 from stator_node.engine.cluster.view import ClusterView
 from stator_node.engine.replicas.host import PartitionHost
 from stator_node.engine.replicas.hosted import HostedPartition
-from stator_node.engine.usage.pace import Pace
 from stator_node.interfaces import Clock, StorageFailed
 from stator_node.pending import wait
+from stator_node.scheduler import running_scheduler
 
 logger = logging.getLogger(__name__)
 
@@ -88,7 +89,6 @@ class IndexFeeder:
         self._lag_seconds_max = lag_seconds_max
         self._feeds: dict[tuple[int, str], Feed] = {}
         self._looked_at = -LOOK_SECONDS
-        self.pace = Pace(lambda: host.meters.consumed())
 
     def wake(self, hosted: HostedPartition) -> None:
         """Something followed was applied to this partition, or it is led, or described, anew."""
@@ -305,12 +305,11 @@ class Feed:
         count = FILL_VECTORS if is_of_vectors else SLICE_RECORDS
         found = self.hosted.commit.store.cursor("items", self._fill_at, end).take(count)
         entries: list[IndexEntry] = []
-        pace, size, began_at = self._feeder.pace, 0, self._feeder.loop.time()
         for key, value in found:
+            # While changes pile up it does not give way, because they would wait for that too.
+            if self.waiting < SLICE_RECORDS:
+                await running_scheduler().give_way(WorkClass.FEEDS)
             entries += index_entries.entries_of_item(*described, key, value, self._cursor)
-            if is_of_vectors and pace.is_full_of_vectors(size := size + len(value)):
-                # While changes wait it does not rest: they would wait for that too.
-                size, began_at = 0, await pace.rest_after_turn(None if self.waiting else began_at)
         if await self._deliver(entries):
             self._fill_at = found[-1][0] + b"\x00" if len(found) == count else None
         return True

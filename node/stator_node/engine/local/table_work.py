@@ -14,6 +14,7 @@ import logging
 import orjson
 
 from stator_core.engine.partitions.partition import index_writes
+from stator_core.engine.scheduling import WorkClass
 from stator_core.model.feeds import expiry
 from stator_core.model.feeds.indexes import index_change
 from stator_core.model.formats import item_format
@@ -23,16 +24,16 @@ from stator_core.model.keys.key_format import IDENTIFIER_BYTES
 from stator_core.model.tables import status as table_status
 from stator_core.model.tables.description import TableStatistics
 from stator_core.model.tables.table import Index, Table
-from stator_node.engine.commit.replica import SLICE_ENTRIES, Replica
+from stator_node.engine.commit.replica import Replica
+from stator_node.engine.commit.sliced_walk import Entries, SlicedWalk
 from stator_node.engine.commit.storage_errors import name_of
 from stator_node.engine.commit.sync_pace import STALL_SECONDS_MAX
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.statistics import TableCounter
-from stator_node.engine.usage.pace import Pace
 from stator_node.interfaces import StorageFailed
+from stator_node.scheduler import running_scheduler
 
 logger = logging.getLogger(__name__)
-SLICE_VECTORS = 8  # Their items are large.
 
 
 class LocalTableWork:
@@ -42,7 +43,6 @@ class LocalTableWork:
         self._catalog = catalog
         self._replica = replica
         self._counter = counter
-        self._pace = Pace(replica.meters.consumed)
 
     def statistics(self, table: Table) -> TableStatistics:
         """As the counter knows it."""
@@ -95,14 +95,14 @@ class LocalTableWork:
         table = self._catalog.tables[name]
         self._catalog.save(table_status.index_backfilling(table, index.name))
         for start, end in keys.scan_bounds(table, None, 0, 1):
-            position: bytes | None = start
-            while position is not None:
-                before = position
-                if not self._replica.commit.space:  # On a full disk the backfill waits.
-                    position = await self._fill_slice(name, index, position, end)
-                await asyncio.sleep(STALL_SECONDS_MAX if position == before else 0)
+            walk = SlicedWalk(self._replica.store, "items")
+            while not walk.is_over:
+                await running_scheduler().next_slice(WorkClass.FEEDS)
                 if self._is_deleting(name, index.name):
                     return
+                is_disk_full = self._replica.commit.space
+                if is_disk_full or not self._put_entries(name, index, walk.entries(start, end)):
+                    await asyncio.sleep(STALL_SECONDS_MAX)
         await self._replica.commit.drain()
         if not self._is_deleting(name, index.name):
             self._catalog.save(table_status.index_active(self._catalog.tables[name], index.name))
@@ -111,22 +111,10 @@ class LocalTableWork:
         index = self._catalog.tables[name].index(index_name)
         return index is not None and index.status == "DELETING"
 
-    async def _fill_slice(self, name: str, index: Index, start: bytes, end: bytes) -> bytes | None:
-        """Put the entries of the next items; the key to go on from, or None at the end."""
+    def _put_entries(self, name: str, index: Index, items: Entries) -> bool:
+        """Put the entries of these items. False: the store is behind, and took only some."""
         table, store = self._catalog.tables[name], self._replica.store
-        size, began_at = 0, asyncio.get_running_loop().time()
-        # Taken at once: a cursor that lives through a rest would keep the database from reopening.
-        limit = SLICE_ENTRIES if index.vector is None else SLICE_VECTORS
-        taken = store.cursor("items", start, end).take(limit + 1)
-        for count, (key, stored) in enumerate(taken):
-            if count == limit:
-                return key
-            if index.vector is not None:
-                if self._pace.is_full_of_vectors(size := size + len(stored)):
-                    size, began_at = 0, await self._pace.rest_after_turn(began_at)
-                if (present := store.get(key)) is None:
-                    continue
-                stored = present
+        for key, stored in items:
             # As stored, not as in flight: a write in flight carries its own change of the entry,
             # and its batch comes after this one.
             try:
@@ -140,5 +128,5 @@ class LocalTableWork:
             if change is not None:
                 entry = index_writes([change], found.timestamp)
                 if not store.offer(entry, sync=False):
-                    return key
-        return None
+                    return False
+        return True

@@ -98,7 +98,6 @@ async def test_no_cursor_outlives_a_turn_since_it_keeps_a_database_from_reopenin
             await asyncio.sleep(0)
 
     node.store.cursor, watching = Watched, asyncio.create_task(watch())
-    node.life._work._pace.is_full_of_vectors = lambda size: size > 1_000
     await node.call("UpdateTable", TableName="Things", VectorIndexUpdates=[{"Create": INDEX}])
     await node.rest()
     await node.check()
