@@ -68,3 +68,15 @@ class SlicedWalk:
         for pending in staged:
             await wait(pending)
         return may_go_on
+
+    async def write_all(
+        self,
+        commit: Commit,
+        work_class: WorkClass,
+        count: int,
+        bounds: Bounds,
+        stage: Callable[[Entries], Group | None],
+    ) -> None:
+        """Batch after batch, until the walk is over or there are no bounds."""
+        while await self.write_batch(commit, work_class, count, bounds, stage):
+            pass

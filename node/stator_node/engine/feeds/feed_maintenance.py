@@ -17,11 +17,13 @@ from stator_core.clock import stamp_at
 from stator_core.engine.partitions import changes as partition_changes
 from stator_core.engine.partitions import feed_retention
 from stator_core.engine.partitions.state import EXPIRIES, PartitionState
+from stator_core.engine.scheduling import WorkClass
 from stator_core.model.formats import change_format
 from stator_core.model.formats.entry_format import EntryKind
 from stator_core.raft.refusals import Refusal
 from stator_node.engine.replicas.hosted import HostedPartition
 from stator_node.interfaces import Clock, ItemStore, StorageFailed
+from stator_node.scheduler import running_scheduler
 
 logger = logging.getLogger(__name__)
 
@@ -42,7 +44,10 @@ class FeedMaintenance:
         """Look, forever."""
         while True:
             await asyncio.sleep(LOOK_SECONDS)
-            for hosted in tuple(self._partitions.values()):
+            for partition_id in tuple(self._partitions):
+                await running_scheduler().give_way(WorkClass.HOUSEKEEPING)
+                if (hosted := self._partitions.get(partition_id)) is None:
+                    continue
                 try:
                     self.look(hosted)
                 except (Refusal, StorageFailed) as error:

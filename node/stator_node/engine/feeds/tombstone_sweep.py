@@ -12,20 +12,21 @@ import asyncio
 import logging
 from collections.abc import Mapping
 
+from stator_core.engine.scheduling import WorkClass
 from stator_core.errors import DynamoDBError
 from stator_core.model.feeds import index_entries
 from stator_core.model.feeds.index_entries import TOMBSTONE_SECONDS
 from stator_core.model.formats.item_format import Damaged
+from stator_node.engine.commit.group_commit import Group
 from stator_node.engine.commit.raft_commit import NotLeading
+from stator_node.engine.commit.sliced_walk import Entries, SlicedWalk
 from stator_node.engine.replicas.hosted import HostedPartition
 from stator_node.interfaces import Clock, Operation, StorageFailed
-from stator_node.pending import wait
 
 logger = logging.getLogger(__name__)
 
 ROUND_SECONDS = 600.0
-SLICE_TOMBSTONES = 200
-REST_SECONDS = 0.05
+SLICE_TOMBSTONES = 200  # from one wait for the disk to the next
 
 
 async def run(partitions: Mapping[int, HostedPartition], clock: Clock) -> None:
@@ -44,23 +45,26 @@ async def sweep(hosted: HostedPartition, clock: Clock) -> int:
 
     Raises Damaged, StorageFailed, DynamoDBError, NotLeading.
     """
-    state = hosted.state
-    if state is None or not state.is_of_index or not hosted.may_write:
-        return 0
-    (start, end), swept = next((s, e) for f, s, e in state.owned_ranges() if f == "indexes"), 0
-    while hosted.may_write:
-        found = hosted.commit.store.cursor("indexes", start, end).take(SLICE_TOMBSTONES)
+    commit, swept = hosted.commit, 0
+
+    def bounds() -> tuple[bytes, bytes] | None:
+        state = hosted.state
+        if state is None or not state.is_of_index or not hosted.may_write:
+            return None
+        return next((s, e) for f, s, e in state.owned_ranges() if f == "indexes")
+
+    def stage(found: Entries) -> Group | None:
+        nonlocal swept
         due: list[Operation] = [
             ("indexes", key, None)
             for key, stored in found
             if clock.now() - index_entries.read_tombstone(key, stored).stored_at > TOMBSTONE_SECONDS
-            and hosted.commit.index_entry(key) == stored
+            and commit.index_entry(key) == stored
         ]
-        if due:
-            await wait(hosted.commit.answer_after(hosted.commit.stage_beside(due), b""))
-            swept += len(due)
-        if len(found) < SLICE_TOMBSTONES:
-            break
-        start = found[-1][0] + b"\x00"
-        await asyncio.sleep(REST_SECONDS)
+        swept += len(due)
+        return commit.stage_beside(due) if due else None
+
+    if bounds() is not None:
+        walk = SlicedWalk(commit.store, "indexes")
+        await walk.write_all(commit, WorkClass.HOUSEKEEPING, SLICE_TOMBSTONES, bounds, stage)
     return swept

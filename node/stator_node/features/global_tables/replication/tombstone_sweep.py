@@ -7,6 +7,7 @@ import logging
 from collections.abc import Callable, Iterable
 
 from stator_core.engine.partitions.state import place_key
+from stator_core.engine.scheduling import WorkClass
 from stator_core.errors import DynamoDBError
 from stator_core.features.global_tables.strong.log import prefix_of
 from stator_core.model.formats.transaction_format import (
@@ -16,16 +17,16 @@ from stator_core.model.formats.transaction_format import (
     removal,
 )
 from stator_core.model.tables.table import Table
+from stator_node.engine.commit.group_commit import Group
 from stator_node.engine.commit.raft_commit import NotLeading
+from stator_node.engine.commit.sliced_walk import Entries, SlicedWalk
 from stator_node.engine.commit.storage_errors import STORAGE_ERRORS
 from stator_node.engine.feeds.sources import Source
-from stator_node.pending import wait
 
 logger = logging.getLogger(__name__)
 
 ROUND_SECONDS = 6 * 3_600.0
-SLICE_TOMBSTONES = 300
-REST_SECONDS = 0.01
+SLICE_TOMBSTONES = 300  # from one wait for the disk to the next
 
 
 async def run(led: Callable[[], Iterable[Source]]) -> None:
@@ -55,20 +56,20 @@ def _has_ended(table: Table, key: bytes, _: bytes) -> bool:
 async def _sweep(
     source: Source, kind: bytes, is_over: Callable[[Table, bytes, bytes], bool]
 ) -> None:
-    commit, position = source.commit, b""
-    while True:
+    commit = source.commit
+
+    def bounds() -> tuple[bytes, bytes]:
+        start, end = (kind + place_key(source.table().identifier, each) for each in source.held())
+        return start, end
+
+    def stage(found: Entries) -> Group | None:
         table = source.table()
-        start, end = (kind + place_key(table.identifier, each) for each in source.held())
-        cursor = commit.store.cursor("transactions", max(position, start), end)
-        found = cursor.take(SLICE_TOMBSTONES)
         over = [
             removal(key)
             for key, stored in found
             if is_over(table, key, stored) and commit.record(key) == stored
         ]
-        if over:
-            await wait(commit.answer_after(commit.stage_together(over), b""))
-        await asyncio.sleep(REST_SECONDS)
-        if len(found) < SLICE_TOMBSTONES:
-            return
-        position = found[-1][0] + b"\0"
+        return commit.stage_together(over) if over else None
+
+    walk = SlicedWalk(commit.store, "transactions")
+    await walk.write_all(commit, WorkClass.HOUSEKEEPING, SLICE_TOMBSTONES, bounds, stage)
