@@ -10,15 +10,21 @@ from collections.abc import Callable, Iterator
 
 from stator_core.engine.scheduling import WorkClass
 from stator_node.engine.commit.group_commit import Commit, Group
-from stator_node.interfaces import Family, ItemStore
+from stator_node.interfaces import Cursor, Family, ItemStore
 from stator_node.pending import Pending, wait
 from stator_node.scheduler import running_scheduler
 
-TAKEN_ENTRIES = 4  # from the cursor at a time: few, because a slice may end after any of them
+TAKEN_ENTRIES = 4
 ENTRY_STEPS = 4  # what an entry counts for, in the scheduler's steps
 
 Entries = Iterator[tuple[bytes, bytes]]
 Bounds = Callable[[], tuple[bytes, bytes] | None]  # the keys that may be written now, if any
+
+
+def one_by_one(cursor: Cursor) -> Entries:
+    """A cursor's entries. Its own iterator reads further ahead than a slice gets."""
+    while found := cursor.take(TAKEN_ENTRIES):
+        yield from found
 
 
 class SlicedWalk:
@@ -36,12 +42,11 @@ class SlicedWalk:
         """
         scheduler = running_scheduler()
         cursor = self._store.cursor(self._family, max(start, self.position), end)
-        while found := cursor.take(TAKEN_ENTRIES):
-            for key, value in found:
-                yield key, value
-                self.position, self._count = key + b"\0", self._count + 1
-                if scheduler.is_used_up(ENTRY_STEPS):
-                    return
+        for key, value in one_by_one(cursor):
+            yield key, value
+            self.position, self._count = key + b"\0", self._count + 1
+            if scheduler.is_used_up(ENTRY_STEPS):
+                return
         self.is_over = True
 
     async def write_batch(

@@ -11,10 +11,10 @@ from __future__ import annotations
 
 import asyncio
 import logging
-import time
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 
+from stator_core.engine.scheduling import WorkClass
 from stator_core.model.tables.table import Table
 from stator_node.features.encryption.data_keys import FOLDER_KEY_SET
 from stator_node.features.encryption.key_files import KeyRecord
@@ -29,6 +29,7 @@ from stator_node.features.encryption.key_source import (
 from stator_node.features.encryption.owners import key_name_of
 from stator_node.features.encryption.store import EncryptedStore
 from stator_node.interfaces import StorageFailed, StorageLocked
+from stator_node.scheduler import running_scheduler
 
 logger = logging.getLogger(__name__)
 
@@ -36,7 +37,6 @@ ROUND_SECONDS = 1.0
 RETRY_SECONDS = 1.0
 BEHIND_SECONDS = 0.002
 REMOVAL_ROUNDS = (3, 10, 30, 100, 300)  # after a deletion; reads from before end meanwhile
-REST_FACTOR = 2  # a migration takes a third of the loop's time at most
 
 
 @dataclass(frozen=True, slots=True)
@@ -226,13 +226,11 @@ class KeyManager:
         while not self.is_whole:
             try:
                 while store.plain:
+                    await running_scheduler().next_slice(WorkClass.JOBS)
                     if is_behind():
                         await asyncio.sleep(BEHIND_SECONDS)
-                        continue
-                    began = time.monotonic()
-                    goes_on = store.move()
-                    rest = REST_FACTOR * (time.monotonic() - began)
-                    await asyncio.sleep(rest if goes_on else RETRY_SECONDS)
+                    elif store.plain and not store.move():
+                        await asyncio.sleep(RETRY_SECONDS)
                 await purge()
                 self.is_whole = True
             except (StorageFailed, OSError) as error:

@@ -14,6 +14,7 @@ from typing import Final
 
 from stator_core.model.formats.transaction_format import KINDS
 from stator_core.model.keys.key_format import IDENTIFIER_BYTES, successor
+from stator_node.engine.commit.sliced_walk import one_by_one
 from stator_node.features.encryption.entries import Entries
 from stator_node.features.encryption.key_layout import ENCRYPTED, FAMILY_TAGS, anchor_end
 from stator_node.features.encryption.key_sets import DataKeySets
@@ -33,8 +34,8 @@ from stator_node.interfaces import (
 )
 from stator_node.memory import WalkCursor
 
-MOVED_ENTRIES: Final = 100  # in one batch
-MOVED_BYTES: Final = 512 * 1024
+MOVED_ENTRIES: Final = 24  # in one batch, which takes about a slice of the scheduler
+MOVED_BYTES: Final = 64 * 1024
 _END: Final = ENCRYPTED + ENCRYPTED
 
 
@@ -205,7 +206,9 @@ class EncryptedStore:
         batch: list[Operation] = []
         size, position = 0, None
         try:
-            for count, (key, value) in enumerate(self._store.cursor(family, start, ENCRYPTED)):
+            for count, (key, value) in enumerate(
+                one_by_one(self._store.cursor(family, start, ENCRYPTED))
+            ):
                 if count == MOVED_ENTRIES or size >= MOVED_BYTES:
                     position = key
                     break
