@@ -14,12 +14,15 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 from stator_core.engine.partitions.state import place_key
+from stator_core.engine.scheduling import WorkClass
 from stator_core.model.tables.table import VectorDefinition
+from stator_node.engine.commit.sliced_walk import ENTRY_STEPS
 from stator_node.engine.commit.storage_errors import STORAGE_ERRORS
 from stator_node.features.vectors.graph_files import Hashes
 from stator_node.features.vectors.memory import NEVER, VectorMemory
 from stator_node.features.vectors.rows import Row, entry_of, row_of
 from stator_node.interfaces import ItemStore
+from stator_node.scheduler import running_scheduler
 
 if TYPE_CHECKING:
     from stator_node.features.vectors.arrays.links import Links
@@ -135,7 +138,7 @@ class LoadedRange:
 
     async def _load(self, store: ItemStore) -> None:
         await self._memory.threads.import_libraries()
-        share, written = self._memory.share, self._written
+        scheduler, written = running_scheduler(), self._written
         assert written is not None
         for key, stored in _entries(store, *self._bounds()):
             if key not in written:
@@ -144,8 +147,7 @@ class LoadedRange:
                 self.parts()
             if self.is_closed:
                 return
-            if share.is_used_up():
-                await share.next_slice()
+            await scheduler.give_way(WorkClass.FEEDS, ENTRY_STEPS)
         self._written = None
         self._hold(self.parts())
         self.settled.set()

@@ -1,4 +1,4 @@
-"""What all vector indexes of a process share: its memory, threads, files and time on the loop."""
+"""What all vector indexes of a process share: its memory, threads and files."""
 
 from __future__ import annotations
 
@@ -10,7 +10,6 @@ from typing import Final, Protocol
 
 from stator_core.exposition import Family, one
 from stator_node.features.vectors.graph_files import GraphFiles, Hashes
-from stator_node.features.vectors.loop_share import LoopShare
 from stator_node.features.vectors.threads import Threads
 from stator_node.interfaces import Clock
 
@@ -36,7 +35,6 @@ class VectorMemory:
         self.clock = clock
         self.threads = Threads()
         self.files = GraphFiles(folder)
-        self.share = LoopShare(clock.monotonic)
         self.refusals = 0
         self._sizes: dict[Loaded, int] = {}  # the one that was searched last is last
         self._bytes = 0
