@@ -25,13 +25,13 @@ class WorkClass(StrEnum):
     HOUSEKEEPING = "housekeeping"
 
 
-# Of the loop's time. Together they are a half, so other requests always have the other half.
+# Of the loop's time. What they leave, other requests always have.
 LEAST_SHARES: Final = {
     WorkClass.PAGES: 0.15,
     WorkClass.REPAIR: 0.10,
     WorkClass.FEEDS: 0.10,
     WorkClass.EXPIRY: 0.05,
-    WorkClass.JOBS: 0.05,
+    WorkClass.JOBS: 0.10,
     WorkClass.HOUSEKEEPING: 0.05,
 }
 
@@ -43,8 +43,8 @@ EMPTY_TURN_SECONDS: Final = 0.000_02
 SAVED_SECONDS_MAX: Final = 0.1  # A class can save up its share of so much time.
 # A slice may seem long only because the process was preempted, so little of it is held against it.
 DEBT_SECONDS_MAX: Final = 0.001
-# A slice follows every second turn, and all classes together may take as long as those two turns.
-TURNS_PER_SLICE: Final = 4
+# A slice follows every second turn, and all classes together may take a little longer than those.
+TURNS_PER_SLICE: Final = 5
 
 
 class Slice(NamedTuple):

@@ -65,9 +65,9 @@ def test_on_a_busy_loop_each_class_gets_its_least_share_and_no_more(turn, waitin
     assert Loop().shares(turn, waiting) == pytest.approx(expected, rel=0.05)
 
 
-def test_clients_keep_half_of_the_loop():
+def test_clients_keep_nearly_half_of_the_loop():
     assert set(LEAST_SHARES) == set(WorkClass)
-    assert sum(LEAST_SHARES.values()) == pytest.approx(0.5)
+    assert sum(LEAST_SHARES.values()) == pytest.approx(0.55)
 
 
 def test_many_short_pieces_of_work_get_the_share_of_their_class_together():

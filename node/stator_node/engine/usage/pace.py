@@ -1,8 +1,9 @@
-"""Paces a process's tasks and its filling of vector indexes, so that clients wait little.
+"""Paces the tasks that write items: restores, imports and bulk puts.
 
-A batch holds the event loop while it is made and stored. So while clients are served, batches are
-small, and each is followed by a longer rest than it took: the busier the process, its peers or its
-disk, the slower its tasks. Otherwise batches are large and do not wait.
+Most of a batch's cost falls on the disk and on other nodes, which the scheduler of this event loop
+does not see. So while clients are served, batches are small, and each is followed by a longer rest
+than it took: the busier the process, its peers or its disk, the slower its tasks. The next batch
+then begins in a slice of the scheduler. Without clients, batches are large and do not wait.
 """
 
 from __future__ import annotations
@@ -10,11 +11,13 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable
 
+from stator_core.engine.scheduling import WorkClass
+from stator_node.scheduler import running_scheduler
+
 BATCH_ITEMS = 256
 BATCH_BYTES = 256 << 10
 SERVING_UNITS_MIN = 20  # a second, of all tables
 SERVING_DIVISOR = 8  # of a batch
-VECTOR_COST = 4
 RESTED_TIMES = 4  # as long as a batch took
 REST_SECONDS_MAX = 0.2
 LOOK_SECONDS = 0.25
@@ -33,15 +36,6 @@ class Pace:
         times = SERVING_DIVISOR if self._is_serving else 1
         return items * times >= BATCH_ITEMS or size * times >= BATCH_BYTES
 
-    def is_full_of_vectors(self, size: int) -> bool:
-        """Likewise. Their bytes take several times as long as those of other items."""
-        return self.is_full(0, VECTOR_COST * size)
-
-    async def rest_after_turn(self, began_at: float | None) -> float:
-        """`rest`, for a batch that has awaited nothing: the loop's time stands within a turn."""
-        await asyncio.sleep(0)
-        return await self.rest(began_at)
-
     async def rest(self, began_at: float | None) -> float:
         """After a batch. Returns when the next begins. The rests of several tasks add up."""
         now = asyncio.get_running_loop().time()
@@ -52,4 +46,6 @@ class Pace:
             seconds = min(REST_SECONDS_MAX, RESTED_TIMES * (now - began_at))
             self._next_at = max(now, self._next_at) + seconds
         await asyncio.sleep(self._next_at - now)
+        if self._is_serving:
+            await running_scheduler().next_slice(WorkClass.JOBS)
         return asyncio.get_running_loop().time()

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import asyncio
 import uuid
 from collections.abc import Callable
 
 from stator_core.clock import HybridClock
+from stator_core.engine.scheduling import WorkClass
 from stator_core.features.backups.archive import objects
 from stator_core.features.backups.archive.objects import Entry, Slice
 from stator_core.features.backups.archive.schedule import OBJECT_BYTES
@@ -17,8 +17,9 @@ from stator_node.engine.object_store.bucket import Objects
 from stator_node.features.backups.archive.partitions import Checkpoint
 from stator_node.interfaces import Clock, Cursor
 from stator_node.pending import Pending, then
+from stator_node.scheduler import running_scheduler
 
-TURN_BYTES = 256 << 10  # then the event loop serves others
+AT_ONCE_BYTES = 256 << 10  # Most portions of a feed are smaller, and never wait for the scheduler.
 TAKEN_ENTRIES = 16
 
 
@@ -35,11 +36,14 @@ def take_checkpoint(
 
 
 async def portion(
-    cursor: Cursor, size_of: Callable[[bytes, bytes], int], bytes_max: int = 0
+    cursor: Cursor,
+    size_of: Callable[[bytes, bytes], int],
+    bytes_max: int = 0,
+    work_class: WorkClass = WorkClass.FEEDS,
 ) -> tuple[list[Entry], int, bool]:
     """Entries for one object, their size, and whether they are the last. `size_of` checks each."""
     entries: list[Entry] = []
-    size = held = rested_at = 0
+    size = held = 0
     while found := cursor.take(TAKEN_ENTRIES):
         for key, value in found:
             if held >= (bytes_max or OBJECT_BYTES):
@@ -47,9 +51,8 @@ async def portion(
             size += size_of(key, value)
             held += len(key) + len(value)
             entries.append((key, value))
-        if held - rested_at >= TURN_BYTES:
-            rested_at = held
-            await asyncio.sleep(0)
+        if held >= AT_ONCE_BYTES:
+            await running_scheduler().give_way(work_class, TAKEN_ENTRIES)
     return entries, size, True
 
 
@@ -60,7 +63,7 @@ async def write_slice(
 
     No name is used twice, so a try that arrives late replaces nothing.
     """
-    entries, size, is_all = await portion(items, _item_size)
+    entries, size, is_all = await portion(items, _item_size, work_class=WorkClass.JOBS)
     name = folder + uuid.uuid4().hex
     await archive.put(name, objects.encode_slice(name, entries))
     return Slice(name, start, end if is_all else entries[-1][0] + b"\x00", len(entries), size)

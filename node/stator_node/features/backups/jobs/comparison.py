@@ -7,7 +7,6 @@ item is left out, however busy the table is. Called by `rehearsals.py`.
 
 from __future__ import annotations
 
-import asyncio
 from binascii import hexlify, unhexlify
 from collections.abc import AsyncIterator, Iterator
 from dataclasses import dataclass, replace
@@ -16,10 +15,11 @@ from typing import IO, Any
 import orjson
 from xxhash import xxh3_128_intdigest
 
+from stator_core.engine.scheduling import WorkClass
 from stator_core.model.keys import keys
 from stator_core.model.tables.table import Table
 from stator_node.features.backups.archive.changed_items import Changed, ScratchCipher
-from stator_node.features.backups.archive.walk import BATCH_ITEMS
+from stator_node.scheduler import running_scheduler
 
 Items = AsyncIterator[dict[str, Any]]
 ABSENT = 0  # the digest of no item
@@ -53,7 +53,6 @@ class Comparison:
         self._table = table
         self._aside = aside
         self._counts = ComparisonCounts()
-        self._steps = 0
 
     async def scan(self, source: Items, restored: Items) -> None:
         ours, theirs = await self._next(source), await self._next(restored)
@@ -70,7 +69,7 @@ class Comparison:
                 self._aside.write(
                     (hexlify(self._cipher.encrypt(line)) if self._cipher else line) + b"\n"
                 )
-            await self._step()
+            await running_scheduler().give_way(WorkClass.JOBS)
 
     async def judge(self, changes: Iterator[Changed]) -> ComparisonCounts:
         """`changes`: the source's, from the restored moment to after the scan."""
@@ -82,22 +81,17 @@ class Comparison:
             key, (of_source, of_restored) = bytes.fromhex(name), map(int, digests)
             while change is not None and change.key < key:
                 change = next(changes, None)
-                await self._step()
+                await running_scheduler().give_way(WorkClass.JOBS)
             if change is not None and change.key == key:
                 of_source = _digest(orjson.loads(change.old)) if change.old else ABSENT
                 counts.written_since += 1
             counts.add(of_source, of_restored)
-            await self._step()
+            await running_scheduler().give_way(WorkClass.JOBS)
         return counts
 
     async def _next(self, items: Items) -> tuple[bytes, int]:
         item = await anext(items, None)
         return (END, ABSENT) if item is None else (keys.item_key(self._table, item), _digest(item))
-
-    async def _step(self) -> None:
-        self._steps += 1
-        if self._steps % BATCH_ITEMS == 0:
-            await asyncio.sleep(0)
 
 
 def _digest(item: dict[str, Any]) -> int:

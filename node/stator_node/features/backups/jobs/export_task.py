@@ -15,6 +15,7 @@ from typing import Final
 import orjson
 
 from stator_core.clock import milliseconds_of
+from stator_core.engine.scheduling import WorkClass
 from stator_core.features.backups.archive.timelines import Moment
 from stator_core.features.backups.transfers.export_table import PERIOD, Selection
 from stator_core.model.keys.keys import stored_key_attributes
@@ -25,6 +26,7 @@ from stator_node.features.backups.files.writing import DataFile, ExportFiles, ch
 from stator_node.features.backups.jobs import transfers
 from stator_node.features.backups.jobs.jobs import Job, with_retries
 from stator_node.features.backups.jobs.tasks import Json, Step, TaskContext
+from stator_node.scheduler import running_scheduler
 
 FILE_BYTES = 16 << 20  # before compression
 READ_BYTES_MAX = 16 * FILE_BYTES  # for one file, where a filter keeps little
@@ -34,8 +36,8 @@ Lines = AsyncGenerator[tuple[bytes, bytes, int]]  # a stored key, its line or b"
 
 
 async def steps(context: TaskContext, task: Job, progress: Json) -> AsyncGenerator[Step]:
-    names, file, began_at = ExportFiles(task.facts["shown"]), DataFile(), None
-    read = unrested = unrested_size = 0
+    names, file, read = ExportFiles(task.facts["shown"]), DataFile(), 0
+    scheduler = running_scheduler()
 
     async def end_file(position: bytes, *, is_done: bool) -> Step:
         """A share has at least one file."""
@@ -60,13 +62,11 @@ async def steps(context: TaskContext, task: Job, progress: Json) -> AsyncGenerat
         async for key, line, size in lines:
             if line:
                 file.add(line)
-            read, unrested, unrested_size = read + size, unrested + 1, unrested_size + size
+            read += size
             if file.size >= FILE_BYTES or read >= READ_BYTES_MAX:
                 yield await end_file(key + b"\x00", is_done=False)
                 file, read = DataFile(), 0
-            if context.pace.is_full(unrested, unrested_size):
-                unrested = unrested_size = 0
-                began_at = await context.pace.rest(began_at)
+            await scheduler.give_way(WorkClass.JOBS)
     yield await end_file(b"", is_done=True)
 
 
