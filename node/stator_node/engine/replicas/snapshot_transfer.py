@@ -15,7 +15,6 @@ that breaks off leaves a replica that is `rebuilding`, never one with half a sta
 from __future__ import annotations
 
 import base64
-import itertools
 import logging
 import struct
 import uuid
@@ -27,6 +26,7 @@ import orjson
 
 from stator_core.engine.partitions import state as partition_state
 from stator_core.engine.partitions.state import PartitionState
+from stator_core.engine.scheduling import WorkClass
 from stator_core.model.formats import raft_message_format
 from stator_core.model.formats.entry_format import (
     EntryKind,
@@ -41,6 +41,7 @@ from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.links import Links
 from stator_node.interfaces import ItemStore, StorageFailed
 from stator_node.pending import wait
+from stator_node.scheduler import running_scheduler
 
 logger = logging.getLogger(__name__)
 
@@ -104,7 +105,7 @@ def _message_of(encoded: str | None) -> InstallSnapshot | None:
 
 
 def content_of(
-    store: ItemStore, state: PartitionState, chunk_bytes: int
+    store: ItemStore, state: PartitionState, piece_bytes: int
 ) -> Iterator[list[StoredWrite]]:
     """The stored state of a partition as of now, in pieces. The cursors are opened at once."""
     cursors = [
@@ -118,7 +119,7 @@ def content_of(
             for key, value in cursor:
                 piece.append((family, key, value))
                 size += len(key) + len(value)
-                if size >= chunk_bytes:
+                if size >= piece_bytes:
                     yield piece
                     piece, size = [], 0
         yield piece
@@ -134,10 +135,15 @@ async def send_snapshot(
     timestamp: int,
     content: Iterator[list[StoredWrite]],
     message: InstallSnapshot,
+    chunk_bytes: int = 0,
 ) -> bool:
-    """Send a snapshot chunk by chunk. False: it did not arrive, or nobody knows whether it did."""
+    """Send a snapshot chunk by chunk. False: it did not arrive, or nobody knows whether it did.
+
+    A chunk takes pieces of `content` until it has `chunk_bytes`.
+    """
+    chunks = _Chunks(state, timestamp, content, message, chunk_bytes)
     try:
-        for chunk in _chunks(state, timestamp, content, message):
+        while (chunk := await chunks.next()) is not None:
             answer = await wait(
                 links.request(
                     node_id,
@@ -163,27 +169,51 @@ async def send_snapshot(
     return False
 
 
-def _chunks(
-    state: PartitionState,
-    timestamp: int,
-    content: Iterator[list[StoredWrite]],
-    message: InstallSnapshot,
-) -> Iterator[bytes]:
-    """The bodies of a transfer's requests. Raises StorageFailed."""
-    members: dict[str, Any] = {
-        "transfer": uuid.uuid4().hex,
-        "until": message.snapshot.index,
-        "timestamp": timestamp,
-        "state": partition_state.to_json(state).decode(),
-        "message": None,
-    }
-    piece = next(content)
-    for sequence in itertools.count():
-        following = next(content, None)
-        members["sequence"] = sequence
-        if following is None:
-            members["message"] = base64.b64encode(raft_message_format.encode(message)).decode()
-            yield encode_chunk(members, piece)
-            return
-        yield encode_chunk(members, piece)
-        piece = following
+class _Chunks:
+    """Makes the bodies of a transfer's requests, in the scheduler's slices."""
+
+    def __init__(
+        self,
+        state: PartitionState,
+        timestamp: int,
+        content: Iterator[list[StoredWrite]],
+        message: InstallSnapshot,
+        chunk_bytes: int,
+    ) -> None:
+        self._members: dict[str, Any] = {
+            "transfer": uuid.uuid4().hex,
+            "until": message.snapshot.index,
+            "timestamp": timestamp,
+            "state": partition_state.to_json(state).decode(),
+            "message": None,
+            "sequence": -1,
+        }
+        self._content = content
+        self._message = message
+        self._chunk_bytes = chunk_bytes
+        self._ahead: list[StoredWrite] | None = None  # It tells that a chunk is not the last.
+
+    async def next(self) -> bytes | None:
+        """None after the last. Raises StorageFailed."""
+        members = self._members
+        if members["message"] is not None:
+            return None
+        members["sequence"] += 1
+        if members["sequence"] == 0:
+            await self._read_ahead()
+        writes: list[StoredWrite] = []
+        size = 0
+        while (piece := self._ahead) is not None:
+            writes += piece
+            size += sum([len(key) + len(value or b"") for _, key, value in piece])
+            await self._read_ahead()
+            if size >= self._chunk_bytes:
+                break
+        if self._ahead is None:
+            encoded = raft_message_format.encode(self._message)
+            members["message"] = base64.b64encode(encoded).decode()
+        return encode_chunk(members, writes)
+
+    async def _read_ahead(self) -> None:
+        await running_scheduler().give_way(WorkClass.REPAIR, len(self._ahead or ()))
+        self._ahead = next(self._content, None)

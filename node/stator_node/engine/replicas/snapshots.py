@@ -29,6 +29,8 @@ from stator_node.engine.storage.log_store import ended_record, replica_operation
 from stator_node.engine.transport.links import Links
 from stator_node.interfaces import ItemStore, Operation
 
+PIECE_BYTES = 16 << 10  # A chunk is read in pieces, between which the loop may serve others.
+
 
 class Host(Protocol):
     """Who runs the replicas."""
@@ -72,7 +74,8 @@ class Snapshots:
             partition.raft.snapshot_finished(self._host.now(), message.receiver, delivered=False)
             return
         # Now: what is applied is what the message says.
-        content = content_of(self._host.store, state, self._host.settings.snapshot_chunk_bytes)
+        chunk_bytes = self._host.settings.snapshot_chunk_bytes
+        content = content_of(self._host.store, state, min(chunk_bytes, PIECE_BYTES))
         timestamp = partition.log.newest_timestamp
 
         async def send() -> None:
@@ -84,6 +87,7 @@ class Snapshots:
                 timestamp,
                 content,
                 message,
+                chunk_bytes,
             )
             if not arrived:
                 await asyncio.sleep(1.0)  # The receiver may be busy or gone; do not hurry it.

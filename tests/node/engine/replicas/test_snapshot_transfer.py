@@ -137,6 +137,20 @@ def test_a_snapshot_arrives_in_order_and_ends_with_the_message() -> None:
     assert arrived == [write for piece in content_of(store, STATE, 100) for write in piece]
 
 
+def test_small_pieces_are_joined_to_chunks_of_the_size_that_is_asked() -> None:
+    store = filled(*(key_at(HALF.start + n) for n in range(5)), value=bytes(40))
+
+    async def story() -> list[Chunk]:
+        a, b = await pair()
+        pieces = content_of(store, STATE, 1)
+        assert await send_snapshot(a.links, "b", 7, STATE, 5, pieces, MESSAGE, 100)
+        return b.chunks
+
+    chunks = frame_peers.run(story())
+    assert [chunk.writes for chunk in chunks] == list(content_of(store, STATE, 100))
+    assert [chunk.message for chunk in chunks] == [None, None, MESSAGE]
+
+
 def test_two_transfers_have_two_names() -> None:
     async def story() -> None:
         a, b = await pair()
