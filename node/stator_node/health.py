@@ -55,6 +55,7 @@ class Health:
     def __init__(self, metrics: Metrics | None = None, problems: Problems | None = None) -> None:
         self.metrics = metrics or Metrics()
         self.problems = problems or Problems()  # of the process
+        self.of_loop: Collect = tuple  # the metrics of the process' event loop
         self.unready_with: frozenset[Cause] = frozenset()
         self.phase = Phase.STARTING
         self._hand_over: Callable[[], Coroutine[Any, Any, None]] | None = None
@@ -81,7 +82,9 @@ class Health:
         assert self.phase not in (Phase.CATCHING_UP, Phase.SERVING)
         self.phase = Phase.CATCHING_UP
         self._hand_over, self._draining = hand_over, None
-        self.metrics.tell(figures and (lambda: (family(self.problems), *figures())))
+        self.metrics.tell(
+            figures and (lambda: (family(self.problems), *self.of_loop(), *figures()))
+        )
 
     def has_caught_up(self) -> None:
         """The pod lacks nothing any more; one that drains or ends by now goes on to do so."""

@@ -20,7 +20,8 @@ import uvloop
 from stator_node import open_files
 from stator_node.health import Health, HealthServer
 from stator_node.roles.role import CannotStart
-from stator_node.scheduler import scheduler_of
+from stator_node.scheduler import running_scheduler, scheduler_of
+from stator_node.telemetry.loop_lag import LoopLag
 from stator_node.telemetry.metrics import Metrics
 from stator_node.telemetry.settings import TelemetrySettings
 
@@ -99,6 +100,8 @@ async def open_health(
 ) -> tuple[Health, HealthServer]:
     """The health port, where one is wanted. Raises CannotStart."""
     health = Health(Metrics(telemetry))
+    lag, scheduler = LoopLag(), running_scheduler()
+    health.of_loop = lambda: (lag.family(), *scheduler.families())
     server = HealthServer(health)
     if port is not None:
         try:
