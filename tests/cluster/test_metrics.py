@@ -23,6 +23,8 @@ def test_one_page_has_the_metrics_of_all_and_each_pushes_its_own(tmp_path):
             wait_for(lambda: scraped(port).of(latency, table_name=TABLE), "CloudWatch's names")
             shown = scraped(port)
             assert shown.values_of("zone", "stator_storage_partitions") == set(ZONES)
+            for name in ("stator_loop_lag_seconds", "stator_background_seconds_total"):
+                assert shown.values_of("zone", name) >= set(ZONES)
             assert shown.of("stator_table_requests_total", table=TABLE, error="") == 1
             assert zones.stop() == 0
         finally:

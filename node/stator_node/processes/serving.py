@@ -88,6 +88,7 @@ async def serve_locally(
         control.problems,
     )
     health = Health(Metrics(settings.telemetry), control.problems)
+    health.of_loop = process.loop_metrics()
     if control.view is not None:
         health.metrics.of_others = partial(metrics.fetch, control.view)
     async with AsyncExitStack() as stack:
