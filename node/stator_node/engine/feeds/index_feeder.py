@@ -48,6 +48,7 @@ logger = logging.getLogger(__name__)
 
 SLICE_RECORDS = 64  # a few milliseconds of the loop
 FILL_VECTORS = 16  # in a slice, since their entries are large
+FILL_SECONDS_MAX = 0.5  # for the items of one batch, because changes wait meanwhile
 BATCH_BYTES_MAX = 512 * 1024
 FOLLOW_SECONDS = 1.0  # from one cursor in the log to the next, at least
 CALL_SECONDS = 2.0  # for one batch, until the cluster is looked at anew
@@ -305,13 +306,18 @@ class Feed:
         count = FILL_VECTORS if is_of_vectors else SLICE_RECORDS
         found = self.hosted.commit.store.cursor("items", self._fill_at, end).take(count)
         entries: list[IndexEntry] = []
+        rest_at = found[-1][0] + b"\x00" if len(found) == count else None
+        ends_at = self._feeder.loop.time() + FILL_SECONDS_MAX
         for key, value in found:
+            if self._feeder.loop.time() > ends_at and key != found[0][0]:
+                rest_at = key
+                break
             # While changes pile up it does not give way, because they would wait for that too.
             if self.waiting < SLICE_RECORDS:
                 await running_scheduler().give_way(WorkClass.FEEDS)
             entries += index_entries.entries_of_item(*described, key, value, self._cursor)
-        if await self._deliver(entries):
-            self._fill_at = found[-1][0] + b"\x00" if len(found) == count else None
+        if self._feeder.leads(self) and await self._deliver(entries):
+            self._fill_at = rest_at
         return True
 
     async def _deliver(self, entries: list[IndexEntry]) -> bool:

@@ -11,6 +11,7 @@ from stator_core.engine.partitions.state import index_consumer
 from stator_core.engine.placement.types import SplitPartition
 from stator_core.errors import InternalServerError, ThrottlingException
 from stator_core.model.keys.key_format import HASH_SPACE
+from stator_node.engine.feeds import index_feeder
 from stator_node.engine.feeds.index_feeder import (
     CALL_SECONDS,
     FIRST_TRIES_PART,
@@ -161,6 +162,32 @@ def test_a_leader_that_dies_amid_a_fill_is_followed_by_one_that_goes_on() -> Non
             await leader.start()
             await cluster.active()
             await follows(cluster, {f"song-{n}": f"genre-{7 if n == 7 else 0}" for n in range(200)})
+
+    virtual_hosts.run(run())
+
+
+@pytest.mark.long
+def test_a_fill_that_waits_long_for_its_slices_throttles_no_write_and_misses_no_item(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    class BusyScheduler:
+        async def give_way(self, _: object) -> None:
+            await asyncio.sleep(0.3)
+
+    monkeypatch.setattr(index_feeder, "running_scheduler", BusyScheduler)
+
+    async def run() -> None:
+        async with SmallCluster() as cluster:
+            await cluster.create_table()
+            songs = range(2 * index_feeder.SLICE_RECORDS)
+            await put(cluster, *(song(number) for number in songs))
+            await cluster.execute("UpdateTable", **ADD)
+            genre = 0
+            while cluster.catalog.tables["Music"].global_indexes[0].status != "ACTIVE":
+                await put(cluster, song(0, genre := genre + 1))
+                await asyncio.sleep(1)
+            assert genre > 2 * LAG_SECONDS_MAX
+            await follows(cluster, {f"song-{n}": f"genre-{0 if n else genre}" for n in songs})
 
     virtual_hosts.run(run())
 
