@@ -36,6 +36,7 @@ logger = logging.getLogger(__name__)
 ROUND_SECONDS = 1.0
 RETRY_SECONDS = 1.0
 BEHIND_SECONDS = 0.002
+MOVE_STEPS = 250  # what one batch of a migration counts for, in the scheduler's steps
 REMOVAL_ROUNDS = (3, 10, 30, 100, 300)  # after a deletion; reads from before end meanwhile
 
 
@@ -226,7 +227,7 @@ class KeyManager:
         while not self.is_whole:
             try:
                 while store.plain:
-                    await running_scheduler().next_slice(WorkClass.JOBS)
+                    await running_scheduler().give_way(WorkClass.JOBS, MOVE_STEPS)
                     if is_behind():
                         await asyncio.sleep(BEHIND_SECONDS)
                     elif store.plain and not store.move():

@@ -6,6 +6,7 @@ import asyncio
 
 import pytest
 
+from stator_core.engine.scheduling import LEAST_SHARES, WorkClass
 from stator_core.errors import ValidationException
 from stator_core.model.formats.change_format import change_key
 from stator_core.model.keys import keys
@@ -14,7 +15,8 @@ from stator_node.features.encryption.data_keys import FOLDER_KEY_SET
 from stator_node.features.encryption.key_manager import REMOVAL_ROUNDS, KeyManager
 from stator_node.features.encryption.key_source import Wrapped
 from stator_node.interfaces import StorageLocked
-from stator_node.memory import MemoryItemStore
+from stator_node.memory import ManualClock, MemoryItemStore
+from stator_node.scheduler import scheduler_of
 from support.encrypted_stores import Encryption
 from support.partition_states import INDEXED, table_of
 from support.small_cluster import SmallCluster
@@ -64,6 +66,30 @@ def test_a_table_and_its_index_are_wrapped_by_the_key_that_it_names() -> None:
 
         assert folder.wrappers() == {FOLDER_KEY_SET: "", 3: wrapper, 4: wrapper, 9: None}
         assert folder.start().has_all()
+
+
+def test_beside_long_turns_of_clients_a_migration_gets_the_least_share_of_jobs() -> None:
+    folder, clock, move_seconds = Folder(is_plain=True), ManualClock(), 0.000_25
+    moves = 0
+
+    def move() -> bool:
+        nonlocal moves
+        moves += 1
+        clock.advance(move_seconds)
+        return True
+
+    async def main() -> None:
+        await scheduler_of(asyncio.get_running_loop(), clock.monotonic).next_slice(WorkClass.JOBS)
+        await asyncio.sleep(0)  # The scheduler has seen what an empty turn takes.
+        folder.store.move = move
+        migration = asyncio.create_task(folder.key_manager.encrypt_existing(None, bool))
+        while clock.monotonic() < 1:
+            clock.advance(0.01)
+            await asyncio.sleep(0)
+        migration.cancel()
+
+    run(main())
+    assert moves * move_seconds == pytest.approx(LEAST_SHARES[WorkClass.JOBS], rel=0.2)
 
 
 def test_after_a_rotation_the_old_version_is_not_needed() -> None:
