@@ -72,6 +72,25 @@ def test_beside_clients_that_fill_every_turn_work_gets_its_least_share(run, turn
     run(main())
 
 
+@on_both_loops
+@pytest.mark.parametrize("turn", [0.000_2, 0.01])
+def test_beside_such_clients_all_classes_get_their_least_shares_at_once(run, turn):
+    async def main():
+        clock = timed()
+        await work(clock, 1)
+        await asyncio.sleep(0)
+        working = [asyncio.create_task(work(clock, 10**9, each)) for each in WorkClass]
+        while clock.monotonic() < 1:
+            clock.advance(turn)
+            await asyncio.sleep(0)
+        shares = {each: figures(each)[0] / clock.monotonic() for each in WorkClass}
+        assert shares == pytest.approx(LEAST_SHARES, rel=0.15)
+        for each in working:
+            each.cancel()
+
+    run(main())
+
+
 def test_where_time_stands_still_a_slice_is_a_number_of_steps_and_all_take_turns():
     async def main():
         order = []

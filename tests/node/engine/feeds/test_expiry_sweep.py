@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from itertools import pairwise
+from itertools import count, pairwise
 from typing import Any
 
 import pytest
@@ -25,6 +25,7 @@ from stator_node.engine.feeds.expiry_sweep import (
     SweepCounts,
 )
 from stator_node.interfaces import StorageDamaged, StorageFailed
+from stator_node.scheduler import scheduler_of
 from support.expiring_table import NAME, ending, entries, expected_entries, expiring, names
 from support.one_node import Node, key, table_body
 from support.table_bodies import index
@@ -194,8 +195,10 @@ def test_many_go_in_slices_and_others_are_served_in_between() -> None:
     run(main())
 
 
-def test_however_much_clients_write_the_sweep_removes_more() -> None:
+@pytest.mark.parametrize("seconds", [0.0, 0.01], ids=["quick", "a slice has time for one entry"])
+def test_however_much_clients_write_the_sweep_removes_more(seconds: float) -> None:
     async def main() -> None:
+        scheduler_of(asyncio.get_running_loop(), count(0.0, seconds).__next__)
         node = Node(sync=False)
         await expiring(node)
         each = 3 * SLICE_ENTRIES
@@ -207,10 +210,12 @@ def test_however_much_clients_write_the_sweep_removes_more() -> None:
         for turn in range(6):
             await write(turn)
         sweeping = asyncio.ensure_future(node.expiries.round())
+        left = []
         for turn in range(6, 36):
             await write(turn)
+            left.append(len(names(node)))
 
-        assert len(names(node)) < 6 * each
+        assert max(left[-10:]) < max(left[:10]) < 8 * each
         await sweeping
         await node.crash()
 
