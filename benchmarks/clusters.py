@@ -32,6 +32,7 @@ from servers import (
 )
 
 ZONES = 3
+NO_HOT_SPLITS = "--split-operations=1000000"  # for a run that outlasts the supervisor's minute
 ETCD_LOAD = CACHE / "etcd_load" / "etcd_load"
 ETCD_WARM_UP_SECONDS = 0.15
 CELL_SECONDS_MAX = 60.0  # above the length of the cell itself

@@ -39,6 +39,7 @@ from workloads import (
     strong_read,
 )
 
+PRODUCTION_FLAGS = ("--encryption-key={FOLDER}/key", "--enforce-capacity")
 DELETES_EACH_TURN = 3_000
 TRANSACTIONS_EACH_TURN = 8_000  # more than a turn can send
 FEED_WARM_UP_SECONDS = 1.0  # so that a turn finds as much to archive or send as it leaves
@@ -68,7 +69,7 @@ def thousand_partitions(run: Run) -> Iterator[Line]:
 
 def production(run: Run, kind: Callable[[], Server], where: str) -> Iterator[Line]:
     bare = run.start(kind())
-    full = run.start(kind(), "--encryption-key={FOLDER}/key", "--enforce-capacity")
+    full = run.start(kind(), *PRODUCTION_FLAGS)
     for server in (bare, full):
         create_table(server.port, SIGNER, TABLE, units=TABLE_WRITE_UNITS_MAX)
         create_table(server.port, SIGNER, "events", "at", units=TABLE_WRITE_UNITS_MAX)

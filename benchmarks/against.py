@@ -1,0 +1,155 @@
+"""`make bench-against COMMIT=…`: what a request costs in this tree, over what it cost in a commit.
+
+    python benchmarks/against.py COMMIT [--of COMMIT] [--case NAME ...] [--request NAME ...]
+                                 [--seconds 12]
+
+The cost is the processor time of all of a server's processes. The two servers take turns of a few
+hundred requests, on the same core, so that whatever else the machine does falls on both. The ratio
+is the median over the pairs of turns, with its 95 % interval. A median hides work that is rare, or
+that is done after the answer, so the last column compares all the time that the servers used.
+Two starts of the same code differ too: `against.py HEAD` shows by how much. Printed only.
+"""
+
+from __future__ import annotations
+
+import argparse
+import math
+import os
+import statistics
+import time
+from collections.abc import Callable, Sequence
+from contextlib import closing, suppress
+from dataclasses import replace
+from functools import partial
+from itertools import product
+from pathlib import Path
+
+import access
+import backups
+from cluster_events import TABLE
+from clusters import NO_HOT_SPLITS, stator_single, stator_zones
+from commits import tree_of
+from comparison import Run, on_generator_core, processes_of
+from headline_cases import PRODUCTION_FLAGS
+from load import Connections, Signer
+from performance_page import row
+from processor_time import given_to, of_tree
+from servers import SIGNER, Server
+from stator_core.limits import TABLE_WRITE_UNITS_MAX
+from workloads import (
+    ITEMS,
+    changing_puts,
+    create_table,
+    fill,
+    get_item,
+    item,
+    requests_of,
+    strong_read,
+)
+
+CLIENTS = 64
+TURN_REQUESTS = 4 * CLIENTS
+WARM_UP_TURNS = 4
+CASES = {  # the kind of server, and whether every feature is on
+    "bare-1": (stator_single, False),
+    "production-1": (stator_single, True),
+    "bare-3": (stator_zones, False),
+    "production-3": (stator_zones, True),
+}
+REQUESTS: dict[str, Callable[[Signer], list[bytes]]] = {
+    "strong-get": partial(requests_of, strong_read),
+    "eventual-get": partial(requests_of, get_item),
+    "put": partial(changing_puts, TABLE),
+}
+COLUMNS = ("case", "request", "ratio", "95 %", "pairs", "µs", "before", "ratio of all time")
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description="A request's cost beside that in another commit")
+    parser.add_argument("commit", help="what to compare with")
+    parser.add_argument("--of", metavar="COMMIT", help="measure this one, not the working tree")
+    parser.add_argument("--case", action="append", choices=CASES, help="may be repeated")
+    parser.add_argument("--request", action="append", choices=REQUESTS, help="may be repeated")
+    parser.add_argument("--seconds", type=float, default=12.0, help="for each row (12)")
+    options = parser.parse_args()
+    trees = tree_of(options.of), tree_of(options.commit)
+    os.environ["PYTHONHASHSEED"] = "0"  # The servers' dictionaries then collide alike.
+    print(row(*COLUMNS), flush=True)
+    for case in options.case or CASES:
+        run = Run(CLIENTS, rounds=0, seconds=0, items=ITEMS, tree=None, folder=None)
+        with run.stack:
+            started = [start(run, tree, *CASES[case]) for tree in trees]
+            for name in options.request or REQUESTS:
+                sides = [Side(server, REQUESTS[name](signer)) for server, signer in started]
+                print(row(case, name, *compare(sides, options.seconds)), flush=True)
+
+
+def start(
+    run: Run, tree: Path, kind: Callable[[], Server], production: bool
+) -> tuple[Server, Signer]:
+    """A filled server as the headline cases have it, and who asks it."""
+    plain = kind()
+    flags = [*PRODUCTION_FLAGS] if production else []
+    flags += [NO_HOT_SPLITS] if kind is stator_zones else []
+    server = run.start(of_tree(replace(plain, words=[*plain.words, *flags]), plain.name, tree))
+    create_table(server.port, SIGNER, TABLE, units=TABLE_WRITE_UNITS_MAX)
+    fill(server.port, SIGNER, TABLE, map(item, range(ITEMS)))
+    if production:
+        backups.switch_on(server, TABLE)
+        backups.catch_up(server, TABLE)
+    core = {min(os.sched_getaffinity(0))}
+    for process in processes_of(server):
+        for thread in Path(f"/proc/{process}/task").iterdir():
+            with suppress(ProcessLookupError):  # It has ended meanwhile.
+                os.sched_setaffinity(int(thread.name), core)
+    return server, access.user(server, "keys") if production else SIGNER
+
+
+class Side:
+    """One server under one kind of request. Each turn goes on where the last one ended."""
+
+    def __init__(self, server: Server, requests: list[bytes]) -> None:
+        self.connections = Connections(server.port, CLIENTS)
+        self._processes = processes_of(server)
+        self._requests = requests
+
+    def used(self) -> int:
+        """Nanoseconds of processor so far."""
+        return sum(map(given_to, self._processes))
+
+    def turn(self) -> float:
+        """Microseconds of processor for a request. Ends the run at an error."""
+        sent = self._requests[:TURN_REQUESTS]
+        self._requests = self._requests[TURN_REQUESTS:] + sent
+        before = self.used()
+        outcome = self.connections.run(sent, seconds=60.0, limit=len(sent))
+        if outcome.errors:
+            raise SystemExit(f"{outcome.errors} errors: {outcome.first_error!r}")
+        return (self.used() - before) / len(sent) / 1000
+
+
+def compare(sides: Sequence[Side], seconds: float) -> list[str]:
+    """The cells of a row, from the ratio on."""
+    own, other = sides
+    pairs = []
+    with closing(own.connections), closing(other.connections), on_generator_core():
+        for _, side in product(range(WARM_UP_TURNS), sides):
+            side.turn()
+        before, deadline = (own.used(), other.used()), time.monotonic() + seconds
+        while time.monotonic() < deadline:
+            pairs.append((own.turn(), other.turn()))
+    in_all = (own.used() - before[0]) / (other.used() - before[1])
+    low, middle, high = median_with_interval([after / earlier for after, earlier in pairs])
+    costs = (f"{statistics.median(each):.0f}" for each in zip(*pairs, strict=True))
+    return [f"{middle:.3f}", f"{low:.3f} to {high:.3f}", str(len(pairs)), *costs, f"{in_all:.3f}"]
+
+
+def median_with_interval(values: list[float]) -> tuple[float, float, float]:
+    """The interval is by ranks, so it assumes nothing about how the values are distributed."""
+    ordered = sorted(values)
+    rank = max(0, math.floor(len(values) / 2 - 0.98 * math.sqrt(len(values))))
+    return ordered[rank], statistics.median(ordered), ordered[-1 - rank]
+
+
+if __name__ == "__main__":
+    main()
