@@ -48,7 +48,7 @@ unexport PYTHONDONTWRITEBYTECODE
 .DEFAULT_GOAL := help
 .PHONY: help run setup test test-kubernetes test-regions kubernetes-packages check conformance conformance-zones conformance-cache guides faults \
 	test-long test-long-seeds test-long-processes kubernetes-programs simulate differential fuzz bench \
-	bench-quick bench-headline-quick etcd format screenshot profile proto crds peers version clean
+	bench-quick bench-headline-quick bench-disk-quick bench-against etcd format screenshot profile proto crds peers version clean
 
 help: ## list what can be made
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-19s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -142,7 +142,7 @@ fuzz: .venv/installed-fuzz ## coverage-guided fuzzing of the parsers, bounded (S
 	$(BIN)/python tests/fuzz/run.py --seconds $(or $(SECONDS_EACH),30)
 
 # One after the other, also under `make -j`. Each replaces its sections of docs/performance.md.
-BENCHMARKS := headline large-pool peers cluster transactions feeds backups bulk-put large-restore triggers vectors cache console fixture migrate regions capacity metrics encryption access kubernetes
+BENCHMARKS := headline disk large-pool peers cluster transactions feeds backups bulk-put large-restore triggers vectors cache console fixture migrate regions capacity metrics encryption access kubernetes
 .PHONY: $(addprefix bench-,$(BENCHMARKS))
 
 bench: ## run every benchmark, and write docs/performance.md; the last one needs root
@@ -153,6 +153,15 @@ bench-headline: setup $(DYNOXIDE) etcd ## many partitions, every feature on, pee
 
 bench-headline-quick: setup $(DYNOXIDE) etcd ## the same, shorter and printed only
 	$(BIN)/python benchmarks/headline.py --quick
+
+bench-disk: setup ## data larger than memory, and background work: hours, 40 GB of disk, a C compiler (ITEMS=4000000)
+	$(BIN)/python benchmarks/disk.py $(if $(ITEMS),--items $(ITEMS)) $(OPTIONS)
+
+bench-disk-quick: setup ## the same in six minutes, printed only (OPTIONS="--cases gets --zones 1")
+	$(BIN)/python benchmarks/disk.py --quick $(if $(ITEMS),--items $(ITEMS)) $(OPTIONS)
+
+bench-against: setup ## a request's processor time over that in COMMIT=..., in four minutes, printed only
+	$(BIN)/python benchmarks/against.py $(or $(COMMIT),$(error say what to compare with: COMMIT=...)) $(OPTIONS)
 
 bench-large-pool: setup ## 100 storage pods with 20,000 partitions, by simulation: 10 minutes and 10 GB
 	PYTHONPATH=tests:benchmarks $(BIN)/python -m simulation.measure

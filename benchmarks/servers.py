@@ -49,12 +49,18 @@ class Server:
     port: int = 0
     process: subprocess.Popen[bytes] | None = None
 
-    def start(self, parent: Path) -> float:
-        """Start it in a new folder below `parent`; returns the seconds to its first answer."""
+    def start(self, parent: Path, data: Path | None = None) -> float:
+        """Start it in a new folder below `parent`, empty or with a copy of this data folder.
+
+        Returns the seconds to its first answer.
+        """
         self.folder = folder = parent / self.name.replace(" ", "-")
         folder.mkdir(parents=True)
         write_access_keys(folder / "access-keys")
-        (folder / "data").mkdir()
+        if data is None:
+            (folder / "data").mkdir()
+        else:
+            shutil.copytree(data, folder / "data", copy_function=link_or_copy)
         self.port = free_port()
         values = {"PORT": str(self.port), "GRPC_PORT": str(free_port()), "FOLDER": str(folder)}
         words = [fill(word, values) for word in self.words]
@@ -107,8 +113,8 @@ class Server:
                 return int(line.split()[1]) * 1024
         raise RuntimeError("the kernel tells no PSS")
 
-    def stop(self) -> None:
-        """End the process by its own id: politely, then not; and remove its folder."""
+    def end(self) -> None:
+        """End the process by its own id: politely, then not."""
         if self.process is not None:
             self.process.send_signal(signal.SIGTERM)
             try:
@@ -117,9 +123,18 @@ class Server:
                 self.process.kill()
                 self.process.wait()
             self.process = None
+
+    def stop(self) -> None:
+        """End the process, and remove its folder."""
+        self.end()
         if self.folder is not None:  # Never where it was not started: it has no folder of its own.
             shutil.rmtree(self.folder, ignore_errors=True)
             self.folder = None
+
+
+def link_or_copy(source: str, target: str) -> None:
+    """RocksDB never changes a table file, so two folders can have the same one."""
+    (os.link if source.endswith(".sst") else shutil.copy2)(source, target)
 
 
 def fill(word: str, values: dict[str, str]) -> str:

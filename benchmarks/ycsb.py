@@ -11,7 +11,8 @@ import contextlib
 import itertools
 import random
 import statistics
-from collections.abc import Iterator
+from array import array
+from collections.abc import Callable, Iterator
 from typing import Any
 
 from cluster_events import TABLE, Zones
@@ -37,11 +38,11 @@ def workloads(run: Run) -> Iterator[list[str]]:
     split_evenly(Zones(server), PARTITIONS)
     # Partition by partition, so that a batch is one entry of one log.
     numbers = itertools.chain.from_iterable(by_partition(run.items, PARTITIONS))
-    fill(server.port, SIGNER, TABLE, (_record(number, chance) for number in numbers))
-    weights = [*itertools.accumulate(n**-ZIPFIAN_CONSTANT for n in range(1, run.items + 1))]
+    fill(server.port, SIGNER, TABLE, (record(number, chance) for number in numbers))
+    draw = zipfian(run.items)
     for name, updates in UPDATES.items():
-        drawn = chance.choices(range(run.items), cum_weights=weights, k=REQUESTS)
-        load = Load(server, [SIGNER.request(*_request(n, updates, chance)) for n in drawn])
+        keys = [{"id": key_of(draw(chance))} for _ in range(REQUESTS)]
+        load = Load(server, [SIGNER.request(*request(key, updates, chance)) for key in keys])
         (turns,) = run.turns(load)
         rate = statistics.median(turn.outcome.operations_per_second for turn in turns)
         with (
@@ -56,7 +57,13 @@ def workloads(run: Run) -> Iterator[list[str]]:
     check_count(Zones(server), PARTITIONS)
 
 
-def _record(number: int, chance: random.Random) -> dict[str, Any]:
+def zipfian(items: int) -> Callable[[random.Random], int]:
+    """What draws the number of an item."""
+    weights = array("d", itertools.accumulate(n**-ZIPFIAN_CONSTANT for n in range(1, items + 1)))
+    return lambda chance: chance.choices(range(items), cum_weights=weights)[0]
+
+
+def record(number: int, chance: random.Random) -> dict[str, Any]:
     return {"id": key_of(number)} | {f"field{n}": _value(chance) for n in range(FIELDS)}
 
 
@@ -64,8 +71,8 @@ def _value(chance: random.Random) -> dict[str, str]:
     return {"S": base64.b64encode(chance.randbytes(FIELD_CHARACTERS * 3 // 4)).decode()}
 
 
-def _request(number: int, updates: float, chance: random.Random) -> Request:
-    named = {"TableName": TABLE, "Key": {"id": key_of(number)}}
+def request(key: dict[str, Any], updates: float, chance: random.Random) -> Request:
+    named = {"TableName": TABLE, "Key": key}
     if chance.random() >= updates:
         return "GetItem", named
     return "UpdateItem", named | {

@@ -79,7 +79,8 @@ def test_make_bench_runs_every_benchmark():
     targets = re.findall(r"^bench-([a-z-]+):", makefile, re.MULTILINE)
     (listed,) = re.findall(r"^BENCHMARKS := (.*)", makefile, re.MULTILINE)
 
-    assert listed.split() == [name for name in targets if not name.endswith("quick")]
+    # The quick ones and the comparison with a commit write no section.
+    assert listed.split() == [name for name in targets if not name.endswith(("quick", "against"))]
 
 
 def test_the_readme_has_the_headline_figures():
