@@ -165,7 +165,7 @@ def page(results: dict[str, Found], has_picture: bool) -> list[str]:
     lines = [
         f"Items of 1 KB, in {PARTITIONS} partitions on three zones. *Warm*, a read that misses the",
         "block cache goes to the page cache, as far as the machine's memory holds the files.",
-        "*Cold*, each read of a table file takes 1 ms more, as on a cloud volume. Keys are drawn",
+        "*Cold*, table files are dropped from it, and a miss takes 1 ms more. Keys are drawn",
         "evenly, and YCSB's are zipfian. Latencies are of an open loop, and count from when a",
         f"request was due. *Others* are {OTHERS_RATE} cold strong gets a second.",
         "",

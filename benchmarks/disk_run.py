@@ -159,12 +159,11 @@ class DiskRun:
         return Traffic(self.server.port, lambda: SIGNER.request(*maker(self.chance)))
 
     def warm_and_cold(self, measure: Callable[[], float]) -> tuple[list[float], list[float]]:
-        """The figures of warm and of cold turns, which alternate."""
+        """The figures of warm and of cold turns. They do not alternate: warming takes long."""
         found: tuple[list[float], list[float]] = [], []
-        for _ in range(self.lengths.rounds):
-            for is_cold in (False, True):
-                with self.volume.cold(is_cold):
-                    found[is_cold].append(measure())
+        for is_cold in (False, True):
+            with self.volume.cold(is_cold):
+                found[is_cold].extend(measure() for _ in range(self.lengths.rounds))
         return found
 
     def greatest_rates(self, maker: Maker) -> tuple[list[float], list[float]]:

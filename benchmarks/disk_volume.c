@@ -3,13 +3,12 @@
  * STATOR_BENCH_VOLUME names a file that holds one `struct volume`. All those processes map it, and
  * so does disk_volume.py, which sets the delay and reads the counts while they run.
  *
- * Every read of a table file is delayed, as if the page cache held none of them, so the volume stays
- * cold however long it is read. Delays overlap, as on a volume with a deep queue. Only `readahead`
- * spares a read its delay: it is delayed once itself, and each of its bytes is then free once.
+ * A read of a table file is delayed unless the page cache has all of it. Delays overlap, as on a
+ * volume with a deep queue. What the kernel reads ahead comes at the local disk's speed.
  */
 #define _GNU_SOURCE
+#include <errno.h>
 #include <fcntl.h>
-#include <pthread.h>
 #include <stdatomic.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -17,6 +16,7 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/syscall.h>
+#include <sys/uio.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -26,15 +26,6 @@ struct volume {
     _Atomic int64_t is_hanging;
     _Atomic int64_t bytes_read;
 };
-
-/* What was read ahead and has not been read since. The oldest is forgotten first. */
-enum { WINDOWS = 64 };
-static struct window {
-    int file;
-    off_t start, end;
-} windows[WINDOWS];
-static unsigned next_window;
-static pthread_mutex_t windows_lock = PTHREAD_MUTEX_INITIALIZER;
 
 static struct volume *volume;
 
@@ -71,37 +62,39 @@ static void wait_for_volume(void) {
     pause_for(volume->delay_microseconds);
 }
 
-static int take_from_window(int file, off_t start, off_t end) {
-    int found = 0;
-    pthread_mutex_lock(&windows_lock);
-    for (struct window *each = windows; each < windows + WINDOWS; each++) {
-        if (each->file == file && each->start <= start && start < each->end) {
-            found |= end <= each->end;
-            each->start = end;
-        }
-    }
-    pthread_mutex_unlock(&windows_lock);
+/* Asks without reading, for a read would bring the pages in. */
+static int is_cached(int file, off_t start, size_t count) {
+    size_t page = (size_t)getpagesize(), before = (size_t)start % page, size = before + count;
+    unsigned char has[size / page + 1];
+    void *mapped = mmap(NULL, size, PROT_READ, MAP_SHARED, file, start - (off_t)before);
+    if (mapped == MAP_FAILED) return 0;
+    int found = !mincore(mapped, size, has);
+    munmap(mapped, size);
+    for (size_t at = 0; found && at * page < size; at++) found = has[at] & 1;
     return found;
 }
 
-ssize_t readahead(int file, off64_t start, size_t count) {
-    if (is_table_file(file)) {
-        wait_for_volume();
-        pthread_mutex_lock(&windows_lock);
-        windows[next_window++ % WINDOWS] = (struct window){file, start, start + (off_t)count};
-        pthread_mutex_unlock(&windows_lock);
-    }
-    return syscall(SYS_readahead, file, start, count);
+static int must_wait(int file, off_t start, size_t count) {
+    int is_slow = volume->delay_microseconds || volume->is_hanging;
+    return is_slow && is_table_file(file) && !is_cached(file, start, count);
 }
 
 ssize_t pread(int file, void *buffer, size_t count, off_t start) {
-    int counts = is_table_file(file);
-    if (counts && !take_from_window(file, start, start + (off_t)count)) wait_for_volume();
+    if (must_wait(file, start, count)) wait_for_volume();
     ssize_t length = syscall(SYS_pread64, file, buffer, count, start);
-    if (counts && length > 0) volume->bytes_read += length;
+    if (length > 0 && is_table_file(file)) volume->bytes_read += length;
     return length;
 }
 
 ssize_t pread64(int file, void *buffer, size_t count, off64_t start) {
     return pread(file, buffer, count, start);
+}
+
+/* The kernel would begin the read that it refuses, and the local disk would answer too soon. */
+ssize_t preadv64v2(int file, const struct iovec *parts, int count, off64_t start, int flags) {
+    if (flags & RWF_NOWAIT && count == 1 && must_wait(file, start, parts->iov_len)) {
+        errno = EAGAIN;
+        return -1;
+    }
+    return syscall(SYS_preadv2, file, parts, count, start, 0, flags);
 }
