@@ -271,9 +271,11 @@ class RocksItemStore:
             raise StorageFailed(f"file {behind[0].name}: the log before it has lost its end")
         log_holes.set_aside(behind)
 
+    def _access(self) -> AccessType:
+        return AccessType.read_only(False) if self._read_only else AccessType.read_write()
+
     def _open_database(self) -> None:
         cache = Cache(self._budget.cache_bytes)
-        access = AccessType.read_only(False) if self._read_only else AccessType.read_write()
         create = self._create and not _holds_data(self.path)
         file_bytes = table_file_bytes(self.path)
         try:
@@ -292,7 +294,7 @@ class RocksItemStore:
                 column_families={
                     name: family_options(cache, self._budget, file_bytes) for name in COLUMNS
                 },
-                access_type=access,
+                access_type=self._access(),
             )
         except Exception as error:  # rocksdict raises bare Exception with RocksDB's text.
             # Which does not name the log that it found damaged.
