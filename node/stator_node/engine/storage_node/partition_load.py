@@ -226,6 +226,7 @@ class PartitionLoads:
 
     async def _sample_and_keep(self, hosted: HostedPartition, load: Load) -> None:
         assert hosted.state is not None
+        load.was_being_filled |= hosted.rebuilding  # A walk that is under way may miss items.
         if load.sample is None or not hosted.state.table.is_being_filled:
             await self._sample(hosted, load)
         if not load.is_kept and self._clock.monotonic() >= load.keep_at:

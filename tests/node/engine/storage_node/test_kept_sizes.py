@@ -164,6 +164,29 @@ def test_what_is_counted_amid_a_snapshot_is_not_kept():
     run(story())
 
 
+def test_a_long_walk_that_a_whole_snapshot_has_overtaken_is_made_again(monkeypatch):
+    async def overtaken(walker, job):
+        monkeypatch.undo()
+        lost = list(pod.store.cursor("items", place_key(1, HALF // 2), place_key(1, HALF)))
+        pod.partitions[1].rebuilding = True
+        pod.store.write([("items", key, None) for key, _ in lost], sync=True)
+        count = await walker.recent(job)
+        await asyncio.sleep(2)
+        pod.store.write([("items", *each) for each in lost], sync=True)
+        pod.partitions[1].rebuilding = False
+        return count
+
+    async def story():
+        await pod.start(2 * QUIET_SECONDS)
+        stored = list(pod.store.cursor("items", b"", place_key(1, HALF)))
+        assert pod.told("item_count") == [len(stored)]
+
+    pod = Pod()
+    del pod.partitions[2]
+    monkeypatch.setattr(Walker, "recent", overtaken)
+    run(story())
+
+
 def test_a_record_counts_only_for_its_replica_and_its_range():
     store = MemoryItemStore()
     KeptSizes(store).keep(held(1, 0, HASH_SPACE), SIZES)
