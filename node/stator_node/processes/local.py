@@ -24,10 +24,12 @@ from stator_node.engine.local.table_work import LocalTableWork
 from stator_node.engine.operations.streams import StreamOperation, StreamOperations
 from stator_node.engine.storage.folder import DataFolder, FolderRefused
 from stator_node.engine.storage.memory_budget import MemoryBudget, allowance
+from stator_node.engine.storage.range_walks import Walker
 from stator_node.engine.storage.rocks_misses import RocksMisses
 from stator_node.engine.storage.rocksdb import RocksItemStore
 from stator_node.engine.storage.space_watch import SpaceWatch
 from stator_node.engine.storage.volume import Volume
+from stator_node.engine.storage.worker_walks import WorkerWalker
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.statistics import TableCounter
 from stator_node.engine.transactions import memo_sweep
@@ -69,7 +71,8 @@ async def _serve(settings: LocalSettings) -> int:
     disk_reads = DiskReads(asyncio.get_running_loop(), encryption.misses_over(RocksMisses(below)))
     try:
         try:
-            control, data = local_control(settings, features, store)
+            walker = WorkerWalker(store, below, budget, encryption.for_worker)
+            control, data = local_control(settings, features, store, walker)
         except (Damaged, ValueError, StorageFailed) as error:
             raise CannotStart(f"the catalog of tables cannot be read: {error}{verify}") from error
         below.failures.on_damage = damaged_files.DamageWatch(
@@ -93,14 +96,14 @@ async def _serve(settings: LocalSettings) -> int:
 
 
 def local_control(
-    settings: LocalSettings, features: Features, store: DiskStore
+    settings: LocalSettings, features: Features, store: DiskStore, walker: Walker | None = None
 ) -> tuple[ControlRole, LocalData]:
     """The control role, which here also runs the background work on items."""
     loop, clock = asyncio.get_running_loop(), SystemClock()
     of_tables = MovableClock(clock) if settings.test_clock else clock
     catalog, commit = Catalog(store), GroupCommit(store, loop, of_tables, sync=settings.sync)
     trace_commit(settings.telemetry, commit)
-    streams, counter = LocalStreams(catalog, commit, of_tables), TableCounter(store, clock)
+    streams, counter = LocalStreams(catalog, commit, of_tables), TableCounter(store, clock, walker)
     meters = Meters(clock, enforces=settings.enforce_capacity)
     replica = Replica(commit, loop, of_tables, commit.stamps, counter.writes, meters=meters)
     volume = Volume(settings.folder, settings.disk_reserve)

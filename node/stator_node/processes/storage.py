@@ -33,11 +33,13 @@ from stator_node.engine.storage import node_identity
 from stator_node.engine.storage.folder import DataFolder, FolderRefused
 from stator_node.engine.storage.memory_budget import node_budget
 from stator_node.engine.storage.node_identity import NodeIdentity
+from stator_node.engine.storage.overwritten import WatchedItemStore
 from stator_node.engine.storage.queued_store import QueuedStore
 from stator_node.engine.storage.rocks_misses import RocksMisses
 from stator_node.engine.storage.rocksdb import RocksItemStore
 from stator_node.engine.storage.space_watch import SpaceWatch
 from stator_node.engine.storage.volume import Volume
+from stator_node.engine.storage.worker_walks import WorkerWalker
 from stator_node.engine.storage_node.fence import Fence
 from stator_node.engine.storage_node.metrics import storage_families
 from stator_node.engine.storage_node.node import Node, build
@@ -138,7 +140,7 @@ async def _serve_folder(
         path, forgetful = folder.database_path, encryption.forgetful
         rocks = RocksItemStore(path, buffered_log=True, forgetful=forgetful, budget=budget)
         queued = QueuedStore(rocks)
-        store = encryption.over(queued)
+        store = WatchedItemStore(encryption.over(queued))
     except (FolderRefused, StorageFailed, TlsRefused) as error:
         folder.close()
         raise CannotStart(str(error)) from error
@@ -146,6 +148,7 @@ async def _serve_folder(
     try:
         objects, agreed = open_store(settings.store), AgreedClock(SystemClock(), folder.folder_id)
         clock: Clock = MovableClock(agreed) if settings.test_clock else agreed
+        walker = WorkerWalker(store, rocks, budget, encryption.for_worker)
         node = build(
             store,
             Hello(settings.cluster_id, folder.folder_id, "node", settings.zone),
@@ -156,7 +159,9 @@ async def _serve_folder(
             settings.tls,
             ttl_round_seconds=settings.ttl_round_seconds,
             enforce_capacity=settings.enforce_capacity,
+            walker=walker,
         )
+        walker.written = partial(_synced, node)
         keep_time(node, agreed)
         node.requests.reported[RESOURCES] = ResourceUse(folder.path, clock).report
         rocks.failures.on_damage = _damage_watch(node, folder.path).met
@@ -272,6 +277,13 @@ async def _probe_idle_disk(node: Node) -> None:
         await asyncio.sleep(PROBE_SECONDS)
         if sync.times.begun == begun and not sync.times.is_syncing:
             sync.probe(lambda: None)
+
+
+async def _synced(node: Node) -> None:
+    """Return when all that is written so far is durable."""
+    synced = asyncio.Event()
+    node.host.sync.append((), synced.set)
+    await synced.wait()
 
 
 async def _has_working_disk(node: Node) -> bool:

@@ -8,6 +8,7 @@ only ever lowers the sizes, since other programs may live under it too; the sett
 from __future__ import annotations
 
 import contextlib
+import math
 import os
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
@@ -65,6 +66,18 @@ def vector_allowance(setting: int | None, proc: Path = Path("/proc/self")) -> in
     budget = MemoryBudget.of(allowance(setting, proc=proc))
     left = limit - PROCESS_BYTES - budget.cache_bytes - budget.write_buffers_bytes
     return max(left, SPARE_BYTES_MIN) // 2
+
+
+def bytes_below_limit(proc: Path = Path("/proc/self")) -> float:
+    """What may yet be allocated until a limit is reached. The system drops cached files first."""
+    left = [math.inf]
+    with contextlib.suppress(OSError, ValueError):  # A system without control groups.
+        for path in limit_files(proc):
+            with contextlib.suppress(OSError, ValueError):  # No file, or "max": no limit there.
+                limit, lines = int(path.read_bytes()), path.with_name("memory.stat").read_text()
+                used = dict(map(str.split, lines.splitlines()))
+                left.append(limit - int(used.get("anon") or used.get("total_rss", "0")))
+    return min(left)
 
 
 def _limits(proc: Path) -> list[int]:

@@ -1,7 +1,7 @@
 """Walks key ranges of the store for a pure function of their entries, such as a count or a digest.
 
 In: a `RangeJob`. Out: what its fold makes of the entries. `Walker` does that on the event loop, in
-the slices that the scheduler gives it.
+the slices that the scheduler gives it. `worker_walks.py` has another process do it for large ones.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ class Fold(Protocol[T_co]):
 class RangeJob(Generic[T]):
     """A fold over ranges, one after the other, which hold about `size_bytes`."""
 
-    begin: Callable[[], Fold[T]]  # a class or a function of a module, or a `partial` of one
+    begin: Callable[[], Fold[T]]  # It is pickled: a module's class, or a `partial` of one.
     ranges: Sequence[KeyRange]
     size_bytes: int
     work_class: WorkClass = WorkClass.HOUSEKEEPING
@@ -60,7 +60,9 @@ class Walker:
 
     async def recent(self, job: RangeJob[T]) -> T:
         """Walk the entries as they are now or later. Writes meanwhile may or may not be seen."""
-        return await _fold(job, (found for it in job.ranges for found in slices(self.store, it)))
+        return await fold_in_slices(
+            job, (found for it in job.ranges for found in slices(self.store, it))
+        )
 
     def still(self, job: RangeJob[T], partition_id: int) -> asyncio.Task[Walked[T]]:
         """Walk a replica's entries exactly as they are at this call. Cancel the task to stop."""
@@ -68,7 +70,7 @@ class Walker:
         cursors = [self.store.cursor(*each) for each in job.ranges]
 
         async def walk() -> Walked[T]:
-            return Walked(await _fold(job, slices_of(cursors)), applied)
+            return Walked(await fold_in_slices(job, slices_of(cursors)), applied)
 
         return asyncio.create_task(walk())
 
@@ -101,7 +103,7 @@ def slices_of(cursors: Iterable[Cursor]) -> Iterator[Entries]:
             yield found
 
 
-async def _fold(job: RangeJob[T], found: Iterator[Entries]) -> T:
+async def fold_in_slices(job: RangeJob[T], found: Iterator[Entries]) -> T:
     scheduler, fold = running_scheduler(), job.begin()
     while True:
         await scheduler.give_way(job.work_class, SLICE_ENTRIES)

@@ -148,6 +148,7 @@ def build(
     ttl_round_seconds: float = ROUND_SECONDS,
     enforce_capacity: bool = False,
     thread: type[SyncThread] = SyncThread,
+    walker: Walker | None = None,
 ) -> Node:
     """Put the parts of a pod together; `server.start` and `host.start` are the caller's.
 
@@ -169,7 +170,7 @@ def build(
     sync = SyncLoop(store, loop, disk_failed, thread)
     host = PartitionHost(store, sync, links, clock, loop, settings, chance.randrange)
     host.on_storage_failed = disk_failed
-    walker = Walker(store)
+    walker = walker or Walker(store)
     loads = PartitionLoads(walker, clock, folder)
     host.register(EntryKind.SCRUB, Scrubbing(walker, loads, host.rebuild).apply)
     view = ClusterView(links, clock, hello.zone, host.problems)

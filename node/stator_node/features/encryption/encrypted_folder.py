@@ -15,6 +15,7 @@ from stator_node.engine.storage.folder import DataFolder, FolderRefused
 from stator_node.engine.storage.queued_store import QueuedStore
 from stator_node.engine.storage.rocksdb import RocksItemStore
 from stator_node.features.encryption.data_keys import FOLDER_KEY_SET
+from stator_node.features.encryption.handed_keys import HandedKeys
 from stator_node.features.encryption.key_files import FolderKeyFiles
 from stator_node.features.encryption.key_layout import ENCRYPTED
 from stator_node.features.encryption.key_manager import KeyManager
@@ -63,6 +64,9 @@ class EncryptedFolder:
         if not folder.database_path.exists():
             self._key_files.note_whole()
         self.is_whole = self._key_files.is_whole
+
+    def for_worker(self) -> HandedKeys:
+        return HandedKeys.of(self._key_sets)
 
     def serve(self, below: RocksItemStore | QueuedStore) -> tuple[EncryptedStore, KeyManager]:
         """The key manager works until the store is closed. Raises StorageFailed."""

@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from stator_node.engine.storage.queued_store import QueuedStore
     from stator_node.engine.storage.rocksdb import RocksItemStore
     from stator_node.features.encryption.encrypted_folder import EncryptedFolder
+    from stator_node.features.encryption.handed_keys import HandedKeys
     from stator_node.features.encryption.key_manager import KeyManager
     from stator_node.features.encryption.key_source import KeySource
     from stator_node.features.encryption.store import EncryptedStore
@@ -88,6 +89,10 @@ class Encryption:
         elif folder.is_encrypted:
             raise FolderRefused(f"{folder.path} is encrypted: name its key with --encryption-key")
         self.forgetful = self._sealing is not None and not self._sealing.is_whole
+
+    def for_worker(self) -> HandedKeys | None:
+        """What a worker process needs to read the folder; None: nothing."""
+        return None if self._sealing is None else self._sealing.for_worker()
 
     def over(self, store: RocksItemStore | QueuedStore) -> DiskStore:
         """The store for everybody else, which closes `store` with itself. Raises StorageFailed."""

@@ -10,6 +10,7 @@ from stator_node.engine.storage.memory_budget import (
     PROCESS_BYTES,
     MemoryBudget,
     allowance,
+    bytes_below_limit,
     node_budget,
 )
 
@@ -75,3 +76,22 @@ def test_the_cache_follows_the_request_of_the_pod(
     budget = node_budget(setting and setting * MIB, requested and requested * MIB, tmp_path)
 
     assert budget == MemoryBudget(cache * MIB, buffers * MIB)
+
+
+@pytest.mark.parametrize(
+    "group, kind, name, limit, used, left",
+    [
+        ("0::/", V2, "memory.max", 900, "anon 200\nfile 700\n", 700),
+        ("0::/", V2, "memory.max", "max", "anon 200\n", float("inf")),
+        ("4:memory:/", V1, "memory.limit_in_bytes", 900, "rss 1\ntotal_rss 300\n", 600),
+    ],
+)
+def test_cached_files_do_not_count_against_the_limit(
+    tmp_path, group, kind, name, limit, used, left
+):
+    (tmp_path / "cgroup").write_text(f"{group}\n")
+    (tmp_path / "mountinfo").write_text(f"2 1 0:9 / {tmp_path} rw - {kind}\n")
+    (tmp_path / name).write_text(f"{limit}\n")
+    (tmp_path / "memory.stat").write_text(used)
+
+    assert bytes_below_limit(tmp_path) == left

@@ -1,0 +1,124 @@
+"""Keeps what writes replace in some ranges, so that a later view reads as an earlier one.
+
+A scrub must see its replica at one index, and a worker needs seconds to open its view. Writes do
+not wait for it. Until it has the view, the node reads the old value of each key in those ranges
+before it first writes the key. The worker puts these values in place of what its view has.
+Invariant: an `Overwritten` has every key that has changed since it began, or else it `is_given_up`.
+"""
+
+from __future__ import annotations
+
+import heapq
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from typing import Any
+
+from stator_node.engine.storage.range_walks import KeyRange
+from stator_node.interfaces import Cursor, Family, ItemStore, Operation, StorageFailed
+from stator_node.memory import WalkCursor
+
+OldValues = dict[Family, dict[bytes, bytes | None]]  # None: there was no such key
+
+BYTES_MAX = 8 << 20
+ENTRY_BYTES = 200  # that a key takes in memory besides its own bytes
+DELETED_ENTRIES_MAX = 2_000  # of one deleted range: requests wait while they are read
+
+
+class Overwritten:
+    """The old values of one set of ranges."""
+
+    def __init__(self, store: ItemStore, ranges: Sequence[KeyRange]) -> None:
+        self._store = store
+        self._bounds: dict[Family, list[tuple[bytes, bytes]]] = {}
+        for family, start, end in ranges:
+            self._bounds.setdefault(family, []).append((start, end))
+        self._values: OldValues = {family: {} for family in self._bounds}
+        self._bytes = 0
+        self.is_given_up = False
+
+    def hand_over(self) -> OldValues | None:
+        """The values so far, unless it is given up. After this it is."""
+        values = None if self.is_given_up else self._values
+        self.give_up()
+        return values
+
+    def give_up(self) -> None:
+        self.is_given_up, self._bounds, self._values = True, {}, {}
+
+    def before_write(self, operations: Sequence[Operation]) -> None:
+        try:
+            for family, key, _ in operations:
+                for start, end in self._bounds.get(family, ()):
+                    if start <= key < end and key not in self._values[family]:
+                        self._keep(family, key, self._store.get_from(family, key))
+                        break
+        except StorageFailed:  # A write must not fail for the block that it replaces.
+            self.give_up()
+
+    def before_deletion(self, family: Family, start: bytes, end: bytes) -> None:
+        try:
+            for low, high in self._bounds.get(family, ()):
+                if (low := max(low, start)) < (high := min(high, end)):
+                    for count, entry in enumerate(self._store.cursor(family, low, high)):
+                        if count == DELETED_ENTRIES_MAX:
+                            self.give_up()
+                        if self.is_given_up:
+                            return
+                        self._keep(family, *entry)
+        except StorageFailed:
+            self.give_up()
+
+    def _keep(self, family: Family, key: bytes, value: bytes | None) -> None:
+        self._values[family].setdefault(key, value)
+        self._bytes += ENTRY_BYTES + len(key) + len(value or b"")
+        if self._bytes > BYTES_MAX:
+            self.give_up()
+
+
+class WatchedItemStore:
+    """An `interfaces.ItemStore` that shows each write to the `Overwritten`s before it is made."""
+
+    def __init__(self, store: ItemStore) -> None:
+        """All writes must go through this one from now on. `store` is never reopened."""
+        self._store = store
+        self.get, self.get_from, self.cursor = store.get, store.get_from, store.cursor
+        self.watchers: list[Overwritten] = []
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._store, name)
+
+    @contextmanager
+    def watch(self, ranges: Sequence[KeyRange]) -> Iterator[Overwritten]:
+        overwritten = Overwritten(self._store, ranges)
+        self.watchers.append(overwritten)
+        try:
+            yield overwritten
+        finally:
+            self.watchers.remove(overwritten)
+
+    def write(self, operations: Sequence[Operation], *, sync: bool) -> None:
+        for each in self.watchers:
+            each.before_write(operations)
+        self._store.write(operations, sync=sync)
+
+    def offer(self, operations: Sequence[Operation], *, sync: bool) -> bool:
+        for each in self.watchers:
+            each.before_write(operations)
+        return self._store.offer(operations, sync=sync)
+
+    def delete_range(self, family: Family, start: bytes, end: bytes) -> None:
+        for each in self.watchers:
+            each.before_deletion(family, start, end)
+        self._store.delete_range(family, start, end)
+
+
+def as_it_was(view: ItemStore, walked: KeyRange, old_values: OldValues) -> Cursor:
+    """A range of a later view, with the old values in place. Raises StorageFailed."""
+    family, start, end = walked
+    old = {key: value for key, value in old_values.get(family, {}).items() if start <= key < end}
+    cursor = view.cursor(family, start, end)
+    if not old:
+        return cursor
+    unchanged = (entry for entry in cursor if entry[0] not in old)
+    replaced = sorted((key, value) for key, value in old.items() if value is not None)
+    return WalkCursor(iter(heapq.merge(unchanged, replaced)))

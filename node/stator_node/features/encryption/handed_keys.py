@@ -1,0 +1,40 @@
+"""Lets a worker process read an encrypted folder, with secrets that its node hands it by a socket.
+
+The worker reads no key file and asks no KMS. A key set that the node has not opened stays closed.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+
+from stator_node.features.encryption.data_keys import DataKeySet
+from stator_node.features.encryption.key_files import KeyRecord
+from stator_node.features.encryption.key_sets import DataKeySets
+from stator_node.features.encryption.key_source import KeyRefused
+from stator_node.features.encryption.store import EncryptedStore
+from stator_node.interfaces import SeekingStore
+
+
+@dataclass(frozen=True)
+class HandedKeys:
+    """A `worker_process.Decrypting`."""
+
+    secrets: dict[int, bytes] = field(repr=False)
+    key_records: dict[int, KeyRecord] = field(repr=False)
+    refused: dict[int, KeyRefused]
+
+    @classmethod
+    def of(cls, key_sets: DataKeySets) -> HandedKeys:
+        secrets = {number: each.secret for number, each in key_sets.open.items()}
+        return cls(secrets, dict(key_sets.key_records), dict(key_sets.refused))
+
+    def __call__(self, view: SeekingStore) -> EncryptedStore:
+        """Raises StorageFailed."""
+        return EncryptedStore(view, _KeySetsForReading(self))
+
+
+class _KeySetsForReading(DataKeySets):
+    def __init__(self, handed: HandedKeys) -> None:
+        self.open = {number: DataKeySet(number, it) for number, it in handed.secrets.items()}
+        self.key_records, self.refused = handed.key_records, handed.refused
+        self.on_removal = []
