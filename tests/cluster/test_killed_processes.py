@@ -10,7 +10,7 @@ import pytest
 
 from cluster.load import under_load
 from cluster.zones import TABLE, ZONES, Zones
-from support.blackbox import Connection
+from support.blackbox import Connection, wait_for
 from support.history_load import Load
 
 KILLS = 3
@@ -50,10 +50,15 @@ def test_two_nodes_at_once_end_service_until_they_return(zones: Zones, tmp_path:
             before = len(load.successes)
             reads_go_on(zones, load)
             time.sleep(2)
+            # A write waits for a leader for seconds, and would succeed if the nodes came back now.
+            wait_for(lambda: failures(load) or None, "a request that fails", 60)
             assert len(load.successes) == before, "one node of three acknowledged a write"
         load.wait_for_success(30)
         zones.wait_until_whole()
-    assert load.outcomes["not_done"] + load.outcomes["unknown"] > 0
+
+
+def failures(load: Load) -> int:
+    return load.outcomes["not_done"] + load.outcomes["unknown"]
 
 
 def reads_go_on(zones: Zones, load: Load) -> None:
