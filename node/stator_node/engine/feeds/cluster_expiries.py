@@ -154,7 +154,9 @@ class FillPass:
     """Takes the items of one partition into its index, from where its log says."""
 
     def __init__(self, place: ClusterSweptPartition) -> None:
+        assert place.hosted.state is not None
         self._place = place
+        self._setting = place.hosted.state.table.time_to_live
         self._position: bytes | None = None
         self._slices = 0
 
@@ -175,6 +177,8 @@ class FillPass:
         follower, state = place.follower(), hosted.state
         if follower is None or follower.filled is None or state is None:
             return True
+        if state.table.time_to_live != self._setting:
+            return True  # It may have been off meanwhile: the next round begins anew.
         descriptor = state.descriptor
         position = self._position or bytes.fromhex(follower.filled)
         end = place_key(descriptor.table_identifier, descriptor.range.end)
@@ -187,6 +191,8 @@ class FillPass:
             place.damaged,
             lambda: place.follower() is not None and hosted.state is state,
         )
+        if hosted.state is None or hosted.state.table.time_to_live != self._setting:
+            return True
         self._slices += 1
         if self._position is None or self._slices % FOLLOW_SLICES == 0:
             filled = None if self._position is None else self._position.hex()

@@ -15,7 +15,7 @@ from stator_core.model.feeds.expiry import entry_key, partition_bounds, second_o
 from stator_core.model.formats.item_format import payload_of
 from stator_core.model.keys.key_format import HASH_SPACE, hash_of
 from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.feeds.cluster_expiries import ClusterSweptPartition
+from stator_node.engine.feeds.cluster_expiries import ClusterSweptPartition, FillPass
 from stator_node.engine.feeds.expiry_filling import SLICE_ENTRIES
 from stator_node.engine.replicas.hosted import HostedPartition
 from support import virtual_hosts
@@ -194,6 +194,35 @@ def test_items_that_were_there_are_taken_in_also_by_the_next_leader() -> None:
 
             await await_names(cluster, later.keys() | {"meanwhile"}, ConsistentRead=True)
             await cluster.until(lambda: agree(cluster))
+            assert missing(cluster) == set()
+
+    virtual_hosts.run(run())
+
+
+def test_a_fill_begins_anew_if_time_to_live_was_off_between_two_slices(monkeypatch) -> None:
+    """What was written meanwhile has no entry, also where the fill has been already."""
+    fill = FillPass.slice
+
+    async def run() -> None:
+        async with SmallCluster() as cluster:
+
+            async def fill_and_switch(self: FillPass) -> bool:
+                monkeypatch.undo()
+                is_over = await fill(self)
+                await enable(cluster, on=False)
+                await put_many(cluster, {f"meanwhile {n}": now() + HOUR for n in range(25)})
+                await enable(cluster)
+                switched.set()
+                return is_over
+
+            switched = asyncio.Event()
+            monkeypatch.setattr(FillPass, "slice", fill_and_switch)
+            await cluster.create_table()
+            await put_many(cluster, {f"{n}": now() + HOUR for n in range(SLICE_ENTRIES + 50)})
+            await enable(cluster)
+            await switched.wait()
+            await cluster.until(lambda: is_filled(cluster))
+
             assert missing(cluster) == set()
 
     virtual_hosts.run(run())
