@@ -17,7 +17,8 @@ class SlowReads:
         self.hanging = None  # a list: the reads that have begun since, and do not end
         self.begun = 0
         self._loop, self._seconds = loop, seconds
-        self.disk_reads = DiskReads(loop, self, self._threads, itertools.count().__next__)
+        self.blocks_read = itertools.count().__next__  # The disk is always in use.
+        self.disk_reads = DiskReads(loop, self, self._threads)
 
     def of_keys(self, reads):
         return [Miss(self._load, (each,)) for each in reads if not self.has(each)]

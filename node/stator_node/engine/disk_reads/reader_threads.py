@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import resource
 import threading
 import time
 from collections import deque
@@ -20,6 +21,7 @@ from stator_node.engine.disk_reads.misses import Miss
 
 THREADS_MAX: Final = 64
 CLOSE_SECONDS: Final = 2.0
+OF_THREAD: Final[int] = getattr(resource, "RUSAGE_THREAD", resource.RUSAGE_SELF)
 
 Loaded = Callable[[Miss, float], None]  # is told how many seconds the thread took
 
@@ -34,7 +36,15 @@ class ReaderThreads:
         self._ended: deque[tuple[Miss, float]] = deque()
         self._is_woken = False  # whether the loop will look at `_ended`
         self._under_way = 0
+        self._blocks_read = 0
         self._threads: list[threading.Thread] = []
+
+    def blocks_read(self) -> int:
+        """Grows when the loop or one of these threads reads a device, and not the page cache.
+
+        The process' own count would also grow by compactions, for which no request waits.
+        """
+        return _own_blocks_read() + self._blocks_read
 
     def begin(self, miss: Miss) -> None:
         self._under_way += 1
@@ -56,10 +66,14 @@ class ReaderThreads:
             thread.join(max(0.0, deadline - time.monotonic()))
 
     def _run(self) -> None:
+        blocks_before = _own_blocks_read()
         while (miss := self._wanted.get()) is not None:
             began = time.monotonic()
             with contextlib.suppress(Exception):  # The request's own read meets it, and tells.
                 miss.load(*miss.arguments)
+            blocks = _own_blocks_read()
+            self._blocks_read += blocks - blocks_before
+            blocks_before = blocks
             self._ended.append((miss, time.monotonic() - began))
             if not self._is_woken:
                 self._is_woken = True
@@ -71,3 +85,7 @@ class ReaderThreads:
         for _ in range(len(self._ended)):
             self._under_way -= 1
             self._loaded(*self._ended.popleft())
+
+
+def _own_blocks_read() -> int:
+    return resource.getrusage(OF_THREAD).ru_inblock

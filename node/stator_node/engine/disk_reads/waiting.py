@@ -10,9 +10,8 @@ from __future__ import annotations
 
 import asyncio
 import logging
-import resource
 from collections import deque
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from typing import Final
 
@@ -25,7 +24,7 @@ from stator_node.pending import Pending, failed
 logger = logging.getLogger(__name__)
 
 LOOK_SECONDS: Final = 0.02
-COLD_SECONDS: Final = 10.0
+COLD_SECONDS: Final = 1.0  # With fewer reads of the device, threads cost more than they save.
 WAIT_SECONDS_MAX: Final = 3.0  # A gateway has time left to ask again.
 REQUESTS_MAX: Final = 4_096
 REQUEST_BYTES_MAX: Final = 32 * 1024 * 1024
@@ -34,11 +33,6 @@ WARNING_SECONDS: Final = 60.0
 BOUNDS: Final = (0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.1, 0.5, 3.0)
 TOO_SLOW: Final = "The disk has not answered a read in time. Nothing was begun: try again."
 TOO_MANY: Final = "Too many requests wait for reads of a disk. Nothing was begun: try again."
-
-
-def blocks_read() -> int:
-    """How much this process has read from devices, which is not what the page cache answered."""
-    return resource.getrusage(resource.RUSAGE_SELF).ru_inblock
 
 
 @dataclass(slots=True)
@@ -57,15 +51,13 @@ class DiskReads:
         loop: asyncio.AbstractEventLoop,
         misses: Misses | None = None,
         threads: type[ReaderThreads] = ReaderThreads,
-        device: Callable[[], int] = blocks_read,
     ) -> None:
-        """Without `misses` the store is all in memory. `device` grows when the disk is read."""
+        """Without `misses` the store is all in memory."""
         self.is_checking = False  # whether the present operation should call `need`
         self._loop = loop
         self._misses = misses
         self._threads = threads(loop, self._loaded)
-        self._device = device
-        self._device_was = device()
+        self._device_was = self._threads.blocks_read()
         self._look_at = self._cold_until = self._warn_at = 0.0
         self._is_cold = False
         self._loading: dict[Miss, list[_Request]] = {}
@@ -80,7 +72,7 @@ class DiskReads:
         """A request is tried for the first time: decide whether its reads are checked.
 
         Where the page cache answers everything, a thread costs more than the read. So all requests
-        are checked only while the process uses its disk, and otherwise one in LOOK_SECONDS.
+        are checked only while some reach the disk, and otherwise one in LOOK_SECONDS.
         """
         if self._misses is None:
             return
@@ -88,7 +80,7 @@ class DiskReads:
         if now < self._look_at:
             self.is_checking = self._is_cold
         else:
-            device = self._device()
+            device = self._threads.blocks_read()
             is_late = bool(self._requests) and self._requests[0].since + LOOK_SECONDS <= now
             if device != self._device_was or is_late:
                 self._device_was, self._cold_until = device, now + COLD_SECONDS
@@ -175,7 +167,7 @@ class DiskReads:
         if not count:
             return
         self._refused["too_slow"] += count
-        self._is_cold, self._cold_until = True, now + COLD_SECONDS
+        self._is_cold, self._cold_until = True, now + WAIT_SECONDS_MAX
         for miss, waiting in self._loading.items():
             if any(each.loaded.done for each in waiting):
                 self._overdue.add(miss)

@@ -15,7 +15,7 @@ from support.virtual_time import run
 
 def slow_reads(device=lambda: 0):
     slow = SlowReads(asyncio.get_running_loop())
-    slow.disk_reads._device, slow.disk_reads._device_was = device, device()
+    slow.blocks_read, slow.disk_reads._device_was = device, device()
     return slow, slow.disk_reads
 
 
