@@ -34,5 +34,12 @@ def test_a_mistake_is_found_out(name, monkeypatch):
     planted, plot, found = MISTAKES[name]
     monkeypatch.setattr(*planted)
 
-    with pytest.raises(SimulationFailed, match=found):
-        list(map(link_run.run, range(link_run.PLOTS.index(plot), 40, len(link_run.PLOTS))))
+    def harms():
+        """A mistake may do several kinds of harm, and each run ends at its first."""
+        for seed in range(link_run.PLOTS.index(plot), 40, len(link_run.PLOTS)):
+            try:
+                link_run.run(seed)
+            except SimulationFailed as failure:
+                yield str(failure)
+
+    assert any(found in harm for harm in harms())
