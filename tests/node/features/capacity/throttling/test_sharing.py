@@ -5,6 +5,7 @@ import contextlib
 
 import pytest
 
+from stator_core.engine.throttling.sharing import UNSUPERVISED_SECONDS
 from stator_core.errors import DynamoDBError
 from support.metered import TABLE, Cluster, on, provisioned, sized
 
@@ -76,11 +77,14 @@ async def test_so_do_nodes_that_start_without_one(cluster):
 @pytest.mark.long
 @on(Cluster)
 async def test_units_hold_without_a_supervisor_and_the_next_gives_no_second_burst(cluster):
+    """Two nodes lead. They keep their shares for two seconds, and then each has the whole rate."""
     await after_the_burst(cluster)
 
     cluster.sharing.cancel()
-    without = await written_in(cluster, 4)
+    by_shares = await written_in(cluster, UNSUPERVISED_SECONDS)
+    by_itself = await written_in(cluster, 2)
     cluster.share()
 
-    assert without == pytest.approx(4 * UNITS, abs=UNITS)
+    assert by_shares <= UNSUPERVISED_SECONDS * UNITS + 2 * COST
+    assert by_shares + by_itself == pytest.approx((UNSUPERVISED_SECONDS + 2 * 2) * UNITS, abs=UNITS)
     assert await written_in(cluster, 4) == pytest.approx(4 * UNITS, abs=UNITS)
