@@ -4,8 +4,8 @@
                               [--commit COMMIT | --tree PATH] [--picture FILE]
 
 Prints as it goes. A run of all cases on both kinds of server with this tree's code also writes
-docs/performance.md and its picture, unless it is --quick. A case that fails is reported, the others
-go on, and the exit code is 1.
+docs/performance.md and its picture, unless it is --quick without --page. A case that fails is
+reported, the others go on, and the exit code is 1.
 """
 
 from __future__ import annotations
@@ -92,7 +92,8 @@ class Found:
 def main() -> None:
     options = parse()
     more = f" ITEMS={options.items}" if options.items else ""
-    section = Section("Data larger than memory", f"make bench-disk{more}")
+    command = "make bench-disk-quick OPTIONS=--page" if options.quick else "make bench-disk"
+    section = Section("Data larger than memory", command + more)
     tree = options.tree.resolve() if options.tree else tree_of(options.commit)
     chosen = options.cases or CASES.keys() - (NOT_QUICK if options.quick else set())
     results = {}
@@ -106,7 +107,8 @@ def main() -> None:
                 results[SERVERS[zones]] = measure(run, items, [it for it in CASES if it in chosen])
             finally:
                 run.stop()
-    is_partial = options.quick or options.cases or options.zones or options.commit or options.tree
+    is_partial = options.cases or options.zones or options.commit or options.tree
+    is_partial = is_partial or (options.quick and not options.page)
     panels = {name: found.points for name, found in results.items() if found.points}
     if panels and (target := options.picture or (None if is_partial else PICTURE)):
         target.write_text(picture(panels), encoding="utf-8")
@@ -118,6 +120,7 @@ def main() -> None:
 def parse() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description="Data larger than memory, and background work")
     parser.add_argument("--quick", action="store_true", help="few items, short, printed only")
+    parser.add_argument("--page", action="store_true", help="write the page also with --quick")
     parser.add_argument("--cases", nargs="+", choices=CASES, metavar="NAME", help=", ".join(CASES))
     parser.add_argument("--zones", type=int, choices=SERVERS, help="both unless said")
     parser.add_argument("--items", type=int, help=f"{WHOLE_ITEMS:,}, or quick {QUICK_ITEMS:,}")

@@ -72,7 +72,7 @@ def warm_key(run: DiskRun) -> Iterator[Line]:
         others = run.traffic(run.table.strong_get)
         others.sign(int((seconds + OVERHANG_SECONDS) * rate))
         send = partial(others.open, seconds + OVERHANG_SECONDS, rate)
-        with run.volume.cold(is_cold), meanwhile(send):
+        with run.warm_or_cold(is_cold), meanwhile(send):
             found[is_cold] = one_key.open(seconds, OTHERS_RATE)
     case = f"p99 of a warm key beside {rate:,.0f} cold gets a second, and beside as many warm ones"
     yield of_latencies(case, "at most 1.5", 99, found[True], found[False])
@@ -112,7 +112,7 @@ def tail(run: DiskRun) -> Iterator[Line]:
     traffic = run.traffic(run.table.strong_get)
     for is_cold, word in TEMPERATURES.items():
         rate = run.greatest_get_rate(is_cold) / 10
-        with run.volume.cold(is_cold):
+        with run.warm_or_cold(is_cold):
             found = traffic.open(run.lengths.latencies, rate)
         case = f"p99 over p50 of {word} gets at a tenth of the greatest rate ({rate:,.0f}/s)"
         yield line(case, "at most 3", found.percentile_ms(99), found.percentile_ms(50))
@@ -124,7 +124,7 @@ def latency_over_load(run: DiskRun) -> Iterator[Line]:
     for is_cold in TEMPERATURES:
         for share in SHARES_OF_GREATEST_RATE:
             rate = share * run.greatest_get_rate(is_cold)
-            with run.volume.cold(is_cold):
+            with run.warm_or_cold(is_cold):
                 found = traffic.open(seconds, rate)
             run.points.append(Point(is_cold, rate, *map(found.percentile_ms, (50, 99))))
     yield from ()

@@ -28,6 +28,7 @@ from load import Connections, Outcome
 from partitions import split_evenly
 from processor_time import of_tree
 from servers import SIGNER, Server
+from stator_node.engine.disk_reads.waiting import COLD_SECONDS
 from stator_node.engine.storage.memory_budget import MIB, MemoryBudget
 from workloads import SEED, Request
 
@@ -55,7 +56,7 @@ class Lengths(NamedTuple):
     waits_long: bool  # for a whole table to be rewritten
 
 
-QUICK = Lengths(rounds=3, turn=0.4, latencies=2.0, restart=10.0, patience=15.0, waits_long=False)
+QUICK = Lengths(rounds=3, turn=0.6, latencies=4.0, restart=10.0, patience=15.0, waits_long=False)
 WHOLE = Lengths(rounds=5, turn=3.0, latencies=20.0, restart=60.0, patience=3_600.0, waits_long=True)
 
 
@@ -158,11 +159,20 @@ class DiskRun:
     def traffic(self, maker: Maker) -> Traffic:
         return Traffic(self.server.port, lambda: SIGNER.request(*maker(self.chance)))
 
+    def warm_or_cold(self, is_cold: bool) -> contextlib.AbstractContextManager[None]:
+        if is_cold:
+            return self.volume.cold()
+        self.volume.warm()
+        # With a request, a node notices its last read of the disk. It then expects more for a time.
+        self.table.check(self.server)
+        time.sleep(COLD_SECONDS)
+        return contextlib.nullcontext()
+
     def warm_and_cold(self, measure: Callable[[], float]) -> tuple[list[float], list[float]]:
         """The figures of warm and of cold turns. They do not alternate: warming takes long."""
         found: tuple[list[float], list[float]] = [], []
         for is_cold in (False, True):
-            with self.volume.cold(is_cold):
+            with self.warm_or_cold(is_cold):
                 found[is_cold].extend(measure() for _ in range(self.lengths.rounds))
         return found
 

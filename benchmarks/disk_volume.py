@@ -16,8 +16,6 @@ from pathlib import Path
 import numpy as np
 from numpy.typing import NDArray
 
-from stator_node.engine.disk_reads.waiting import COLD_SECONDS
-
 SOURCE = Path(__file__).with_suffix(".c")
 COLD_MICROSECONDS = 1_000
 DROP_SECONDS = 0.25
@@ -46,7 +44,6 @@ class Volume:
             self._shared = Shared.from_buffer(mmap.mmap(opened.fileno(), 0))
         self.variables = [f"LD_PRELOAD={library}", f"STATOR_BENCH_VOLUME={state}"]
         self._folder = folder
-        self._is_warm = False
 
     @property
     def bytes_read(self) -> int:
@@ -54,12 +51,8 @@ class Volume:
         return int(self._shared.bytes_read)
 
     @contextlib.contextmanager
-    def cold(self, is_cold: bool = True) -> Iterator[None]:
+    def cold(self) -> Iterator[None]:
         """Table files are dropped from the page cache again and again, so that they stay cold."""
-        if not is_cold:
-            self.warm()
-            yield
-            return
         self._drop()
         dropping = multiprocessing.get_context("fork").Process(target=self._keep_dropping)
         dropping.start()
@@ -72,13 +65,10 @@ class Volume:
             dropping.join()
 
     def warm(self) -> None:
-        """Read all table files, and wait until a server no longer expects to meet its disk."""
-        if not self._is_warm:
-            for descriptor in self._table_files():
-                while os.read(descriptor, 1 << 20):
-                    pass
-            time.sleep(COLD_SECONDS)
-            self._is_warm = True
+        """Read all table files into the page cache."""
+        for descriptor in self._table_files():
+            while os.read(descriptor, 1 << 20):
+                pass
 
     @contextlib.contextmanager
     def hanging(self, reads: int) -> Iterator[None]:
@@ -93,7 +83,6 @@ class Volume:
             self._shared.reads_to_hang = self._shared.is_hanging = 0
 
     def _drop(self) -> None:
-        self._is_warm = False
         for descriptor in self._table_files():
             os.posix_fadvise(descriptor, 0, 0, os.POSIX_FADV_DONTNEED)
 
