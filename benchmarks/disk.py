@@ -57,6 +57,11 @@ CASES: dict[str, Callable[[DiskRun], Iterator[Line]]] = {
 }
 NOT_QUICK = {"scrub"}  # It waits for half an hour.
 QUICK_ITEMS, WHOLE_ITEMS = 80_000, 4_000_000
+QUICK_LIMITS = (
+    "This is the quick run. Its small nodes have write buffers of a few MB, so they compact",
+    "all the time, and a p99 of a few seconds can differ tenfold from one run to the next.",
+    "",
+)
 SERVERS = {ZONES: "three zones", 1: "one process"}
 COLUMNS = ("case", "ratio", "aim", "measured", "beside")
 PICTURE = PAGE.with_name("latency-over-load.svg")
@@ -113,7 +118,8 @@ def main() -> None:
     if panels and (target := options.picture or (None if is_partial else PICTURE)):
         target.write_text(picture(panels), encoding="utf-8")
     if not is_partial:
-        section.write(page(results, has_picture=bool(panels) and not options.picture))
+        lines = page(results, has_picture=bool(panels) and not options.picture)
+        section.write([*QUICK_LIMITS, *lines] if options.quick else lines)
     sys.exit(any(found.failed for found in results.values()))
 
 

@@ -24,6 +24,7 @@ from stator_node.pending import Pending, failed
 logger = logging.getLogger(__name__)
 
 LOOK_SECONDS: Final = 0.02
+QUIET_REQUESTS_MAX: Final = 8  # between two looks: the loop has time to check so many
 COLD_SECONDS: Final = 1.0  # With fewer reads of the device, threads cost more than they save.
 WAIT_SECONDS_MAX: Final = 3.0  # A gateway has time left to ask again.
 REQUESTS_MAX: Final = 4_096
@@ -59,7 +60,8 @@ class DiskReads:
         self._threads = threads(loop, self._loaded)
         self._device_was = self._threads.blocks_read()
         self._look_at = self._cold_until = self._warn_at = 0.0
-        self._is_cold = False
+        self._checks_all = True
+        self._begun = 0  # requests since the last look
         self._loading: dict[Miss, list[_Request]] = {}
         self._overdue: set[Miss] = set()  # A request was given up for them: no other waits.
         self._requests: deque[_Request] = deque()  # the oldest first; some have ended
@@ -72,19 +74,22 @@ class DiskReads:
         """A request is tried for the first time: decide whether its reads are checked.
 
         Where the page cache answers everything, a thread costs more than the read. So all requests
-        are checked only while some reach the disk, and otherwise one in LOOK_SECONDS.
+        are checked only while some reach the disk, or while they are few. Otherwise one in
+        LOOK_SECONDS is.
         """
         if self._misses is None:
             return
         now = self._loop.time()
         if now < self._look_at:
-            self.is_checking = self._is_cold
+            self._begun += 1
+            self.is_checking = self._checks_all
         else:
             device = self._threads.blocks_read()
             is_late = bool(self._requests) and self._requests[0].since + LOOK_SECONDS <= now
             if device != self._device_was or is_late:
                 self._device_was, self._cold_until = device, now + COLD_SECONDS
-            self._look_at, self._is_cold = now + LOOK_SECONDS, now < self._cold_until
+            self._checks_all = now < self._cold_until or self._begun < QUIET_REQUESTS_MAX
+            self._look_at, self._begun = now + LOOK_SECONDS, 0
             self.is_checking = True
 
     def need(self, reads: Iterable[PointRead] = (), walks: Iterable[Walk] = ()) -> None:
@@ -167,7 +172,7 @@ class DiskReads:
         if not count:
             return
         self._refused["too_slow"] += count
-        self._is_cold, self._cold_until = True, now + WAIT_SECONDS_MAX
+        self._checks_all, self._cold_until = True, now + WAIT_SECONDS_MAX
         for miss, waiting in self._loading.items():
             if any(each.loaded.done for each in waiting):
                 self._overdue.add(miss)

@@ -27,11 +27,11 @@ def samples(disk):
     return {each.name: [value for _, value in each.samples] for each in disk.families()}
 
 
-async def checked_of_100(disk):
-    """Of requests that come a tenth of LOOK_SECONDS apart."""
+async def checked_of_100(disk, between_looks=10):
+    """Of requests that come evenly."""
     count = 0
     for _ in range(100):
-        await asyncio.sleep(LOOK_SECONDS / 10 * 1.001)
+        await asyncio.sleep(LOOK_SECONDS / between_looks * 1.001)
         disk.begin()
         count += disk.is_checking
     return count
@@ -41,11 +41,20 @@ def test_all_requests_are_checked_only_while_the_process_reads_its_disk():
     async def main():
         blocks = [5]
         _, disk = slow_reads(lambda: blocks[0])
+        await checked_of_100(disk)
         assert await checked_of_100(disk) == 10
         blocks[0] += 8
         assert await checked_of_100(disk) == 100
         await asyncio.sleep(COLD_SECONDS)
         assert await checked_of_100(disk) == 10
+
+    run(main())
+
+
+def test_few_requests_are_all_checked_so_that_a_first_read_may_hang():
+    async def main():
+        _, disk = slow_reads()
+        assert await checked_of_100(disk, between_looks=4) == 100
 
     run(main())
 
