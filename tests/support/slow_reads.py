@@ -15,7 +15,7 @@ class SlowReads:
     def __init__(self, loop, seconds=lambda: 0.001):
         self.loaded = set()
         self.hanging = None  # a list: the reads that have begun since, and do not end
-        self.begun = 0
+        self.begun = self.ended_count = 0
         self._loop, self._seconds = loop, seconds
         self.blocks_read = itertools.count().__next__  # The disk is always in use.
         self.disk_reads = DiskReads(loop, self, self._threads)
@@ -46,6 +46,7 @@ class SlowReads:
 
     def end(self, miss, seconds=0.0):
         miss.load(*miss.arguments)
+        self.ended_count += 1
         self._tell(miss, seconds)
 
     def close(self):

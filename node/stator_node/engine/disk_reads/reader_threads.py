@@ -37,6 +37,7 @@ class ReaderThreads:
         self._is_woken = False  # whether the loop will look at `_ended`
         self._under_way = 0
         self._blocks_read = 0
+        self.ended_count = 0  # of reads, also of those that the loop has not been told
         self._threads: list[threading.Thread] = []
 
     def blocks_read(self) -> int:
@@ -74,6 +75,7 @@ class ReaderThreads:
             blocks = _own_blocks_read()
             self._blocks_read += blocks - blocks_before
             blocks_before = blocks
+            self.ended_count += 1
             self._ended.append((miss, time.monotonic() - began))
             if not self._is_woken:
                 self._is_woken = True

@@ -61,6 +61,7 @@ class DiskReads:
         self._device_was = self._threads.blocks_read()
         self._look_at = self._cold_until = self._warn_at = 0.0
         self._checks_all = True
+        self._ended_count = 0  # of the threads, at the last look
         self._begun = 0  # requests since the last look
         self._loading: dict[Miss, list[_Request]] = {}
         self._overdue: set[Miss] = set()  # A request was given up for them: no other waits.
@@ -85,8 +86,7 @@ class DiskReads:
             self.is_checking = self._checks_all
         else:
             device = self._threads.blocks_read()
-            is_late = bool(self._requests) and self._requests[0].since + LOOK_SECONDS <= now
-            if device != self._device_was or is_late:
+            if self._has_hanging_read(now) or device != self._device_was:
                 self._device_was, self._cold_until = device, now + COLD_SECONDS
             self._checks_all = now < self._cold_until or self._begun < QUIET_REQUESTS_MAX
             self._look_at, self._begun = now + LOOK_SECONDS, 0
@@ -146,6 +146,12 @@ class DiskReads:
             self._timer.cancel()
         self._misses = None
         self._threads.close()
+
+    def _has_hanging_read(self, now: float) -> bool:
+        """A request waits long also where the processor is busy, but then reads go on ending."""
+        ended_before, self._ended_count = self._ended_count, self._threads.ended_count
+        waited = now - self._requests[0].since if self._requests else 0.0
+        return waited >= (LOOK_SECONDS if ended_before == self._ended_count else COLD_SECONDS)
 
     def _loaded(self, miss: Miss, seconds: float) -> None:
         self._seconds.add(seconds)

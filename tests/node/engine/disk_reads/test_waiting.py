@@ -59,6 +59,20 @@ def test_few_requests_are_all_checked_so_that_a_first_read_may_hang():
     run(main())
 
 
+def test_reads_that_only_wait_for_the_processor_do_not_keep_all_requests_checked():
+    """Threads cost processor, so a busy process would never get away from them."""
+
+    async def main():
+        slow, disk = slow_reads()
+        for number in range(100):
+            slow._seconds = lambda number=number: (number + 1) * LOOK_SECONDS / 4
+            load(slow, b"%d" % number)
+        await checked_of_100(disk)
+        assert await checked_of_100(disk) == 10
+
+    run(main())
+
+
 def test_a_read_that_hangs_has_all_requests_checked_though_no_block_has_come():
     async def main():
         slow, disk = slow_reads()
