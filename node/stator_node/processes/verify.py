@@ -14,7 +14,7 @@ from __future__ import annotations
 import re
 import tempfile
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TextIO
@@ -174,24 +174,28 @@ def _open(path: Path, findings: Findings) -> RocksItemStore | None:
 def _name_damage(path: Path, error: StorageFailed, findings: Findings) -> None:
     """Say which files keep the database from being opened; RocksDB does not always."""
     try:
-        damages = log_files.damages(path, thorough=True) + list(_table_damages(path))
+        damages = log_files.damages(path, thorough=True)
+        damages += _table_damages(path.glob("*.sst"))
     except OSError as unreadable:
         damages = [str(unreadable)]
     for damage in damages or [str(error)]:
         findings.add(damage)
 
 
-def _table_damages(path: Path) -> Iterator[str]:
+def _table_damages(files: Iterable[Path]) -> Iterator[str]:
     """What the table files say of themselves, apart from their data blocks."""
-    for table_file in sorted(path.glob("*.sst")):
+    for table_file in sorted(files):
         damage = table_files.damage_of(table_file)
         if damage is not None:
             yield f"file {table_file.name}: {damage}"
 
 
 def _check_files(store: RocksItemStore, findings: Findings) -> None:
-    """Look at every checksum of every file."""
-    for damage in _table_damages(store.path):
+    """Look at every checksum of every file.
+
+    A table file that MANIFEST does not list was being written at a kill. The next start deletes it.
+    """
+    for damage in _table_damages(store.path / name for name in store.table_files()):
         findings.add(damage)
     for family in COLUMNS:
         start: bytes | None = b""

@@ -268,6 +268,14 @@ def test_what_lies_behind_a_damaged_block_is_looked_at_too(tmp_path: Path) -> No
     assert [name for name in names if any(name in one for one in found)] == [names[0], names[-1]]
 
 
+@pytest.mark.parametrize("size", [0, 5_000])
+def test_a_table_file_that_a_kill_left_unfinished_is_no_damage(folder: Path, size: int) -> None:
+    """A flush or a compaction was writing it, so MANIFEST does not list it."""
+    (folder / "rocksdb" / "000900.sst").write_bytes(b"x" * size)
+
+    assert run(folder, io.StringIO()) == 0
+
+
 def test_a_file_that_is_gone_is_named(folder: Path) -> None:
     (name, *_) = sorted(path.name for path in (folder / "rocksdb").glob("*.sst"))
     (folder / "rocksdb" / name).unlink()
