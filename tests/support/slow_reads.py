@@ -9,6 +9,26 @@ from stator_node.engine.disk_reads.misses import Miss
 from stator_node.engine.disk_reads.waiting import DiskReads
 
 
+class _Threads:
+    """`ReaderThreads` that read this disk."""
+
+    def __init__(self, disk, loaded):
+        self._disk, self._loaded = disk, loaded
+
+    @property
+    def ended_count(self):
+        return self._disk.ended_count
+
+    def blocks_read(self):
+        return self._disk.blocks_read()
+
+    def begin(self, miss):
+        self._disk.begin(miss, self._loaded)
+
+    def close(self):
+        pass
+
+
 class SlowReads:
     """`Misses`, and the threads that load them. Nothing is in memory until it is loaded."""
 
@@ -17,6 +37,7 @@ class SlowReads:
         self.hanging = None  # a list: the reads that have begun since, and do not end
         self.begun = self.ended_count = 0
         self._loop, self._seconds = loop, seconds
+        self._tells = {}  # by miss: who has begun it, of clients and background work
         self.blocks_read = itertools.count().__next__  # The disk is always in use.
         self.disk_reads = DiskReads(loop, self, self._threads)
 
@@ -32,12 +53,12 @@ class SlowReads:
     def _load(self, read):
         self.loaded.add(read)
 
-    def _threads(self, _loop, loaded):
-        self._tell = loaded
-        return self
+    def _threads(self, _loop, loaded, _count_max=None):
+        return _Threads(self, loaded)
 
-    def begin(self, miss):
+    def begin(self, miss, tell):
         self.begun += 1
+        self._tells.setdefault(miss, []).append(tell)
         if self.hanging is None:
             seconds = self._seconds()
             self._loop.call_later(seconds, self.end, miss, seconds)
@@ -47,10 +68,10 @@ class SlowReads:
     def end(self, miss, seconds=0.0):
         miss.load(*miss.arguments)
         self.ended_count += 1
-        self._tell(miss, seconds)
-
-    def close(self):
-        pass
+        tell, *self._tells[miss] = self._tells[miss]
+        if not self._tells[miss]:
+            del self._tells[miss]
+        tell(miss, seconds)
 
     def watch(self, store):
         """Note each read of the store that a client's operation makes without loading it first."""

@@ -69,6 +69,7 @@ async def _serve(settings: LocalSettings) -> int:
         folder.close()
         raise CannotStart(f"{error}{verify * isinstance(error, StorageFailed)}") from error
     disk_reads = DiskReads(asyncio.get_running_loop(), encryption.misses_over(RocksMisses(below)))
+    disk_reads.serve(store)
     try:
         try:
             walker = WorkerWalker(store, below, budget, encryption.for_worker)

@@ -145,6 +145,7 @@ async def _serve_folder(
         folder.close()
         raise CannotStart(str(error)) from error
     disk_reads = DiskReads(asyncio.get_running_loop(), encryption.misses_over(RocksMisses(rocks)))
+    disk_reads.serve(store)
     try:
         objects, agreed = open_store(settings.store), AgreedClock(SystemClock(), folder.folder_id)
         clock: Clock = MovableClock(agreed) if settings.test_clock else agreed

@@ -25,6 +25,7 @@ class Walk(NamedTuple):
     end: bytes
     reverse: bool
     size: int
+    ahead: int = 0  # If those bytes are not in memory, so many more are loaded with them.
 
 
 class Misses(Protocol):

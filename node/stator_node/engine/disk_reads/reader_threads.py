@@ -29,7 +29,10 @@ Loaded = Callable[[Miss, float], None]  # is told how many seconds the thread to
 class ReaderThreads:
     """A thread is started when all others are busy."""
 
-    def __init__(self, loop: asyncio.AbstractEventLoop, loaded: Loaded) -> None:
+    def __init__(
+        self, loop: asyncio.AbstractEventLoop, loaded: Loaded, count_max: int = THREADS_MAX
+    ) -> None:
+        self._count_max = count_max
         self._loop = loop
         self._loaded = loaded
         self._wanted: SimpleQueue[Miss | None] = SimpleQueue()  # None ends a thread
@@ -49,7 +52,7 @@ class ReaderThreads:
 
     def begin(self, miss: Miss) -> None:
         self._under_way += 1
-        if len(self._threads) < min(self._under_way, THREADS_MAX):
+        if len(self._threads) < min(self._under_way, self._count_max):
             # A daemon, so that a read that hangs does not keep the process from ending.
             thread = threading.Thread(target=self._run, name="reader", daemon=True)
             with contextlib.suppress(RuntimeError):  # At a limit of threads, the others do it.

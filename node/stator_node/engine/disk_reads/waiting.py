@@ -17,8 +17,10 @@ from typing import Final
 
 from stator_core.errors import ServiceUnavailable
 from stator_core.exposition import Family, Histogram, by, one
+from stator_node.engine.disk_reads.background import BackgroundReads
 from stator_node.engine.disk_reads.misses import Miss, Misses, NotInMemory, PointRead, Walk
 from stator_node.engine.disk_reads.reader_threads import ReaderThreads
+from stator_node.interfaces import ItemStore
 from stator_node.pending import Pending, failed
 
 logger = logging.getLogger(__name__)
@@ -58,6 +60,7 @@ class DiskReads:
         self._loop = loop
         self._misses = misses
         self._threads = threads(loop, self._loaded)
+        self._background = None if misses is None else BackgroundReads(loop, misses, threads)
         self._device_was = self._threads.blocks_read()
         self._look_at = self._cold_until = self._warn_at = 0.0
         self._checks_all = True
@@ -70,6 +73,11 @@ class DiskReads:
         self._count = self._bytes = 0  # of the requests that wait
         self._seconds = Histogram(BOUNDS)
         self._refused = {"too_slow": 0, "too_many": 0}
+
+    def serve(self, store: ItemStore) -> None:
+        """Load for the background work on the store too, with threads of its own."""
+        assert self._background is not None
+        self._background.serve(store)
 
     def begin(self) -> None:
         """A request is tried for the first time: decide whether its reads are checked.
@@ -146,6 +154,8 @@ class DiskReads:
             self._timer.cancel()
         self._misses = None
         self._threads.close()
+        if self._background is not None:
+            self._background.close()
 
     def _has_hanging_read(self, now: float) -> bool:
         """A request waits long also where the processor is busy, but then reads go on ending."""

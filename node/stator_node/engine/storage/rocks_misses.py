@@ -71,6 +71,8 @@ class RocksMisses:
 
     def of_walk(self, walk: Walk) -> list[Miss]:
         """A file that is newer than the last listing is left out: it was written a moment ago."""
+        if walk.start >= walk.end:
+            return []
         self._list_if_changed()
         files = (run.first_of(walk) for run in self._runs.get(COLUMN_OF[walk.family], ()))
         return [
@@ -147,4 +149,4 @@ def _load(path: str, index: TableIndex, walk: Walk) -> None:
     with _opened(path) as descriptor:
         # Otherwise the kernel reads on, beyond what is asked for.
         os.posix_fadvise(descriptor, 0, 0, os.POSIX_FADV_RANDOM)
-        read(index.extent(walk.start, walk.end, walk.reverse, walk.size, read))
+        read(index.extent(walk.start, walk.end, walk.reverse, walk.size + walk.ahead, read))

@@ -1,0 +1,90 @@
+"""Background work waits for what it will read, apart from clients' requests."""
+
+from __future__ import annotations
+
+import asyncio
+
+from stator_node.engine.disk_reads import waiting
+from stator_node.engine.disk_reads.background import (
+    COLD_SECONDS,
+    WARM_CHECKS_MAX,
+    load,
+    load_range,
+    loading,
+)
+from stator_node.memory import MemoryItemStore
+from support import virtual_hosts
+from support.slow_reads import SlowReads
+
+A, B = ("items", b"a"), ("log", b"b")
+
+
+def cold():
+    store, disk = MemoryItemStore(), SlowReads(asyncio.get_running_loop())
+    disk.disk_reads.serve(store)
+    return store, disk
+
+
+def test_it_waits_for_what_is_not_in_memory_and_for_nothing_else():
+    async def run():
+        store, disk = cold()
+        assert not await load(MemoryItemStore(), [A])
+
+        assert await asyncio.gather(load(store, [A, B]), load(store, [B])) == [True, True]
+        assert (disk.loaded, disk.begun) == ({A, B}, 2)
+        assert not await load(store, [A, B])
+        assert await load_range(store, "changes", b"a", b"b")
+        assert not await load_range(store, "changes", b"a", b"b")
+
+    virtual_hosts.run(run())
+
+
+def test_a_read_that_hangs_is_waited_for_and_takes_nothing_of_clients_bounds(monkeypatch):
+    monkeypatch.setattr(waiting, "MISSES_MAX", 1)
+    monkeypatch.setattr(waiting, "REQUESTS_MAX", 1)
+
+    async def run():
+        store, disk = cold()
+        disk.hanging = hanging = []
+        loaded = loading(store, [A])
+        disk.hanging = None
+        of_client = disk.disk_reads.load(disk.of_keys([B]))
+        await asyncio.sleep(10 * waiting.WAIT_SECONDS_MAX)
+
+        assert (of_client.done, of_client.error, loaded.done) == (True, None, False)
+        disk.end(*hanging)
+        assert loaded.done
+
+    virtual_hosts.run(run())
+
+
+def test_few_reads_are_checked_until_a_device_is_read():
+    async def run():
+        store, disk = cold()
+        disk.blocks_read, checked = lambda: 8, []
+        disk.of_keys = lambda reads: checked.extend(reads) or []
+
+        async def checks():
+            checked.clear()
+            for _ in range(50):
+                await load(store, [A])
+            return len(checked)
+
+        assert await checks() == 50
+        await asyncio.sleep(COLD_SECONDS + 1)
+        assert await checks() == WARM_CHECKS_MAX
+
+    virtual_hosts.run(run())
+
+
+def test_no_work_goes_on_once_the_store_is_being_closed():
+    async def run():
+        store, disk = cold()
+        loaded = loading(store, [A])
+        disk.disk_reads.close()
+        await asyncio.sleep(1)
+
+        assert not loaded.done
+        assert loading(store, [B]) is None
+
+    virtual_hosts.run(run())
