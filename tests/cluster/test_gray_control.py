@@ -7,23 +7,32 @@ from __future__ import annotations
 
 import contextlib
 import itertools
+import re
 import shutil
 import threading
 import time
+from dataclasses import replace
+from datetime import UTC, datetime
 
 import pytest
 from botocore.exceptions import ClientError
 
 from cluster.machine_faults import MachineFaults, NoCompiler
 from cluster.network import ProcessWires
-from cluster.separate import ZONES
+from cluster.separate import CLUSTER_ID, ZONES
 from cluster.subjects import DENIED, UNKNOWN_KEY, create, reading, user_with_key
 from cluster.whole_pool import history_load, new_users
 from cluster.zoned_pool import ADMINISTRATOR, ZonedPool, code_of, until
 from cluster.zones import TABLE
+from sample_pool import a_pool
+from stator_node.cli.cluster import status_tables
+from stator_operator.pools.health import health_conditions
+from stator_operator.pools.reading import observed_pool
 from support import small_disks
 from support.access_policies import allow, deny, document
 from support.blackbox import ServerFailed
+from support.console import ConsoleProcess
+from support.console_visitor import Visitor
 from support.damaged_files import flip
 from support.metered import key
 from support.metrics_page import MetricsPage
@@ -175,7 +184,14 @@ def test_a_supervisor_that_leads_in_vain_resigns(pool, fault):
         assert any(has_resigned(pool, fault, users) for _ in range(3))
 
 
-def test_a_node_tells_a_wrong_clock_and_a_hanging_disk_at_its_health_port(pool, tmp_path):
+def condition_of(pool):
+    """The message of `Healthy`, as the operator makes it of the supervisor's facts."""
+    wanted = replace(a_pool(), cluster_id=CLUSTER_ID)
+    observed = observed_pool(wanted, (), (), (), pool.facts_of(pool.leader()), 0, datetime.now(UTC))
+    return "".join(each.message for each in health_conditions(wanted, observed, {}))
+
+
+def test_whoever_is_paged_reads_of_a_wrong_clock_and_a_hanging_disk_everywhere(pool, tmp_path):
     try:
         faults = MachineFaults(tmp_path, ("local",))  # It does not read the form `--zone=NAME`.
     except NoCompiler as error:
@@ -183,19 +199,32 @@ def test_a_node_tells_a_wrong_clock_and_a_hanging_disk_at_its_health_port(pool, 
     node = pool.nodes[STALE_ZONE]
     node.kill()
     node.environment = faults.environment
+    console = ConsoleProcess(tmp_path / "console", pool.gateways[ZONES[1]].url)
     try:
         node.start()
         node.wait_until_ready()
+        visitor = Visitor(console.start().url).sign_in(*ADMINISTRATOR)
+        places = {
+            "the status": lambda: status_tables(pool.steer("status")),
+            "the condition": lambda: condition_of(pool),
+            "the console": lambda: visitor.get("/pool").text,
+        }
+        named = re.compile(rf"(ClockWrong|DiskHanging) at storage pod \S+ in {STALE_ZONE}")
         with new_users(pool.api) as users:
             faults.wall_clock("local", 3_600)
             faults.hang_disk("local")
             until(lambda: {"ClockWrong", "DiskHanging"} <= problems_of(node), "both causes")
             until(lambda: node.health("/ready") == 503, "it is not ready")
+            for place, text in places.items():
+                until(lambda text=text: len(set(named.findall(text()))) == 2, f"both in {place}")
             users.first_success_since(time.monotonic())
             faults.end()
             until(lambda: not problems_of(node), "their end")
             node.wait_until_ready()
+            for place, text in places.items():
+                until(lambda text=text: not named.search(text()), f"their end in {place}")
     finally:
+        console.kill()
         faults.end()
         node.kill()
         node.environment = {}

@@ -228,10 +228,15 @@ class ZonedPool:
 
     def control_of(self, supervisor):
         """`control` of the operator's facts. None: it does not listen."""
+        facts = self.facts_of(supervisor)
+        return facts and facts.get("control", {"epoch": 0})
+
+    def facts_of(self, supervisor):
+        """What it tells the operator. None: it does not listen."""
         address = f"http://127.0.0.1:{supervisor.operator_port}/v1/pool"
         try:
             with urllib.request.urlopen(address, timeout=5) as answer:
-                return json.load(answer).get("control", {"epoch": 0})
+                return json.load(answer)
         except urllib.error.HTTPError as error:
             error.close()
         except OSError:

@@ -84,14 +84,15 @@ class AgreedTime:
         """Take back a leap of the monotonic clock that the wall clock has not made.
 
         It may as well be a wall clock that was set back while the process stood still. The earlier
-        of the two times destroys nothing. But it is a guess, so it is told to nobody, and the first
-        node that knows the time corrects it, as at a start.
+        of the two times destroys nothing. But it is a guess, so it is told to nobody and dates no
+        write, and the first node that knows the time corrects it, as at a start.
         """
         checked_at, wall_then = self._checked
         if now > self.check_at and wall_then - wall > TOLERANCE_SECONDS:
             self.offset -= min(wall_then - wall, now - checked_at)
             if self.certainty in (Certainty.AGREED, Certainty.DOUBTED):
                 self.certainty, self._doubted_at = Certainty.DOUBTED, now
+                self._met_release_at = None
         self._checked, self.check_at = (now, wall), now + FRESH_SECONDS
 
     def look(
@@ -122,7 +123,8 @@ class AgreedTime:
             self.offset, self.certainty = majority.offset, Certainty.AGREED
         disputed = {} if self.certainty is Certainty.AGREED else self._disputed(walls, wall)
         # A storage node in a dispute leaves the leads to the release. A supervisor has no such way.
-        if self.certainty is Certainty.UNKNOWN and not (disputed and self._own_node):
+        is_unsure = self.certainty in (Certainty.UNKNOWN, Certainty.DOUBTED)
+        if is_unsure and not (disputed and self._own_node):
             self._assume_beside_release(now, heard, zones)
         self._judge(now, self._complaint(wall, disputed))
 

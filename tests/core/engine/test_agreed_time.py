@@ -168,3 +168,12 @@ def test_a_reading_from_before_a_leap_ends_no_doubt():
     before = Reading(0.9, Bounds(0, 0), Bounds(0, 0))
     time.look(2.8, -1.8, ZONES, {"b": before, "c": before})
     assert (time.offset, time.certainty) == (-1.8, Certainty.DOUBTED)
+
+
+def test_beside_a_release_a_doubt_ends_after_a_brief_wait_for_a_node_that_may_know():
+    process = Process()
+    process.look(0, c=RELEASE)
+    assert process.look(0, 3, b=0, c=RELEASE).certainty is Certainty.AGREED
+    process.now += 4
+    assert process.look(-3, c=RELEASE).certainty is Certainty.DOUBTED
+    assert process.look(-3, 1, c=RELEASE).certainty is Certainty.ASSUMED

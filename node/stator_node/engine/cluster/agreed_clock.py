@@ -50,6 +50,11 @@ class AgreedClock:
             time.check(*self._read_machine())
         return now + time.offset
 
+    def is_doubted(self) -> bool:
+        """Whether the time may have fallen behind while the process stood still."""
+        self.now()  # It may find the reason for doubt.
+        return self._time.certainty is Certainty.DOUBTED
+
     def told(self) -> bytes:
         """What a storage node appends to a PONG."""
         now = self.now()  # first, since it may find a reason for doubt

@@ -91,6 +91,7 @@ class PartitionHost:
         self.random_below = random_below
         self.stamps = HybridClock()
         self.knows_time = True  # `time_keeping.py` clears it while the pod starts
+        self.doubts_time: Callable[[], bool] = bool  # whether a write would be dated by a guess
         self.problems = Problems()
         self.meters = Meters(clock)
         self.node_id = links.hello.sender_id

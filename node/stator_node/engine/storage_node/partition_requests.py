@@ -182,7 +182,7 @@ class PartitionRequests:
             else:
                 waiting.listen(partial(self._confirmed, hosted, request, asked))
             return
-        if not hosted.may_write:
+        if not hosted.may_write or self._host.doubts_time():
             request.answer(Status.UNAVAILABLE, b"")
             return
         if hosted.commit.is_full:

@@ -12,6 +12,7 @@ from stator_node.engine.storage_node.node import Node
 def keep_time(node: Node, clock: AgreedClock) -> None:
     """Call this before the node starts. The node's own clock must read `clock`."""
     node.host.knows_time = False
+    node.host.doubts_time = clock.is_doubted
     node.server.tell_time = clock.told
     node.background.append(clock.follow(node.partition_calls.view, node.host.problems))
     node.background.append(asyncio.get_running_loop().create_task(_begin(node.host, clock)))

@@ -10,20 +10,30 @@ import pytest
 from stator_core.clock import milliseconds_of
 from stator_core.problems import Cause
 from stator_node.engine.cluster.agreed_clock import AgreedClock
+from stator_node.engine.feeds import tombstone_sweep
 from stator_node.engine.storage_node.time_keeping import keep_time
+from stator_node.engine.transactions import memo_sweep
 from support import small_cluster
 from support.archived_node import SetClock
 from support.small_cluster import Pod, SmallCluster
+from support.table_bodies import attributes, index
 from support.virtual_hosts import run
 
 DAY = 86_400
 KEY = {"pk": {"S": "session"}}
 
 
+class Machine(SetClock):
+    slept = 0  # Both of its clocks have gone on by so much while the process stood still.
+
+    def monotonic(self):
+        return super().monotonic() + self.slept
+
+
 @pytest.fixture
 def machines(monkeypatch):
     """The clock of each pod's machine. Each life of a pod agrees on the time anew."""
-    clocks = {f"n{number}": SetClock() for number in range(3)}
+    clocks = {f"n{number}": Machine() for number in range(3)}
     start, add_features = Pod.start, small_cluster.storage_role
 
     async def start_agreeing(pod):
@@ -108,5 +118,72 @@ def test_two_that_start_and_disagree_serve_reads_and_write_only_when_the_third_i
             assert await has_item(cluster)
             assert stamps_ahead(cluster) < 0.1
             assert named(cluster) == two[:1]
+
+    run(story())
+
+
+def test_a_leader_whose_clock_was_set_back_in_its_sleep_dates_no_write_by_it(machines):
+    async def story():
+        async with with_item_until_tomorrow() as cluster:
+            hurt = cluster.leader()
+            for machine in machines.values():
+                machine.slept = 60
+            machines[hurt.node_id].ahead = -60
+            await cluster.execute("PutItem", TableName="Music", Item={"pk": {"S": "other"}})
+            written = cluster.leader().partitions[1].log.newest_timestamp
+            assert milliseconds_of(written) / 1000 == pytest.approx(cluster.clock.now() + 60, abs=1)
+
+    run(story())
+
+
+async def step(machines, *pods):
+    """Set these pods' clocks two days ahead, and wait for a few rounds of every sweep."""
+    for pod in pods:
+        machines[pod.node_id].ahead = 2 * DAY
+    await asyncio.sleep(2)
+
+
+def test_a_token_outlasts_its_leaders_step_and_not_a_step_of_all(machines, monkeypatch):
+    monkeypatch.setattr(memo_sweep, "ROUND_SECONDS", 0.2)
+    update = {"TableName": "Music", "Key": KEY, "UpdateExpression": "ADD plays :one"}
+    update["ExpressionAttributeValues"] = {":one": {"N": "1"}}
+
+    async def plays_after_a_try(cluster):
+        asked = {"TransactItems": [{"Update": update}], "ClientRequestToken": "once"}
+        await cluster.execute("TransactWriteItems", **asked)
+        found = await cluster.execute("GetItem", TableName="Music", Key=KEY, ConsistentRead=True)
+        return found["Item"]["plays"]["N"]
+
+    async def story():
+        async with SmallCluster() as cluster:
+            await cluster.create_table()
+            assert await plays_after_a_try(cluster) == "1"
+            await step(machines, cluster.leader())
+            assert await plays_after_a_try(cluster) == "1"
+            await step(machines, *cluster.pods)
+            assert await plays_after_a_try(cluster) == "2"
+
+    run(story())
+
+
+def test_a_tombstone_outlasts_its_leaders_step_and_not_a_step_of_all(machines, monkeypatch):
+    monkeypatch.setattr(tombstone_sweep, "ROUND_SECONDS", 0.2)
+
+    async def story():
+        async with SmallCluster() as cluster:
+            await cluster.create_table(
+                AttributeDefinitions=attributes(pk="S", genre="S"),
+                GlobalSecondaryIndexes=[index("by-genre", "genre")],
+            )
+            await cluster.execute("PutItem", TableName="Music", Item=KEY | {"genre": {"S": "g"}})
+            await cluster.execute("DeleteItem", TableName="Music", Key=KEY)
+            await asyncio.sleep(0.5)
+            hurt = cluster.leader(2)
+            tombstones = lambda: len(list(hurt.store.cursor("indexes", b"", b"\xff")))
+            assert tombstones() == 1
+            await step(machines, hurt)
+            assert tombstones() == 1
+            await step(machines, *cluster.pods)
+            assert tombstones() == 0
 
     run(story())
