@@ -18,9 +18,9 @@ from stator_core.engine.partitions import changes as partition_changes
 from stator_core.engine.partitions import feed_retention
 from stator_core.engine.partitions.state import EXPIRIES, PartitionState
 from stator_core.engine.scheduling import WorkClass
-from stator_core.model.formats import change_format
 from stator_core.model.formats.entry_format import EntryKind
 from stator_core.raft.refusals import Refusal
+from stator_node.engine.feeds.feed_reading import first_stamp
 from stator_node.engine.replicas.hosted import HostedPartition
 from stator_node.interfaces import Clock, ItemStore, StorageFailed
 from stator_node.scheduler import running_scheduler
@@ -86,9 +86,7 @@ class FeedMaintenance:
 def oldest_change(hosted: HostedPartition) -> int | None:
     """The stamp of the first record that is left of a feed."""
     assert hosted.state is not None
-    bounds = change_format.feed_bounds(hosted.partition_id, hosted.state.trimmed - 1)
-    found = hosted.commit.store.cursor("changes", *bounds).take(1)
-    return change_format.stamp_of(found[0][0]) if found else None
+    return first_stamp(hosted.commit.store, hosted.partition_id, hosted.state.trimmed - 1)
 
 
 def has_delivered(store: ItemStore, state: PartitionState) -> bool:
@@ -97,8 +95,7 @@ def has_delivered(store: ItemStore, state: PartitionState) -> bool:
     if not followed:
         return True
     delivered = min(each.delivered for each in followed)
-    bounds = change_format.feed_bounds(state.descriptor.partition_id, delivered)
-    return not store.cursor("changes", *bounds).take(1)
+    return first_stamp(store, state.descriptor.partition_id, delivered) is None
 
 
 def is_archive_late(hosted: HostedPartition, now_milliseconds: int) -> bool:
@@ -107,5 +104,4 @@ def is_archive_late(hosted: HostedPartition, now_milliseconds: int) -> bool:
     if hosted.state is None or hosted.state.archived is None:
         return False
     after = max(hosted.state.archived, hosted.bundled)
-    bounds = change_format.feed_bounds(hosted.partition_id, after, until)
-    return after < until and bool(hosted.commit.store.cursor("changes", *bounds).take(1))
+    return first_stamp(hosted.commit.store, hosted.partition_id, after, until) is not None

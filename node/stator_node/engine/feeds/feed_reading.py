@@ -8,6 +8,7 @@ replica's answer is right, and one that is behind says less.
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from struct import Struct
 from typing import NamedTuple
 
@@ -23,10 +24,31 @@ from stator_core.model.formats.change_format import (
     feed_bounds,
     stamp_of,
 )
-from stator_node.interfaces import ItemStore
+from stator_node.interfaces import Cursor, ItemStore
 
-SLICE_RECORDS = 16
+TAKEN_ENTRIES = 16
 FeedEntry = tuple[bytes, bytes]  # key and value
+
+
+def entries_of(cursor: Cursor) -> Iterator[FeedEntry]:
+    """It reads only a few ahead, because a record may have two large items."""
+    while found := cursor.take(TAKEN_ENTRIES):
+        yield from found
+
+
+def first_stamp(store: ItemStore, partition_id: int, after: int, until: int = 2**64) -> int | None:
+    """Of the first record with after < stamp < until. Raises StorageFailed."""
+    return _stamp(store, *feed_bounds(partition_id, after, until), reverse=False)
+
+
+def last_stamp(store: ItemStore, partition_id: int, after: int, until: int = 2**64) -> int | None:
+    """Of the last record with after < stamp < until. Raises StorageFailed."""
+    return _stamp(store, *feed_bounds(partition_id, after, until), reverse=True)
+
+
+def _stamp(store: ItemStore, start: bytes, end: bytes, *, reverse: bool) -> int | None:
+    found = store.cursor("changes", start, end, reverse=reverse).take(1) if start < end else ()
+    return stamp_of(found[0][0]) if found else None
 
 
 def read_feed(
@@ -41,12 +63,11 @@ def read_feed(
         return entries, False
     cursor = store.cursor("changes", *feed_bounds(partition_id, start - 1, end))
     size = 0
-    while found := cursor.take(SLICE_RECORDS):
-        for entry in found:
-            size += len(entry[1])
-            if entries and (len(entries) == limit or size > bytes_max):
-                return entries, True
-            entries.append(entry)
+    for entry in entries_of(cursor):
+        size += len(entry[1])
+        if entries and (len(entries) == limit or size > bytes_max):
+            return entries, True
+        entries.append(entry)
     return entries, False
 
 

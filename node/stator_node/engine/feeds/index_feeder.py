@@ -1,56 +1,47 @@
 """Feeds the global indexes of the partitions that this pod leads, from their feeds of changes.
 
-In: a signal from `replicas/host.py` when a change for a feed was applied here. For each led
-partition and each of its table's indexes a task reads the changes behind the index's cursor, makes
-entries of them (`stator_core.model.feeds.index_entries`), and has the partitions of the index store
+For each led partition and each index of its table, a feed consumer (`consumer.py`) makes entries
+of the changes (`stator_core.model.feeds.index_entries`), and has the partitions of the index store
 them (INDEX_WRITE, through `partition_call.py` and this pod's own view of the cluster). An index
-that was added to a table with items is filled in the same way, slice by slice, while changes go on.
-Out: entries, and how far they have come, as FOLLOW entries in the partition's own log.
+that was added to a table with items is filled in the same way, while changes go on.
 
-Only what is applied is sent, so it is committed. What comes twice does no harm: a leader that does
-not know yet that it was deposed may go on, and its successor begins at the cursor. Invariants: a
-cursor never passes a change that an index has not stored; one index that does not answer holds up
-no other.
+The newest stamp wins in the index, so entries may come twice and in any order. One index that does
+not answer holds up no other.
 """
 
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import logging
 from collections.abc import Iterator
 from dataclasses import dataclass
+from functools import partial
 
 from stator_core.clock import milliseconds_of
-from stator_core.engine.partitions.changes import follow_body
-from stator_core.engine.partitions.state import FeedConsumer, index_consumer, place_key
-from stator_core.engine.scheduling import WorkClass
+from stator_core.engine.partitions.state import FeedConsumer, index_consumer
 from stator_core.errors import DynamoDBError
 from stator_core.model.feeds import index_entries
 from stator_core.model.feeds.index_entries import IndexEntry
 from stator_core.model.formats import change_format
-from stator_core.model.formats.change_format import ChangeDamaged
-from stator_core.model.formats.entry_format import EntryKind
-from stator_core.model.formats.item_format import Damaged
 from stator_core.model.keys.key_format import hash_of
 from stator_core.model.tables.table import Index, Table
-from stator_core.raft.refusals import Refusal
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.cluster.partition_call import PartitionCalls, Scattered
 from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.commit.raft_commit import NotLeading
+from stator_node.engine.feeds.consumer import BatchConsumer, Consumers, NotTaken
+from stator_node.engine.feeds.portions import Changes, Items, Limit
+from stator_node.engine.feeds.sources import HostedSource, Source
 from stator_node.engine.replicas.host import PartitionHost
 from stator_node.engine.replicas.hosted import HostedPartition
-from stator_node.interfaces import Clock, StorageFailed
+from stator_node.interfaces import Clock
 from stator_node.pending import wait
-from stator_node.scheduler import running_scheduler
 
 logger = logging.getLogger(__name__)
 
-SLICE_RECORDS = 64  # a few milliseconds of the loop
-FILL_VECTORS = 16  # in a slice, since their entries are large
-FILL_SECONDS_MAX = 0.5  # for the items of one batch, because changes wait meanwhile
+BATCH_RECORDS = 64  # a few milliseconds of the loop
+FILL_VECTORS = 16  # in a batch, since their entries are large
 BATCH_BYTES_MAX = 512 * 1024
-FOLLOW_SECONDS = 1.0  # from one cursor in the log to the next, at least
 CALL_SECONDS = 2.0  # for one batch, until the cluster is looked at anew
 LOOK_SECONDS = 0.25
 # Writes to a table are throttled while a change waits for its index for longer than this.
@@ -64,7 +55,7 @@ FIRST_TRIES_PART = 0.5
 class IndexLag:
     """How far an index is behind one partition: its oldest waiting change, and how many wait.
 
-    The count ends at one slice: more is only more.
+    The count ends at one batch: more is only more.
     """
 
     seconds: float
@@ -88,7 +79,7 @@ class IndexFeeder:
         self._calls = partition_calls
         self._clock = clock
         self._lag_seconds_max = lag_seconds_max
-        self._feeds: dict[tuple[int, str], Feed] = {}
+        self._feeds: Consumers[Feed] = Consumers()
         self._looked_at = -LOOK_SECONDS
 
     def wake(self, hosted: HostedPartition) -> None:
@@ -96,34 +87,16 @@ class IndexFeeder:
         state = hosted.state
         if state is None or not state.followers or not hosted.may_propose or state.is_of_index:
             return
-        for index in state.table.global_indexes:
-            name = index_consumer(index.identifier)
-            follower = state.follower(name)
-            if follower is None:
-                continue
-            feed = self._feeds.get((hosted.partition_id, name))
-            if feed is None or feed.hosted is not hosted or feed.term != hosted.raft.term:
-                if feed is not None:
-                    feed.task.cancel()
-                self._begin(hosted, follower, index.identifier)
-            else:
-                feed.news.set()
-
-    def _begin(self, hosted: HostedPartition, follower: FeedConsumer, identifier: int) -> None:
-        key = hosted.partition_id, follower.name
-        feed = Feed(self, hosted, follower, identifier)
-        self._feeds[key] = feed
-
-        def ended(_: asyncio.Task[None]) -> None:
-            if self._feeds.get(key) is feed:
-                del self._feeds[key]
-
-        feed.task.add_done_callback(ended)
+        source = HostedSource(self._host, hosted, outlasts_table=True)
+        if source.is_led():
+            for index in state.table.global_indexes:
+                make = partial(Feed, self, source, index.identifier)
+                self._feeds.wake(source, index_consumer(index.identifier), make)
 
     def late(self, partition_id: int, table: Table) -> Index | None:
         """The index that is so far behind that the partition shall take no writes; else None."""
         for index in table.global_indexes:
-            feed = self._feeds.get((partition_id, index_consumer(index.identifier)))
+            feed = self._feeds.get(partition_id, index_consumer(index.identifier))
             if feed is not None and feed.is_late(self._lag_seconds_max):
                 return index
         return None
@@ -132,31 +105,18 @@ class IndexFeeder:
         """How far each index is behind a partition that is led here, by the index's name."""
         lags = {}
         for index in table.global_indexes:
-            feed = self._feeds.get((partition_id, index_consumer(index.identifier)))
+            feed = self._feeds.get(partition_id, index_consumer(index.identifier))
             if feed is not None:
                 lags[index.name] = IndexLag(feed.lag_seconds(), feed.waiting)
         return lags
 
     def stop(self) -> None:
         """The pod is about to end."""
-        for feed in tuple(self._feeds.values()):
-            feed.task.cancel()
-
-    @property
-    def loop(self) -> asyncio.AbstractEventLoop:
-        return self._host.loop
+        self._feeds.stop()
 
     def now_milliseconds(self) -> int:
         """The wall clock."""
         return int(self._clock.now() * 1000)
-
-    def rebuild(self, feed: Feed) -> None:
-        """What this replica holds is damaged: its peers have it whole."""
-        self._host.rebuild(feed.hosted)
-
-    def leads(self, feed: Feed) -> bool:
-        """Whether the feed's partition is led here as it was when the feed began."""
-        return self._host.still_leads(feed.hosted, feed.term)
 
     async def deliver(self, identifier: int, entries: list[IndexEntry]) -> bool:
         """Have the partitions of an index store entries. False: not all of them have, yet."""
@@ -196,34 +156,30 @@ class IndexFeeder:
         await self._view.poll()
 
 
-class Feed:
+class Feed(BatchConsumer):
     """One index's share of one led partition's changes, in one term."""
 
+    limit = Limit(BATCH_RECORDS)
+    retry_seconds = 0.01, LOOK_SECONDS
+    notes_at_rest = True  # for a merge, a restore, and the end of a fill
+
     def __init__(
-        self, feeder: IndexFeeder, hosted: HostedPartition, follower: FeedConsumer, identifier: int
+        self, feeder: IndexFeeder, source: Source, identifier: int, cursor: FeedConsumer
     ) -> None:
+        super().__init__(source, cursor)
+        self.waiting = 0
         self._feeder = feeder
-        self.hosted = hosted
-        self.term = hosted.raft.term
-        self._name = follower.name
         self._identifier = identifier
-        self._cursor = follower.delivered
-        self._fill_at = None if follower.filled is None else bytes.fromhex(follower.filled)
-        self._noted = follower  # what the log has been told
-        self._noted_at = -FOLLOW_SECONDS
         self._oldest = 0  # the stamp of the change that waits longest; 0: none waits
         self._seen_clear = False
         self._waits_since: float | None = None  # by the loop's time, if its beginning was seen
-        self._began_at = feeder.loop.time()
-        self.waiting = 0
-        self.news = asyncio.Event()
-        self.task = feeder.loop.create_task(self._run())
+        self._began_at = self.now()
 
     def is_late(self, seconds_max: float) -> bool:
         """Whether a change has waited for longer than this, and the index has had its chance."""
         if self.lag_seconds() <= seconds_max:
             return False
-        return self._feeder.loop.time() - self._began_at > FIRST_TRIES_PART * seconds_max
+        return self.now() - self._began_at > FIRST_TRIES_PART * seconds_max
 
     def lag_seconds(self) -> float:
         """For how long the oldest waiting change has waited.
@@ -234,115 +190,47 @@ class Feed:
             return 0.0
         waited = (self._feeder.now_milliseconds() - milliseconds_of(self._oldest)) / 1000
         if self._waits_since is not None:
-            waited = min(waited, self._feeder.loop.time() - self._waits_since)
+            waited = min(waited, self.now() - self._waits_since)
         return max(0.0, waited)
 
-    async def _run(self) -> None:
-        while self._feeder.leads(self) and self._index() is not None:
-            self.news.clear()
-            try:
-                moved = await self._follow()
-                moved = await self._fill() or moved
-                noted = self._note(at_once=not moved)
-            except (Damaged, ChangeDamaged) as error:
-                logger.error("partition %d: %s", self.hosted.partition_id, error)
-                self._feeder.rebuild(self)
-                return
-            except StorageFailed as error:
-                logger.error("partition %d: %s", self.hosted.partition_id, error)
-                moved = noted = False
-            except Exception:
-                # A bug. The index stays where it is; what is said of its lag tells of it.
-                logger.exception("the feed of partition %d ended", self.hosted.partition_id)
-                return
-            if not moved:
-                await self._wait_for_changes(None if noted else FOLLOW_SECONDS)
+    async def take_changes(self, changes: Changes) -> None:
+        described, count = self._index(), 0
+        entries: list[IndexEntry] = []
+        async for key, value in changes:
+            if not count:
+                if not self._oldest and self._seen_clear:
+                    self._waits_since = self.now()
+                self._oldest = change_format.stamp_of(key)
+            count += 1
+            entries += index_entries.entries_of_change(*described, change_format.decode(key, value))
+        self.waiting = count
+        await self._deliver(entries)
+        if changes.is_all:
+            self.waiting, self._oldest, self._seen_clear = 0, 0, True
 
-    async def _wait_for_changes(self, seconds: float | None) -> None:
-        with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(seconds):
-                await self.news.wait()
+    async def read_items(self, start: bytes, *, is_urgent: bool) -> Items:
+        limit = self.limit if self._index()[1].vector is None else Limit(FILL_VECTORS)
+        return await self.reader.items(start, limit, is_urgent=is_urgent)
 
-    def _index(self) -> tuple[Table, Index] | None:
-        """The table and the index as they are by now; None where the index is going."""
-        state = self.hosted.state
-        if state is None or state.follower(self._name) is None:
-            return None
-        for index in state.table.global_indexes:
+    async def take_items(self, items: Items) -> None:
+        described, cursor = self._index(), self.position.delivered
+        entries: list[IndexEntry] = []
+        async for key, value in items:
+            entries += index_entries.entries_of_item(*described, key, value, cursor)
+        await self._deliver(entries)
+
+    def _index(self) -> tuple[Table, Index]:
+        """The table and the index as they are by now. Raises NotLeading."""
+        table = self.source.table()
+        for index in table.global_indexes:
             if index.identifier == self._identifier:
-                return state.table, index
-        return None
+                return table, index
+        raise NotLeading
 
-    async def _follow(self) -> bool:
-        """Send the next changes. False: there are none."""
-        start, end = change_format.feed_bounds(self.hosted.partition_id, self._cursor)
-        found = self.hosted.commit.store.cursor("changes", start, end).take(SLICE_RECORDS)
-        self.waiting = len(found)
-        if not found:
-            self._oldest, self._seen_clear = 0, True
-            return False
-        if not self._oldest and self._seen_clear:
-            self._waits_since = self._feeder.loop.time()
-        described = self._index()
-        assert described is not None
-        self._oldest = change_format.stamp_of(found[0][0])
-        entries: list[IndexEntry] = []
-        for key, value in found:
-            change = change_format.decode(key, value)
-            entries += index_entries.entries_of_change(*described, change)
-        if await self._deliver(entries):
-            self._cursor = change_format.stamp_of(found[-1][0])
-        return True
-
-    async def _fill(self) -> bool:
-        """Send the entries of the next items that were there before the index. False: no more."""
-        if self._fill_at is None:
-            return False
-        state, described = self.hosted.state, self._index()
-        if state is None or described is None:
-            return False
-        end = place_key(state.descriptor.table_identifier, state.descriptor.range.end)
-        is_of_vectors = described[1].vector is not None
-        count = FILL_VECTORS if is_of_vectors else SLICE_RECORDS
-        found = self.hosted.commit.store.cursor("items", self._fill_at, end).take(count)
-        entries: list[IndexEntry] = []
-        rest_at = found[-1][0] + b"\x00" if len(found) == count else None
-        ends_at = self._feeder.loop.time() + FILL_SECONDS_MAX
-        for key, value in found:
-            if self._feeder.loop.time() > ends_at and key != found[0][0]:
-                rest_at = key
-                break
-            # While changes pile up it does not give way, because they would wait for that too.
-            if self.waiting < SLICE_RECORDS:
-                await running_scheduler().give_way(WorkClass.FEEDS)
-            entries += index_entries.entries_of_item(*described, key, value, self._cursor)
-        if self._feeder.leads(self) and await self._deliver(entries):
-            self._fill_at = rest_at
-        return True
-
-    async def _deliver(self, entries: list[IndexEntry]) -> bool:
+    async def _deliver(self, entries: list[IndexEntry]) -> None:
         for part in _parts(entries):
-            if not await self._feeder.deliver(self._identifier, part):
-                return False
-        return True
-
-    def _note(self, *, at_once: bool) -> bool:
-        """Tell the log how far the index has come: now and then, and whenever it rests.
-
-        False: it did not hear of it, and is to be told again.
-        """
-        filled = None if self._fill_at is None else self._fill_at.hex()
-        reached = FeedConsumer(self._name, self._cursor, filled)
-        now = self._feeder.loop.time()
-        is_due = at_once or now - self._noted_at >= FOLLOW_SECONDS
-        if reached == self._noted or not is_due or not self._feeder.leads(self):
-            return True
-        try:
-            self.hosted.propose_change(EntryKind.FOLLOW, follow_body(reached))
-        except Refusal:
-            return False
-        self._noted, self._noted_at = reached, now
-        return True
+            if not (self.is_current() and await self._feeder.deliver(self._identifier, part)):
+                raise NotTaken
 
 
 def _parts(entries: list[IndexEntry]) -> Iterator[list[IndexEntry]]:

@@ -11,8 +11,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from stator_core.model.formats import change_format
-from stator_node.engine.feeds.feed_reading import ReadPosition
+from stator_node.engine.feeds.feed_reading import ReadPosition, first_stamp
 from stator_node.interfaces import ItemStore
 
 
@@ -33,9 +32,5 @@ class ReadPositions:
         position = self._by_partition.get(partition_id)
         if position is None:
             return None
-        bounds = change_format.feed_bounds(partition_id, position.until - 1)
-        unread = self._store.cursor("changes", *bounds).take(1)
-        return {
-            **position._asdict(),
-            "oldest_unread": change_format.stamp_of(unread[0][0]) if unread else None,
-        }
+        unread = first_stamp(self._store, partition_id, position.until - 1)
+        return {**position._asdict(), "oldest_unread": unread}

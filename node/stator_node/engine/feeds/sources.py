@@ -22,10 +22,12 @@ from stator_node.pending import wait
 
 
 class Source(Protocol):
-    """A partition under one leadership. The methods raise NotLeading once that is over."""
+    """A partition under one leadership. Unless `is_led`, its methods may raise NotLeading."""
 
     partition_id: int
     commit: Commit
+
+    def is_led(self) -> bool: ...
 
     def table(self) -> Table: ...
 
@@ -93,6 +95,7 @@ class HostedSource:
         return self._state().follower(name)
 
     def note(self, follower: FeedConsumer) -> None:
+        self._state()
         try:
             self._hosted.propose_change(EntryKind.FOLLOW, follow_body(follower))
         except Refusal:

@@ -17,6 +17,9 @@ class LocalSource:
         self.commit = commit
         self._streams = streams
 
+    def is_led(self) -> bool:
+        return self.partition_id in self._streams.feeds
+
     def table(self) -> Table:
         return self._feed().table
 
@@ -39,6 +42,6 @@ class LocalSource:
         """There is no other copy here."""
 
     def _feed(self) -> Feed:
-        if self.partition_id not in self._streams.feeds:
+        if not self.is_led():
             raise NotLeading
         return self._streams.feeds[self.partition_id]

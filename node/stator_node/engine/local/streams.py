@@ -42,7 +42,7 @@ from stator_core.model.tables.table import Table
 from stator_core.requests.streams.get_records import FeedPage
 from stator_node.engine.commit.group_commit import STORAGE_FAILED, Group, GroupCommit
 from stator_node.engine.commit.storage_errors import DAMAGED, STORAGE_ERRORS, for_client
-from stator_node.engine.feeds.feed_reading import read_feed
+from stator_node.engine.feeds.feed_reading import first_stamp, read_feed
 from stator_node.engine.operations.items import Answer
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.interfaces import Clock, ItemStore, Operation, StorageFailed, StorageLocked
@@ -296,9 +296,7 @@ class LocalStreams:
 
     def _oldest_change(self, feed: Feed) -> int | None:
         """The stamp of the first record that is left of a feed."""
-        bounds = change_format.feed_bounds(feed.table.identifier, feed.trimmed - 1)
-        found = self._store.cursor("changes", *bounds).take(1)
-        return change_format.stamp_of(found[0][0]) if found else None
+        return first_stamp(self._store, feed.table.identifier, feed.trimmed - 1)
 
     def _trim(self, feed: Feed, horizon: int) -> None:
         """First the feed says that they are gone, then they go; of an empty feed nothing stays."""

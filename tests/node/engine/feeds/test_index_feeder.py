@@ -11,7 +11,7 @@ from stator_core.engine.partitions.state import index_consumer
 from stator_core.engine.placement.types import SplitPartition
 from stator_core.errors import InternalServerError, ThrottlingException
 from stator_core.model.keys.key_format import HASH_SPACE
-from stator_node.engine.feeds import index_feeder
+from stator_node.engine.feeds import index_feeder, portions
 from stator_node.engine.feeds.index_feeder import (
     CALL_SECONDS,
     FIRST_TRIES_PART,
@@ -174,12 +174,12 @@ def test_a_fill_that_waits_long_for_its_slices_throttles_no_write_and_misses_no_
         async def give_way(self, _: object) -> None:
             await asyncio.sleep(0.3)
 
-    monkeypatch.setattr(index_feeder, "running_scheduler", BusyScheduler)
+    monkeypatch.setattr(portions, "running_scheduler", BusyScheduler)
 
     async def run() -> None:
         async with SmallCluster() as cluster:
             await cluster.create_table()
-            songs = range(2 * index_feeder.SLICE_RECORDS)
+            songs = range(2 * index_feeder.BATCH_RECORDS)
             await put(cluster, *(song(number) for number in songs))
             await cluster.execute("UpdateTable", **ADD)
             genre = 0

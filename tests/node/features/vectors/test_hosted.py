@@ -12,6 +12,7 @@ import pytest
 from stator_core.errors import LimitExceededException, ServiceUnavailable, ValidationException
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.feeds.consumer import NotTaken
 from stator_node.engine.feeds.index_feeder import Feed
 from stator_node.features.vectors import feature, loaded_range, threads
 from stator_node.features.vectors.arrays import parts
@@ -249,17 +250,19 @@ def test_the_one_replica_that_has_the_memory_answers(monkeypatch):
 def test_a_new_index_is_not_searched_until_it_has_old_items_and_those_written_meanwhile(
     monkeypatch,
 ):
-    fill, slices = Feed._fill, []
+    fill, slices = Feed.take_items, []
 
-    async def fill_some(feed):
+    async def fill_some(feed, items):
         slices.append(feed)
-        return (len(slices) <= 3 or may_end) and await fill(feed)
+        if len(slices) > 3 and not may_end:
+            raise NotTaken
+        await fill(feed, items)
 
     async def main():
         nonlocal may_end
         async with Things() as cluster:
             await cluster.begin()
-            monkeypatch.setattr(Feed, "_fill", fill_some)
+            monkeypatch.setattr(Feed, "take_items", fill_some)
             update = {"Create": vector_index("late", 4, "EUCLIDEAN")}
             await cluster.execute("UpdateTable", TableName="Music", VectorIndexUpdates=[update])
             late = lambda: cluster.catalog.tables["Music"].index("late")

@@ -1,0 +1,245 @@
+"""The feed consumer: follows one partition's changes for one target, while this process leads it.
+
+    class Printer(BatchConsumer):
+        async def take_changes(self, changes: Changes) -> None:
+            await send([change_format.decode(*each) async for each in changes])
+
+        async def take_items(self, items: Items) -> None:
+            await send([item_format.payload_of(*each) async for each in items])
+
+    consumers.wake(source, name, partial(Printer, source))  # whenever the partition has changed
+
+The partition's state must have a cursor of that name (`partitions/changes.py` in the core), which
+keeps the feed from being trimmed. docs/design/change-feed.md has the reasons.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import math
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Iterator
+from typing import Final, Generic, Self, TypeVar
+
+from stator_core.engine.partitions.feed_position import Position
+from stator_core.engine.partitions.state import FeedConsumer
+from stator_core.errors import DynamoDBError
+from stator_core.model.formats.change_format import ChangeDamaged
+from stator_core.model.formats.item_format import Damaged
+from stator_node.engine.commit.raft_commit import NotLeading
+from stator_node.engine.feeds.portions import (
+    TURN_ENTRIES,
+    Changes,
+    FeedReader,
+    Items,
+    Limit,
+    Portion,
+)
+from stator_node.engine.feeds.sources import Source
+from stator_node.interfaces import StorageDamaged, StorageFailed
+from stator_node.pending import rest
+
+logger = logging.getLogger(__name__)
+
+IDLE_SECONDS: Final = 60.0  # An idle consumer finds out so late that its leadership has ended.
+
+
+class NotTaken(Exception):
+    """The target has not taken a batch, and that is no problem to report. It is tried again."""
+
+
+class Consumer(ABC):
+    """Keeps a position, wakes, retries and repairs. A subclass says what a step is.
+
+    The promise: the target gets every durable change at least once, in the order of the feed,
+    through crashes, elections, splits and moves. No client's write waits for it.
+
+    It holds because the position moves only behind what the target has taken, the stored cursor
+    follows the position, and the feed is trimmed only behind that cursor. A successor begins there,
+    so it repeats up to `note_seconds` of changes. A split leaves older changes in the left half.
+
+    What would break it: moving the position before the target has answered, or hiding a failure
+    from `run`. A deposed leader may still be sending, and the right half of a split may overtake
+    the left. A target that cannot bear that must call `source.confirm` before each request, and
+    wait for the parent that `feed_position.split_ahead` names, as triggers do.
+    """
+
+    note_seconds = 1.0
+    retry_seconds = 0.05, 1.0  # The pause after a failure doubles from the first to the second.
+    turn_entries = TURN_ENTRIES  # Raise it where an entry takes only a few microseconds.
+    damage = "The table's data is damaged"
+
+    def __init__(self, source: Source, cursor: FeedConsumer) -> None:
+        self.source = source
+        self.name = cursor.name
+        self.position = Position(cursor, self.note_seconds)
+        self.reader = FeedReader(source, self.turn_entries)
+        self.news = asyncio.Event()
+        self.problem: str | None = None  # why it does not get on
+        self.now = asyncio.get_running_loop().time
+
+    @abstractmethod
+    async def step(self) -> None:
+        """Deliver something and move the position, or `rest`."""
+
+    async def run(self) -> None:
+        """Until it is no longer current."""
+        pause = self.retry_seconds[0]
+        while self.is_current():
+            # Cleared before the step reads, so that a write after its snapshot ends its rest.
+            self.news.clear()
+            try:
+                self.note_if_due()
+                await self.step()
+                pause = self.retry_seconds[0]
+                continue
+            except (NotLeading, NotTaken):
+                pass
+            except (Damaged, ChangeDamaged, StorageDamaged) as error:
+                self.complain(f"{self.damage}: {error}")
+                self.source.repair()
+            except (DynamoDBError, StorageFailed) as error:
+                self.complain(str(error))
+            await asyncio.sleep(pause)
+            pause = min(2 * pause, self.retry_seconds[1])
+
+    def is_current(self) -> bool:
+        """Whether the leadership under which it began lasts, and the partition has its cursor."""
+        return self.source.is_led() and self.source.follower(self.name) is not None
+
+    async def rest(self, seconds: float = math.inf, until: asyncio.Event | None = None) -> None:
+        """Wait for changes or for another event, but not beyond the time for the next note."""
+        to_note = self.position.seconds_to_note(self.now(), self.source.shards()) + 0.001
+        await rest(until or self.news, min(seconds, to_note, IDLE_SECONDS))
+
+    def note_if_due(self) -> None:
+        if not self.position.seconds_to_note(self.now(), self.source.shards()):
+            self.note()
+
+    def note(self) -> None:
+        """Store the cursor. Raises NotLeading, StorageFailed."""
+        if not self.position.is_noted:
+            self.position.begin_note(self.now())
+            self.source.note(self.position.reached)
+            self.position.end_note()
+
+    def complain(self, problem: str) -> None:
+        if self.problem is None:
+            logger.error("partition %d, %s: %s", self.source.partition_id, self.name, problem)
+        self.problem = problem
+
+    def interrupt(self) -> None:
+        """Have it look whether it is still current."""
+        self.news.set()
+
+    def waits_for(self, former: Self) -> bool:
+        """Whether it must wait for the end of this consumer, which is no longer current."""
+        return False
+
+
+class BatchConsumer(Consumer):
+    """Hands over one batch after another. If `take_…` raises, the batch is read and given again.
+
+    While the items that were there before the consumer are not all delivered, batches of changes
+    and of items take turns. So the target must keep the newer of two states of an item.
+    """
+
+    limit = Limit(64, 2 << 20)
+    gather_seconds = 0.0  # from one batch to the next, unless the first was full
+    notes_at_rest = False  # True where somebody waits to see that the cursor is at the end
+
+    @abstractmethod
+    async def take_changes(self, changes: Changes) -> None:
+        """Return when the target has all that was taken of them."""
+
+    @abstractmethod
+    async def take_items(self, items: Items) -> None:
+        """Return when the target has all that was taken of them."""
+
+    async def read_items(self, start: bytes, *, is_urgent: bool) -> Items:
+        return await self.reader.items(start, self.limit, is_urgent=is_urgent)
+
+    async def step(self) -> None:
+        position, began_at = self.position, self.now()
+        changes = await self.reader.changes(position.delivered, self.limit)
+        await self.take_changes(changes)
+        _check_taken(changes)
+        position.advance(changes.until)
+        if (start := position.fill_at) is not None:
+            # While changes pile up, items do not wait for slices: the changes would wait too.
+            items = await self.read_items(start, is_urgent=not changes.is_all)
+            await self.take_items(items)
+            _check_taken(items)
+            position.fill(items.following)
+        self.problem = None
+        if changes.is_all and position.fill_at is None:
+            if (left := began_at + self.gather_seconds - self.now()) > 0:
+                await asyncio.sleep(left)
+            if not self.news.is_set():
+                if self.notes_at_rest:
+                    self.note()
+                await self.rest()
+
+
+def _check_taken(portion: Portion) -> None:
+    """Without a pause, a consumer that takes nothing would keep the loop for ever."""
+    if portion.is_untouched:
+        raise NotTaken
+
+
+C = TypeVar("C", bound=Consumer)
+
+
+class Consumers(Generic[C]):
+    """Runs one process' consumers of a kind. One that a bug has ended begins again when woken."""
+
+    def __init__(self) -> None:
+        self._newest: dict[int, dict[str, C]] = {}  # by partition and name
+        self._tasks: dict[C, asyncio.Task[None]] = {}
+
+    def __iter__(self) -> Iterator[C]:
+        """All that have not ended, also those that are no longer current."""
+        return iter(self._tasks)
+
+    def get(self, partition_id: int, name: str) -> C | None:
+        of_partition = self._newest.get(partition_id)
+        return None if of_partition is None else of_partition.get(name)
+
+    def wake(self, source: Source, name: str, make: Callable[[FeedConsumer], C]) -> None:
+        """The partition is led here, and has changes or another description."""
+        running = self.get(source.partition_id, name)
+        if running is not None and running.is_current():
+            running.news.set()
+        elif (cursor := source.follower(name)) is not None:
+            self._start(make(cursor))
+
+    def stop(self) -> None:
+        for task in self._tasks.values():
+            task.cancel()
+
+    def _start(self, consumer: C) -> None:
+        partition_id, name = consumer.source.partition_id, consumer.name
+        newest = self._newest.setdefault(partition_id, {})
+        former = [each for each in newest.values() if not each.is_current()]
+        for each in former:
+            each.interrupt()
+        awaited = [self._tasks[each] for each in former if consumer.waits_for(each)]
+
+        async def run() -> None:
+            if awaited:
+                await asyncio.wait(awaited)
+            await consumer.run()
+
+        def ended(task: asyncio.Task[None]) -> None:
+            del self._tasks[consumer]
+            if newest.get(name) is consumer:
+                del newest[name]
+                if not newest:
+                    del self._newest[partition_id]
+            if not task.cancelled() and (error := task.exception()):
+                logger.error("partition %d has stopped %s", partition_id, name, exc_info=error)
+
+        newest[name] = consumer
+        self._tasks[consumer] = asyncio.get_running_loop().create_task(run())
+        self._tasks[consumer].add_done_callback(ended)
