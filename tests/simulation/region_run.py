@@ -25,7 +25,7 @@ from simulation.region_clients import TABLE, UNKNOWN, RegionClients, value_of
 from simulation.region_scenarios import PLOTS
 from simulation.region_world import OneProcess, ThreeZones
 from stator_core.errors import ResourceInUseException, ResourceNotFoundException
-from stator_node.features.global_tables.replication import reading
+from stator_node.features.global_tables.replication.sender import Sender
 from support.table_bodies import create_body
 
 NAMES = ("eu-west-1", "us-east-1", "ap-south-1")
@@ -189,7 +189,7 @@ def play(kind, plots, seed, plot, shape) -> Report:
     one, names = kind(seed, shape or plots[plot][turn % len(plots[plot])]), random.Random(seed)
     with pytest.MonkeyPatch.context() as patch, cluster_run.ending(one.world):
         patch.setattr(uuid, "uuid4", lambda: uuid.UUID(int=names.getrandbits(128)))
-        patch.setattr(reading, "WRITES_MAX", BATCH_WRITES)
+        patch.setattr(Sender, "limit", Sender.limit._replace(entries=BATCH_WRITES))
         plot(one)
         one.judge()
         seen = one.clients.outcomes, one.faults, one.commands.done, one.cluster.observer.counts

@@ -11,17 +11,18 @@ from simulation import region_scenarios as plots
 from simulation.world import SimulationFailed
 from stator_core.engine.partitions import partition
 from stator_core.model.replicas.versions import following
+from stator_node.engine.feeds import portions
 from stator_node.features.global_tables import node_requests
 from stator_node.features.global_tables.membership.controller import Controller
-from stator_node.features.global_tables.replication import reading, sender
-from stator_node.features.global_tables.replication.reading import changes_after
+from stator_node.features.global_tables.replication import reading
+from stator_node.features.global_tables.replication.reading import own_writes
 from stator_node.features.global_tables.replication.sender import Sender
 from support.variants import thorough_but
 
 
-def one_ahead(*asked):
-    found = changes_after(*asked)
-    return found if found.is_all else found._replace(writes=found.writes[:-1])
+async def one_ahead(changes):
+    writes, oldest = await own_writes(changes)
+    return writes if changes.is_all else writes[:-1], oldest
 
 
 def at_once(*_):
@@ -38,7 +39,7 @@ MISTAKES = {
         (plots.cuts, (1, 1), ANY_HARM),
     ),
     "a cursor runs ahead": (
-        (reading, "changes_after", one_ahead),
+        (reading, "own_writes", one_ahead),
         (plots.cuts, (1, 1), "differ by"),
     ),
     "the clock alone gives the version": (
@@ -50,7 +51,7 @@ MISTAKES = {
         (plots.cuts, (1, 1), "lost its winner"),
     ),
     "sending before the sync": (
-        (sender, "until_durable", at_once),
+        (portions, "until_durable", at_once),
         (plots.unsynced, (1, 1), "was never durable"),
     ),
     "no round for an older copy": (NO_ROUND, (plots.put_back, (1, 1), "differ by")),

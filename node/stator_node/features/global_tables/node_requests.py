@@ -76,7 +76,7 @@ class ReplicationRequests:
         requests.reported[REGION_LOGS] = lambda: 1
         host.on_feed_changed = partial(self._wake, host.on_feed_changed)
         life = host.loop.create_task(tombstone_sweep.run(self._led))
-        life.add_done_callback(lambda _: self._senders.tasks.cancel())
+        life.add_done_callback(lambda _: self._senders.stop())
         life.add_done_callback(lambda _: self._members.tasks.cancel())
         return life
 

@@ -66,7 +66,7 @@ class LocalReplication:
             with streams.watched(self._wake):
                 await tombstone_sweep.run(lambda: map(self._source, streams.feeds))
         finally:
-            self._senders.tasks.cancel()
+            self._senders.stop()
             self._members.tasks.cancel()
 
     def families(self) -> Iterable[Family]:

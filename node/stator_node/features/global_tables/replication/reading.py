@@ -1,75 +1,63 @@
-"""Reads a partition's next batch to replicate: from its feed, or from its items and tombstones.
+"""Makes the writes of a batch for another Region: of changes, or of items and tombstones.
 
-Both raise StorageFailed, Damaged and ChangeDamaged.
+All raise what a portion raises, and Damaged and ChangeDamaged.
 """
 
 from __future__ import annotations
 
 import heapq
 import itertools
-from collections.abc import Iterator
+from operator import itemgetter
 from typing import NamedTuple
 
-from stator_core.features.global_tables.batches import WRITES_MAX, Write, write_of
+from stator_core.features.global_tables.batches import Write, write_of
 from stator_core.model.formats import change_format, item_format
 from stator_core.model.formats.transaction_format import TOMBSTONE, read_tombstone
-from stator_node.interfaces import Cursor, ItemStore
-
-BATCH_BYTES = 2 << 20
-TAKEN_ENTRIES = 16
-
-
-class Changes(NamedTuple):
-    """The writes that began here, up to the stamp `until`. `oldest` is that of the first."""
-
-    writes: list[Write]
-    oldest: int
-    until: int
-    is_all: bool
+from stator_node.engine.disk_reads.background import load_range
+from stator_node.engine.feeds.feed_reading import entries_of
+from stator_node.engine.feeds.portions import Changes, FeedReader, Items, Limit
 
 
-def changes_after(store: ItemStore, partition_id: int, after: int) -> Changes:
+class _Tombstone(NamedTuple):
+    item_key: bytes
+    stored: bytes
+
+
+async def own_writes(changes: Changes) -> tuple[list[Write], int]:
+    """The writes that began in this Region, and the stamp of the first. 0: there is none."""
     writes: list[Write] = []
-    last = change_format.change_key(partition_id, after)
-    oldest = size = 0
-    records = _entries(store.cursor("changes", *change_format.feed_bounds(partition_id, after)))
-    for count, (last, value) in enumerate(records, 1):
-        if (own := change_format.own_write(last, value)) is not None:
+    oldest = 0
+    async for key, value in changes:
+        if (own := change_format.own_write(key, value)) is not None:
             writes.append(write_of(*own))
-            oldest = oldest or change_format.stamp_of(last)
-        size += len(value)
-        if count == WRITES_MAX or size >= BATCH_BYTES:
-            return Changes(writes, oldest, change_format.stamp_of(last), False)
-    return Changes(writes, oldest, change_format.stamp_of(last), True)
+            oldest = oldest or change_format.stamp_of(key)
+    return writes, oldest
 
 
-def held_from(store: ItemStore, start: bytes, end: bytes) -> tuple[list[Write], bytes | None]:
-    """The first of all that is under [start, end), and the key to go on from; None at the end."""
-    if start >= end:
-        return [], None
-    items = _entries(store.cursor("items", start, end))
-    tombstones = _entries(store.cursor("transactions", TOMBSTONE + start, TOMBSTONE + end))
-    both = heapq.merge(
-        ((key, False, stored) for key, stored in items),
-        ((key[len(TOMBSTONE) :], True, stored) for key, stored in tombstones),
-    )
+async def with_tombstones(
+    reader: FeedReader, start: bytes, limit: Limit, *, is_urgent: bool
+) -> Items:
+    """`reader.items`, and between them the tombstones of the same moment, for `held_writes`."""
+    store = reader.source.commit.store
+    await load_range(store, "transactions", TOMBSTONE + start, TOMBSTONE + reader.items_end())
+    items = await reader.items(start, limit, is_urgent=is_urgent)
+    if start < (end := reader.items_end()):
+        found = entries_of(store.cursor("transactions", TOMBSTONE + start, TOMBSTONE + end))
+        tombstones = (_Tombstone(key[len(TOMBSTONE) :], stored) for key, stored in found)
+        both = heapq.merge(items.entries, tombstones, key=itemgetter(0))
+        # A key has both where it was written while the table had no replicas. The item counts.
+        items.entries = (next(its) for _, its in itertools.groupby(both, itemgetter(0)))
+    return items
+
+
+async def held_writes(items: Items) -> list[Write]:
     writes: list[Write] = []
-    size = 0
-    # A key has both where it was written while the table had no replicas. The item counts.
-    for key, found in itertools.groupby(both, lambda each: each[0]):
-        if len(writes) == WRITES_MAX or size >= BATCH_BYTES:
-            return writes, key
-        _, is_gone, stored = next(found)
-        if is_gone:
+    async for entry in items:
+        key, stored = entry
+        if isinstance(entry, _Tombstone):
             item, version = b"", read_tombstone(TOMBSTONE + key, stored)
         else:
             item, version = item_format.payload_of(key, stored), item_format.version_of(stored)
         # What its writer saw is not known any more, so it counts as no conflict.
         writes.append(write_of(key, version, item, version))
-        size += len(stored)
-    return writes, None
-
-
-def _entries(cursor: Cursor) -> Iterator[tuple[bytes, bytes]]:
-    while found := cursor.take(TAKEN_ENTRIES):
-        yield from found
+    return writes

@@ -2,36 +2,33 @@
 
 from __future__ import annotations
 
-import logging
 from collections.abc import Iterator
+from functools import partial
 
 from stator_core.exposition import Family
 from stator_core.model.samples import Sample, series
+from stator_node.engine.feeds.consumer import Consumers
 from stator_node.engine.feeds.sources import Source
 from stator_node.features.global_tables.replication.progress import Carrier, Progress
 from stator_node.features.global_tables.replication.sender import Sender
 from stator_node.interfaces import Clock
-from stator_node.pending import Pending, Tasks
-
-logger = logging.getLogger(__name__)
 
 
 class Senders:
     def __init__(self, carrier: Carrier, clock: Clock) -> None:
-        self.tasks = Tasks()
         self._carrier = carrier
         self._clock = clock
-        self._running: dict[tuple[int, str], Sender] = {}
+        self._running: Consumers[Sender] = Consumers()
 
     def wake(self, source: Source) -> None:
         """It is led here, and has changes or another description."""
         replication = source.table().replication
         for peer in replication.peers if replication else ():
-            sender = self._running.get((source.partition_id, peer.region))
-            if sender is not None and sender.is_current():
-                sender.news.set()
-            elif (follower := source.follower(peer.consumer_name)) is not None:
-                self._start(Sender(source, peer.region, follower, self._carrier, self._clock))
+            make = partial(Sender, source, peer.region, self._carrier, self._clock)
+            self._running.wake(source, peer.consumer_name, make)
+
+    def stop(self) -> None:
+        self._running.stop()
 
     def progress(self) -> list[Progress]:
         return [each.progress() for each in self._current()]
@@ -66,16 +63,4 @@ class Senders:
             yield Family(f"stator_replication_{name}", "gauge", said, samples)
 
     def _current(self) -> list[Sender]:
-        return [each for each in self._running.values() if each.is_current()]
-
-    def _start(self, sender: Sender) -> None:
-        link = sender.source.partition_id, sender.region
-
-        def ended(done: Pending[None]) -> None:
-            if done.error is not None:
-                logger.error("partition %d stopped sending to %s", *link, exc_info=done.error)
-            if self._running.get(link) is sender:
-                del self._running[link]
-
-        self._running[link] = sender
-        self.tasks.start(sender.run()).listen(ended)
+        return [each for each in self._running if each.is_current()]
