@@ -16,7 +16,7 @@ import asyncio
 import itertools
 import logging
 import os
-from collections import deque
+from collections import Counter, deque
 from collections.abc import Awaitable, Callable, Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from pathlib import Path
@@ -50,6 +50,9 @@ ROUND_SECONDS = 5.0
 SAMPLE_ROUND_SECONDS = 1.0
 FIRST_SAMPLES_SECONDS = (0.01, 0.04, 0.15, 0.3, 0.5)  # a pod that starts soon says what it holds
 SAMPLE_REST_SECONDS = 0.25  # but for the first: many busy partitions cost no more than a few
+# The more a partition holds, the longer writes need to change its size by a few percent.
+RESAMPLE_SECONDS_PER_ENTRY = 0.000_1
+RESAMPLE_SECONDS_MIN, RESAMPLE_SECONDS_MAX = 4.0, 60.0
 WALK_RESTS = 2  # times as long as a walk took, before the next one of the partition
 FILLING_WALK_RESTS = 100  # the same while a restore or import outdates each walk at once
 KEEP_SECONDS = 10.0  # between two records of what samples make of a partition
@@ -72,6 +75,7 @@ class Load:
     counted: CountedRange | None = None  # what sample and walk are of
     sample: Sample | None = None
     sampled: tuple[PartitionState, int] | None = None  # at which index of the log
+    sample_at: float = 0.0  # not before this, monotonic, while only its items change
     walk: Walk | None = None
     walked_index: int = 0
     walk_at: float = 0.0  # not before this, monotonic
@@ -226,7 +230,8 @@ class PartitionLoads:
 
     async def _sample_and_keep(self, hosted: HostedPartition, load: Load) -> None:
         assert hosted.state is not None
-        load.was_being_filled |= hosted.rebuilding  # A walk that is under way may miss items.
+        if hosted.rebuilding:  # A walk that is under way may miss items.
+            load.was_being_filled, load.sample_at = True, 0.0
         if load.sample is None or not hosted.state.table.is_being_filled:
             await self._sample(hosted, load)
         if not load.is_kept and self._clock.monotonic() >= load.keep_at:
@@ -255,6 +260,8 @@ class PartitionLoads:
         is_spared = load.is_spared and self.is_spared(hosted)
         if is_spared or load.sampled == (state, hosted.log.applied):
             return
+        if self._clock.monotonic() < load.sample_at and load.sampled and load.sampled[0] == state:
+            return
         is_routine = load.sampled is not None and load.sampled[0].descriptor == state.descriptor
         applied, ranges = hosted.log.applied, _ranges_of(state)
         counted, *local = ranges
@@ -268,6 +275,9 @@ class PartitionLoads:
             load.size_bytes = sample.stored_bytes if sample.tells_size else load.size_bytes
         load.sample, load.figures = sample, carried_on(load.walk, sample)
         load.local, load.is_kept = _local_figures(local, others), False
+        if not sample.is_whole and not _is_being_filled(hosted):
+            rest = min(load.figures.entries * RESAMPLE_SECONDS_PER_ENTRY, RESAMPLE_SECONDS_MAX)
+            load.sample_at = self._clock.monotonic() + max(rest, RESAMPLE_SECONDS_MIN)
         if is_routine:
             await asyncio.sleep(SAMPLE_REST_SECONDS)
 
@@ -276,6 +286,8 @@ class PartitionLoads:
 
         Not where nothing has changed since, and seldom where it takes long.
         """
+        if self._is_walk_due(load, hosted.log.applied):
+            load.sample_at = 0.0  # Later estimates are scaled by this one, so it must be fresh.
         await self._sample(hosted, load)
         counted, sample, began = load.counted, load.sample, self._clock.monotonic()
         if counted is None or sample is None or hosted.state is None:
@@ -287,9 +299,7 @@ class PartitionLoads:
         if load.was_being_filled and not is_being_filled:
             load.walk, load.walk_at, load.figures = None, 0.0, carried_on(None, sample)
         load.was_being_filled = is_being_filled
-        if began < load.walk_at:
-            return
-        if not is_walk_due(load.walk, sample, applied - load.walked_index, began):
+        if not self._is_walk_due(load, applied):
             return
         size_bytes = max(load.size_bytes, sample.stored_bytes)
         if load.is_spared and can_walk_wait(load.walk, sample):
@@ -308,6 +318,12 @@ class PartitionLoads:
         load.size_bytes, load.byte_median = count.stored_bytes, count.byte_median
         load.figures = carried_on(load.walk, load.sample or sample)
         load.is_kept, load.keep_at = False, 0.0
+
+    def _is_walk_due(self, load: Load, applied: int) -> bool:
+        now = self._clock.monotonic()
+        if load.sample is None or now < load.walk_at:
+            return False
+        return is_walk_due(load.walk, load.sample, applied - load.walked_index, now)
 
 
 def _is_being_filled(hosted: HostedPartition) -> bool:
@@ -334,9 +350,4 @@ def _median_and_hot_share(hashes: deque[int]) -> tuple[int | None, float]:
     """The median of sampled hashes, and the share of the most frequent one."""
     if len(hashes) < SAMPLES_MAX // 4:
         return None, 0.0
-    ordered = sorted(hashes)
-    longest = run = 1
-    for before, place in itertools.pairwise(ordered):
-        run = run + 1 if place == before else 1
-        longest = max(longest, run)
-    return ordered[len(ordered) // 2], longest / len(ordered)
+    return sorted(hashes)[len(hashes) // 2], max(Counter(hashes).values()) / len(hashes)

@@ -17,6 +17,7 @@ from stator_core.model.tables.table import Fill
 from stator_node.engine.storage.range_walks import SLICE_ENTRIES, Walker
 from stator_node.engine.storage_node.partition_load import (
     FREE_BYTES_UNKNOWN,
+    RESAMPLE_SECONDS_MIN,
     ROUND_SECONDS,
     SAMPLES_MAX,
     WALK_RESTS,
@@ -228,6 +229,20 @@ def test_a_large_partition_that_grows_a_little_is_carried_on_without_a_walk(
     assert measured.report["size_bytes"] == 3_000 * (12 + 24 + 2)
     assert measured.report["item_count"] == pytest.approx(3_300, rel=0.01)
     assert measured.report["item_bytes"] == pytest.approx(7 * 3_300, rel=0.01)
+
+
+def test_a_large_partition_is_not_sampled_after_each_write(measured: Measured) -> None:
+    def count_after_adding(count, offset):
+        for number in range(count):
+            measured.put(number * HASH_SPACE // count + offset, 30)
+        measured.held.log.applied += count
+        measured.measure(measured.held, 2.5)
+        return measured.report["item_count"]
+
+    first = count_after_adding(3_000, 0)
+    assert count_after_adding(300, 1) == first
+    measured.clock.advance(RESAMPLE_SECONDS_MIN)
+    assert count_after_adding(300, 2) == pytest.approx(3_600, rel=0.01)
 
 
 def test_what_lies_outside_the_range_is_not_counted(measured: Measured) -> None:
