@@ -75,7 +75,7 @@ class Node:
             self.catalog,
             self.replica,
             self.life,
-            StreamOperations(self.streams, self.clock),
+            StreamOperations(self.streams, self.clock, self.replica),
             self.backups.operations(),
         )
         self.expiries = LocalExpiries(self.catalog, self.replica, self.clock)

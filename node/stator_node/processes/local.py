@@ -127,7 +127,7 @@ def local_control(
 def _router(
     control: ControlRole, data: LocalData, operations: Mapping[str, StreamOperation]
 ) -> Executor:
-    streams = StreamOperations(data.streams, control.clock)
+    streams = StreamOperations(data.streams, control.clock, data.replica)
     return Router(control.catalog, data.replica, control.life, streams, operations)
 
 

@@ -24,6 +24,8 @@ from stator_core.model.formats.change_format import (
     feed_bounds,
     stamp_of,
 )
+from stator_node.engine.disk_reads.waiting import DiskReads
+from stator_node.engine.operations.streams import records_walk
 from stator_node.interfaces import Cursor, ItemStore
 
 TAKEN_ENTRIES = 16
@@ -110,8 +112,10 @@ def read_changes_body(shard_id: str, position: int, limit: int) -> bytes:
     return orjson.dumps({"shard_id": shard_id, "position": position, "limit": limit})
 
 
-def read_changes(store: ItemStore, state: PartitionState, last: int, body: bytes) -> ChangesRead:
-    """The answer of a replica in this state. Raises StorageFailed, change_format.ChangeDamaged.
+def read_changes(
+    store: ItemStore, state: PartitionState, last: int, body: bytes, disk: DiskReads | None = None
+) -> ChangesRead:
+    """The answer of a replica in this state. Raises StorageFailed, ChangeDamaged, NotInMemory.
 
     A shard that it does not know (yet) is open and has no records.
     """
@@ -122,6 +126,8 @@ def read_changes(store: ItemStore, state: PartitionState, last: int, body: bytes
     position: ReadPosition | None = None
     if shard is not None:
         end, start = shard.end, max(asked["position"], shard.start)
+        if disk is not None and disk.is_checking:
+            disk.need(walks=[records_walk(shard, start, asked["limit"])])
         entries, more = read_feed(
             store,
             state.descriptor.partition_id,

@@ -17,10 +17,12 @@ import orjson
 
 from stator_core.clock import HybridClock, milliseconds_of
 from stator_core.errors import ResourceNotFoundException, TrimmedDataAccessException
+from stator_core.limits import GET_RECORDS_BYTES_MAX
 from stator_core.model.feeds import stream
 from stator_core.model.feeds.stream import ShardIterator, Stream
 from stator_core.model.feeds.stream_readers import ShardReaders
-from stator_core.model.feeds.stream_shards import Shard
+from stator_core.model.feeds.stream_shards import Shard, partition_of
+from stator_core.model.formats.change_format import feed_bounds
 from stator_core.requests.streams import (
     describe_stream,
     get_records,
@@ -29,7 +31,9 @@ from stator_core.requests.streams import (
 )
 from stator_core.requests.streams.get_records import FeedPage, RecordsAnswer
 from stator_core.requests.streams.get_shard_iterator import Position, latest_position
-from stator_node.engine.operations.items import Answer
+from stator_node.engine.commit.replica import Replica
+from stator_node.engine.disk_reads.misses import Walk
+from stator_node.engine.operations.items import USUAL_ITEM_BYTES, Answer
 from stator_node.interfaces import Caller, Clock
 from stator_node.pending import Pending
 
@@ -57,10 +61,18 @@ class StreamSource(Protocol):
         """`answer` of a stamp that no write of the past lies above, and all to come do."""
 
 
-class StreamOperations:
-    """Executes them over one source."""
+def records_walk(shard: Shard, position: int, limit: int) -> Walk:
+    """What a read of a shard's records is likely to read. Each may have two images."""
+    end = stream.STAMPS if shard.end is None else shard.end
+    bounds = feed_bounds(partition_of(shard.shard_id), position - 1, end)
+    return Walk("changes", *bounds, False, min(GET_RECORDS_BYTES_MAX, 2 * USUAL_ITEM_BYTES * limit))
 
-    def __init__(self, source: StreamSource, clock: Clock) -> None:
+
+class StreamOperations:
+    """Executes them over one source. `replica` is given where the feeds are in this process."""
+
+    def __init__(self, source: StreamSource, clock: Clock, replica: Replica | None = None) -> None:
+        self._replica = replica
         self._source = source
         self._clock = clock
         self._readers = ShardReaders()
@@ -121,6 +133,8 @@ class StreamOperations:
         except ResourceNotFoundException:  # It was there when the iterator was given.
             raise TrimmedDataAccessException(stream.TRIMMED) from None
         position = iterator.from_horizon(self._horizon())
+        if self._replica is not None and (disk := self._replica.disk_reads).is_checking:
+            disk.need(walks=[records_walk(shard, position, request.limit)])
         self._readers.note(shard.shard_id, iterator.reader, milliseconds_of(iterator.reader), now)
 
         growing = RecordsAnswer(request, found, shard, position)

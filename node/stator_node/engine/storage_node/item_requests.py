@@ -20,6 +20,7 @@ from stator_core.model.tables.table import Table
 from stator_node.engine.cluster.operation_codes import NAMES, OperationCode
 from stator_node.engine.commit.replica import Replica
 from stator_node.engine.commit.storage_errors import DAMAGED, StorageError, for_client
+from stator_node.engine.disk_reads.waiting import DiskReads
 from stator_node.engine.feeds.feed_reading import read_changes
 from stator_node.engine.feeds.index_writes import IndexWrites
 from stator_node.engine.feeds.read_positions import ReadPositions
@@ -90,16 +91,17 @@ class ItemRequests:
         )
         operations[OperationCode.PLAIN_PUT] = plain.put
         operations[OperationCode.PLAIN_GET] = plain.get
-        operations[OperationCode.READ_CHANGES] = self._read_changes(hosted)
+        operations[OperationCode.READ_CHANGES] = self._read_changes(hosted, replica.disk_reads)
         return operations
 
-    def _read_changes(self, hosted: HostedPartition) -> OfBytes:
+    def _read_changes(self, hosted: HostedPartition, disk: DiskReads) -> OfBytes:
         """A part of the feed, for a stream's reader; also of a table that is deleted."""
+        host = self._host
 
         def read(body: bytes) -> bytes:
             assert hosted.state is not None
             try:
-                found = read_changes(self._host.store, hosted.state, self._host.stamps.last, body)
+                found = read_changes(host.store, hosted.state, host.stamps.last, body, disk)
             except ChangeDamaged as error:
                 logger.error("partition %d: %s", hosted.partition_id, error)
                 raise StorageError(DAMAGED, damaged=True) from None

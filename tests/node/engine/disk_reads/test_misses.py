@@ -117,6 +117,23 @@ def test_no_operation_reads_on_the_loop_what_it_has_not_had_loaded(kind, table):
     virtual_hosts.run(run())
 
 
+@both
+def test_get_records_has_its_part_of_the_feed_loaded(kind):
+    async def run():
+        stream = {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}
+        async with Cold(kind, StreamSpecification=stream) as cold:
+            call = cold.served.call
+            arn = (await call("ListStreams"))["Streams"][0]["StreamArn"]
+            (shard,) = (await call("DescribeStream", StreamArn=arn))["StreamDescription"]["Shards"]
+            asked = {"ShardId": shard["ShardId"], "ShardIteratorType": "TRIM_HORIZON"}
+            iterator = await call("GetShardIterator", StreamArn=arn, **asked)
+
+            assert len((await call("GetRecords", **iterator))["Records"]) == 1
+            assert [read for disk in cold.disks for read in disk.on_the_loop] == []
+
+    virtual_hosts.run(run())
+
+
 def test_a_write_that_needs_no_old_item_waits_for_no_read():
     async def run():
         async with Cold(lambda: OneProcess(enforces=False)) as cold:
