@@ -61,6 +61,7 @@ SMALLER = (
     (copying, "OBJECT_BYTES", 400),
     (archiver, "PART_BYTES", 1000),
     (archiver, "OBJECT_BYTES", 3000),
+    (archiver, "SEGMENT_BYTES", 400),
     (bundle_writer, "OBJECT_BYTES", 1000),
     (archivers, "BUNDLE_SECONDS", 0.2),
     (archivers, "BEGIN_SECONDS", 0.5),

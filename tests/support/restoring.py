@@ -8,7 +8,7 @@ import pytest
 
 from stator_core.errors import DynamoDBError
 from stator_node.engine.usage import pace
-from stator_node.features.backups.archive import copying, state
+from stator_node.features.backups.archive import archiver, copying, state
 from stator_node.features.backups.jobs import tasks
 from support import virtual_hosts
 from support.one_node import Node, item, table_body
@@ -28,6 +28,7 @@ def in_small_steps(patch):
     patch.setattr(state, "BATCH_ITEMS", 1)
     patch.setattr(pace, "BATCH_ITEMS", 1)
     patch.setattr(tasks, "STEP_BYTES", 1)
+    patch.setattr(archiver, "SEGMENT_BYTES", 1)
 
 
 class Restoring:

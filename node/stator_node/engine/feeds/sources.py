@@ -7,6 +7,8 @@ from __future__ import annotations
 
 from typing import Protocol
 
+from stator_core.clock import HybridClock
+from stator_core.engine.partitions.archive_spans import Spans
 from stator_core.engine.partitions.changes import follow_body
 from stator_core.engine.partitions.state import FeedConsumer, PartitionState
 from stator_core.errors import InternalServerError
@@ -26,6 +28,7 @@ class Source(Protocol):
 
     partition_id: int
     commit: Commit
+    stamps: HybridClock  # of its writes
 
     def is_led(self) -> bool: ...
 
@@ -36,6 +39,14 @@ class Source(Protocol):
     def held(self) -> tuple[int, int]:
         """Its hashes [start, end)."""
 
+    def range_epoch(self) -> int: ...
+
+    def is_frozen(self) -> bool:
+        """Whether it waits to be merged into its neighbour, and takes no writes."""
+
+    def owed_spans(self) -> Spans:
+        """Which hashes its changes are of, from the archive's cursor on."""
+
     async def confirm(self) -> None:
         """Wait until it is sure that no later leader had written when this was called."""
 
@@ -44,8 +55,11 @@ class Source(Protocol):
     def note(self, follower: FeedConsumer) -> None:
         """Store how far it has come, soon."""
 
-    def repair(self) -> None:
-        """It is damaged."""
+    def note_bundled(self, stamp: int) -> None:
+        """The archive has all changes up to here, though its cursor is behind."""
+
+    def repair(self) -> bool:
+        """It is damaged. False: there is no other copy."""
 
 
 async def until_durable(commit: Commit) -> None:
@@ -64,6 +78,7 @@ class HostedSource:
     ) -> None:
         self.partition_id = hosted.partition_id
         self.commit: Commit = hosted.commit
+        self.stamps = host.stamps
         self._host = host
         self._hosted = hosted
         self._term = hosted.raft.term
@@ -84,11 +99,20 @@ class HostedSource:
         held = self._state().descriptor.range
         return held.start, held.end
 
+    def range_epoch(self) -> int:
+        return self._state().descriptor.range_epoch
+
+    def is_frozen(self) -> bool:
+        return self._state().frozen_for is not None
+
+    def owed_spans(self) -> Spans:
+        return self._state().owed_spans
+
     async def confirm(self) -> None:
         self._state()
         if (waiting := self._hosted.confirm_lead()) is not None:
             await wait(waiting)
-        if self._state().frozen_for is not None:
+        if self.is_frozen():
             raise NotLeading
 
     def follower(self, name: str) -> FeedConsumer | None:
@@ -101,8 +125,12 @@ class HostedSource:
         except Refusal:
             raise NotLeading from None
 
-    def repair(self) -> None:
+    def note_bundled(self, stamp: int) -> None:
+        self._hosted.bundled = stamp
+
+    def repair(self) -> bool:
         self._host.rebuild(self._hosted)
+        return True
 
     def _state(self) -> PartitionState:
         if self._hosted.state is None or not self.is_led():

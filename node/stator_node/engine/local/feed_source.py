@@ -2,19 +2,21 @@
 
 from __future__ import annotations
 
+from stator_core.engine.partitions.archive_spans import Span, Spans
 from stator_core.engine.partitions.state import FeedConsumer
 from stator_core.model.feeds.stream_shards import Shards
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.table import Table
-from stator_node.engine.commit.group_commit import Commit
+from stator_node.engine.commit.group_commit import Commit, GroupCommit
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.local.streams import Feed, LocalStreams
 
 
 class LocalSource:
-    def __init__(self, streams: LocalStreams, commit: Commit, identifier: int) -> None:
+    def __init__(self, streams: LocalStreams, commit: GroupCommit, identifier: int) -> None:
         self.partition_id = identifier
-        self.commit = commit
+        self.commit: Commit = commit
+        self.stamps = commit.stamps
         self._streams = streams
 
     def is_led(self) -> bool:
@@ -29,17 +31,29 @@ class LocalSource:
     def held(self) -> tuple[int, int]:
         return 0, HASH_SPACE
 
+    def range_epoch(self) -> int:
+        return 0
+
+    def is_frozen(self) -> bool:
+        return False
+
+    def owed_spans(self) -> Spans:
+        return (Span(0, HASH_SPACE),)
+
     async def confirm(self) -> None:
         """There is no other leader."""
 
     def follower(self, name: str) -> FeedConsumer | None:
-        return next((each for each in self._feed().followers if each.name == name), None)
+        return self._feed().follower(name)
 
     def note(self, follower: FeedConsumer) -> None:
         self._streams.note_consumer(self.partition_id, follower)
 
-    def repair(self) -> None:
-        """There is no other copy here."""
+    def note_bundled(self, stamp: int) -> None:
+        """Only a merge asks."""
+
+    def repair(self) -> bool:
+        return False
 
     def _feed(self) -> Feed:
         if not self.is_led():

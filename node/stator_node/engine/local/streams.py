@@ -28,7 +28,12 @@ import orjson
 from stator_core.clock import stamp_at
 from stator_core.engine.partitions import feed_retention
 from stator_core.engine.partitions.changes import region_consumers, trigger_consumers
-from stator_core.engine.partitions.state import FeedConsumer, consumer_of, place_key
+from stator_core.engine.partitions.state import (
+    FeedConsumer,
+    archive_consumer,
+    consumer_of,
+    place_key,
+)
 from stator_core.errors import InternalServerError
 from stator_core.limits import GET_RECORDS_BYTES_MAX
 from stator_core.model.feeds import stream, stream_shards
@@ -64,6 +69,22 @@ class Feed:
     trimmed: int = 0
     archived: int = 0  # the cursor of the table's last line; 0: it had none
     followers: tuple[FeedConsumer, ...] = ()  # the other Regions, and triggers
+
+    def follower(self, name: str) -> FeedConsumer | None:
+        if self._is_archive(name):
+            return FeedConsumer(name, self.archived)
+        return next((each for each in self.followers if each.name == name), None)
+
+    def followed(self, follower: FeedConsumer) -> Feed:
+        """With this consumer's new cursor."""
+        if self._is_archive(follower.name):
+            return replace(self, archived=follower.delivered)
+        followers = (follower if each.name == follower.name else each for each in self.followers)
+        return replace(self, followers=tuple(followers))
+
+    def _is_archive(self, name: str) -> bool:
+        line = self.table.archive_line
+        return line is not None and name == archive_consumer(line)
 
 
 def read_feeds(store: ItemStore) -> Iterator[Feed]:
@@ -142,8 +163,8 @@ class LocalStreams:
         if not is_fed and descriptor.identifier not in self.feeds:
             return [], lambda: None
         archived = before.archived
-        if line is not None:
-            archived = self.archived(descriptor.identifier, line) or stamp
+        if line is not None and not (archived and line == before.table.archive_line):
+            archived = stamp
         known = descriptor, before.followers, stamp, place_key(descriptor.identifier, 0).hex()
         followers = region_consumers(*known) + trigger_consumers(*known)
         after = Feed(descriptor, shards, before.trimmed, archived, followers)
@@ -162,23 +183,9 @@ class LocalStreams:
         mark = self._commit.stamp_mark()
         return [feed_operation(feed), *([] if mark is None else [mark])]
 
-    # How far the archive is: `archive.local.Cursors`.
-
-    def archived(self, identifier: int, line: str) -> int | None:
-        feed = self.feeds.get(identifier)
-        return feed.archived if feed is not None and feed.table.archive_line == line else None
-
-    def note_archived(self, identifier: int, cursor: int) -> None:
-        """Durable with the next sync, so before a trim. Raises StorageFailed."""
-        feed = replace(self.feeds[identifier], archived=cursor)
-        self._store.write([feed_operation(feed)], sync=False)
-        self._keep(feed)
-
     def note_consumer(self, identifier: int, follower: FeedConsumer) -> None:
-        """The same for a Region or a trigger."""
-        feed = self.feeds[identifier]
-        followers = (follower if each.name == follower.name else each for each in feed.followers)
-        feed = replace(feed, followers=tuple(followers))
+        """Durable with the next sync, so before a trim. Raises StorageFailed."""
+        feed = self.feeds[identifier].followed(follower)
         self._store.write([feed_operation(feed)], sync=False)
         self._keep(feed)
 

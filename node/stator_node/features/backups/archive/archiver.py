@@ -17,29 +17,29 @@ import logging
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from functools import partial
-from typing import Protocol
 
 from stator_core.clock import milliseconds_of
 from stator_core.engine.partitions import archive_spans
 from stator_core.engine.partitions.archive_coverage import Cover
-from stator_core.engine.partitions.archive_spans import Spans
 from stator_core.features.backups.archive import objects
 from stator_core.features.backups.archive.bundles import Part
+from stator_core.features.backups.archive.objects import Entry
 from stator_core.features.backups.archive.schedule import OBJECT_BYTES, PART_BYTES
 from stator_core.features.backups.archive.timelines import NotRestorable
 from stator_core.model.formats import change_format
 from stator_core.model.formats.change_format import ChangeDamaged, stamp_of
-from stator_node.engine.commit.group_commit import Commit
 from stator_node.engine.commit.raft_commit import NotLeading
+from stator_node.engine.feeds.portions import Limit
 from stator_node.engine.object_store.bucket import ObjectDamaged, Objects
 from stator_node.engine.object_store.retries import hedged, seconds_to_write
-from stator_node.features.backups.archive import copying
 from stator_node.features.backups.archive.partitions import Checkpoint, CheckpointRequest, Progress
 from stator_node.features.backups.archive.problems import Problems
-from stator_node.interfaces import Clock, Cursor, StorageDamaged, StorageFailed
+from stator_node.features.backups.archive.timeline_feed import TimelineFeed
+from stator_node.interfaces import Clock, StorageDamaged, StorageFailed
 
 logger = logging.getLogger(__name__)
 
+SEGMENT_BYTES = OBJECT_BYTES
 LOOK_SECONDS = 0.05
 LATE_SECONDS = 10.0  # from then on, what waits is counted
 WAITING_SECONDS_MAX = 3 * 86_400.0
@@ -48,42 +48,12 @@ WAITING_SECONDS_MAX = 3 * 86_400.0
 Join = Callable[[Part | None, bool], Awaitable[None]]
 
 
-class Feed(Protocol):
-    """One partition's changes for one timeline. The others raise NotLeading unless `is_led`."""
-
-    line: str
-    partition_id: int
-    commit: Commit
-
-    def is_led(self) -> bool: ...
-
-    def held(self) -> tuple[int, int, int]:
-        """Its hashes [start, end), and the epoch of that range."""
-
-    def cursor(self) -> int: ...
-
-    def spans(self) -> Spans: ...
-
-    def now(self) -> int:
-        """The stamp of the present."""
-
-    async def checkpoint(self, above: int) -> Checkpoint: ...
-
-    async def advance(self, cursor: int) -> None: ...
-
-    def note_bundled(self, stamp: int) -> None:
-        """The store has all changes up to here, though the cursor is behind."""
-
-    def repair(self) -> bool:
-        """It is damaged. False: there is no other copy."""
-
-
 class Archiver:
     """`slots` limits how many segments the process holds at once. `hurry` begins its next round."""
 
     def __init__(
         self,
-        feed: Feed,
+        feed: TimelineFeed,
         archive: Objects,
         clock: Clock,
         problems: Problems,
@@ -127,7 +97,7 @@ class Archiver:
             except (ChangeDamaged, StorageDamaged) as error:
                 attempt.was_idle = True
                 logger.error("%s: %s", self.work, error)
-                self._is_lost = not self.feed.repair()
+                self._is_lost = not self.feed.source.repair()
 
     def progress(self, request: CheckpointRequest, *, is_too_large: bool) -> Progress:
         """Take the archive manager's request, and answer. Raises StorageFailed."""
@@ -136,7 +106,7 @@ class Archiver:
         watermark, oldest = self._watermark_now(), self._oldest()
         if watermark < request.at_once and not (self.is_busy or problem):
             self._hurry()
-        if not (oldest or feed.commit.open.locks or problem):
+        if not (oldest or feed.source.commit.open.locks or problem):
             self._latest = feed.now()
         if oldest and not problem:  # Its siblings need not wait until it is stored.
             self._moved = feed.now()
@@ -196,18 +166,23 @@ class Archiver:
         return max(self.feed.cursor(), self._bundled)
 
     def _oldest(self) -> int:
-        found = self._changes(self._stored()).take(1)
-        return stamp_of(found[0][0]) if found else 0
+        return self.feed.reader.first_stamp(self._stored())
 
     def _last_change(self, until: int) -> int:
         """Or the cursor, if it has passed that."""
-        cursor = self.feed.cursor()
-        found = self._changes(cursor, until, reverse=True).take(1) if cursor < until else ()
-        return stamp_of(found[0][0]) if found else min(cursor, until)
+        return min(self.feed.reader.last_stamp(self.feed.cursor(), until), until)
 
-    def _changes(self, after: int, until: int = 2**64, *, reverse: bool = False) -> Cursor:
-        bounds = change_format.feed_bounds(self.feed.partition_id, after, until + 1)
-        return self.feed.commit.store.cursor("changes", *bounds, reverse=reverse)
+    async def _read(self, after: int, until: int, limit: Limit) -> tuple[list[Entry], int, bool]:
+        """Checked records, the size of their values, and whether they are all up to `until`."""
+        feed, cursor = self.feed, self.feed.cursor()
+        changes = await feed.reader.changes(after, limit, until)
+        if feed.cursor() != cursor:  # It has waited for the disk, and the feed may be trimmed now.
+            raise NotLeading
+        records, size = [], 0
+        async for key, value in changes:
+            size += change_format.checked_size(key, value)
+            records.append((key, value))
+        return records, size, changes.is_all
 
     async def _catch_up(self, join: Join) -> None:
         feed, began = self.feed, self._clock.monotonic()
@@ -228,8 +203,7 @@ class Archiver:
         """False: a segment should have the changes instead."""
         feed, after = self.feed, self._stored()
         start, end, _ = feed.held()
-        changes = self._changes(after, checkpoint.stamp)
-        records, _, is_all = await copying.portion(changes, change_format.checked_size, PART_BYTES)
+        records, _, is_all = await self._read(after, checkpoint.stamp, Limit(size=PART_BYTES))
         size = sum(len(key) + len(value) for key, value in records)
         held_bytes = self._bundled_bytes + size
         # The next part must still fit into the same segment.
@@ -241,7 +215,7 @@ class Archiver:
             await join(Part(feed.line, cover, feed.partition_id, feed.cursor(), records), True)
             self._bundled, self._bundled_bytes = stamp_of(records[-1][0]), held_bytes
             self._latest = max(self._latest, checkpoint.vouched)
-            feed.note_bundled(self._bundled)
+            feed.source.note_bundled(self._bundled)
         return True
 
     async def _write_segments(
@@ -271,9 +245,8 @@ class Archiver:
     async def _write_segment(self, checkpoint: Checkpoint) -> bool:
         """True: it reaches the checkpoint, and advances the watermark."""
         feed = self.feed
-        after, owed = feed.cursor(), feed.spans()
-        changes = self._changes(after, checkpoint.stamp)
-        records, size, is_all = await copying.portion(changes, change_format.checked_size)
+        after, owed = feed.cursor(), feed.source.owed_spans()
+        records, size, is_all = await self._read(after, checkpoint.stamp, Limit(size=SEGMENT_BYTES))
         until, watermark = checkpoint if is_all else (stamp_of(records[-1][0]), 0)
         name = objects.segment_name(feed.line, feed.partition_id, after)
         content = objects.encode_segment(
@@ -291,12 +264,12 @@ class Archiver:
         self.waiting_bytes = self.waiting_bytes - size if until < self._counted else 0
         return is_all
 
-    async def _compare(self, name: str, found: list[objects.Entry], after: int, until: int) -> int:
+    async def _compare(self, name: str, found: list[Entry], after: int, until: int) -> int:
         """The size of a segment that was there already. Raises NotRestorable if it is another's."""
-        _, watermark = await self.feed.checkpoint(
-            until
-        )  # A deposed leader's feed would prove nothing.
-        if self._changes(after, until).take(len(found) + 1) != found:
+        # A deposed leader's feed would prove nothing.
+        _, watermark = await self.feed.checkpoint(until)
+        own, _, _ = await self._read(after, until, Limit(len(found) + 1))
+        if own != found:
             if not watermark or self.feed.cursor() != after:
                 raise NotLeading
             raise NotRestorable(f"{name} has other changes than the table has had")
@@ -307,8 +280,8 @@ class Archiver:
             return
         is_all, now = False, self.feed.now()
         while not is_all:
-            changes = self._changes(max(self._counted, self._stored()), now)
-            records, size, is_all = await copying.portion(changes, lambda _, value: len(value))
+            after = max(self._counted, self._stored())
+            records, size, is_all = await self._read(after, now, Limit(size=SEGMENT_BYTES))
             if records:
                 self.waiting_bytes += size
                 self._counted = stamp_of(records[-1][0])

@@ -18,7 +18,7 @@ from stator_core.features.backups.archive.bundles import Part
 from stator_core.features.backups.archive.schedule import BUNDLE_SECONDS
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.object_store.bucket import Objects
-from stator_node.features.backups.archive.archiver import Archiver, Feed
+from stator_node.features.backups.archive.archiver import Archiver
 from stator_node.features.backups.archive.bundle_writer import BundleWriter, Save
 from stator_node.features.backups.archive.partitions import (
     CheckpointRequest,
@@ -26,6 +26,7 @@ from stator_node.features.backups.archive.partitions import (
     Progress,
 )
 from stator_node.features.backups.archive.problems import Problems
+from stator_node.features.backups.archive.timeline_feed import TimelineFeed
 from stator_node.interfaces import Clock, ItemStore, StorageFailed
 from stator_node.pending import Tasks, rest
 
@@ -73,7 +74,7 @@ class Archivers:
         found = self._running.get(partition_id)
         return found if found is not None and found.feed.is_led() else None
 
-    def start(self, feed: Feed) -> None:
+    def start(self, feed: TimelineFeed) -> None:
         self._forget(feed.partition_id)
         parts = self.archive, self._clock, self.problems, self._slots, self._hurry.set
         self._running[feed.partition_id] = Archiver(feed, *parts)

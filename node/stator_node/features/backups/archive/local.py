@@ -1,13 +1,10 @@
-"""The `Partitions` and `Feed`s of one process, where each table is one partition."""
+"""The `Partitions` of one process, where each table is one partition."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Protocol
 
-from stator_core.clock import stamp_at
-from stator_core.engine.partitions.archive_spans import Span, Spans
 from stator_core.engine.partitions.state import place_key
 from stator_core.features.backups.archive import objects
 from stator_core.features.backups.archive.objects import Slice
@@ -15,8 +12,9 @@ from stator_core.features.backups.archive.timelines import NotRestorable
 from stator_core.model.formats.item_format import Damaged
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.table import Table
-from stator_node.engine.commit.group_commit import Commit, GroupCommit
-from stator_node.engine.commit.raft_commit import NotLeading
+from stator_node.engine.commit.group_commit import GroupCommit
+from stator_node.engine.local.feed_source import LocalSource
+from stator_node.engine.local.streams import LocalStreams
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.features.backups.archive import copying
 from stator_node.features.backups.archive.archivers import Archivers
@@ -26,17 +24,9 @@ from stator_node.features.backups.archive.partitions import (
     CoversByTimeline,
     Progress,
 )
+from stator_node.features.backups.archive.timeline_feed import TimelineFeed
 from stator_node.interfaces import Clock, Operation, StorageDamaged
 from stator_node.pending import wait
-
-
-class Cursors(Protocol):
-    """Kept by who trims the feeds: `local/streams.py`."""
-
-    def archived(self, identifier: int, timeline: str) -> int | None:
-        """None: the table does not feed this timeline."""
-
-    def note_archived(self, identifier: int, cursor: int) -> None: ...
 
 
 async def save(commit: GroupCommit, operation: Operation) -> None:
@@ -48,7 +38,7 @@ async def save(commit: GroupCommit, operation: Operation) -> None:
 class LocalPartitions:
     catalog: Catalog
     commit: GroupCommit
-    cursors: Cursors
+    streams: LocalStreams
     archivers: Archivers
     clock: Clock
 
@@ -92,49 +82,9 @@ class LocalPartitions:
     async def progress(self, owner: str, requests: dict[str, CheckpointRequest]) -> list[Progress]:
         for table in self.catalog.tables.values():
             if table.archive_line is not None and self.archivers.of(table.identifier) is None:
-                self.archivers.start(LocalFeed(self, table, table.archive_line))
+                source = LocalSource(self.streams, self.commit, table.identifier)
+                self.archivers.start(TimelineFeed(source, table.archive_line, self.clock))
         return self.archivers.progress(requests)
 
     def stop(self) -> None:
         self.archivers.tasks.cancel()
-
-
-class LocalFeed:
-    def __init__(self, process: LocalPartitions, table: Table, timeline: str) -> None:
-        self.line = timeline
-        self.partition_id = table.identifier
-        self.commit: Commit = process.commit
-        self._process = process
-        self._table = table
-
-    def is_led(self) -> bool:
-        return self._process.cursors.archived(self.partition_id, self.line) is not None
-
-    def held(self) -> tuple[int, int, int]:
-        return 0, HASH_SPACE, 0
-
-    def cursor(self) -> int:
-        cursor = self._process.cursors.archived(self.partition_id, self.line)
-        if cursor is None:
-            raise NotLeading
-        return cursor
-
-    def spans(self) -> Spans:
-        return (Span(0, HASH_SPACE),)
-
-    def now(self) -> int:
-        process = self._process
-        return max(process.commit.stamps.last, stamp_at(int(process.clock.now() * 1000)))
-
-    async def checkpoint(self, above: int) -> Checkpoint:
-        return await self._process.checkpoint(self._table, above)
-
-    async def advance(self, cursor: int) -> None:
-        if self.cursor() < cursor:
-            self._process.cursors.note_archived(self.partition_id, cursor)
-
-    def note_bundled(self, stamp: int) -> None:
-        """Only a merge asks."""
-
-    def repair(self) -> bool:
-        return False

@@ -26,6 +26,7 @@ from stator_core.features.backups.archive import pool_objects
 from stator_core.model.formats.item_format import Damaged
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.commit.raft_commit import NotLeading
+from stator_node.engine.feeds.sources import HostedSource
 from stator_node.engine.object_store.bucket import Objects
 from stator_node.engine.replicas.host import PartitionHost
 from stator_node.engine.replicas.hosted import HostedPartition
@@ -39,10 +40,10 @@ from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.server import Request
 from stator_node.features.backups.archive import copying
 from stator_node.features.backups.archive.archivers import Archivers
-from stator_node.features.backups.archive.hosted import LOOK_SECONDS, HostedFeed
 from stator_node.features.backups.archive.partitions import CheckpointRequest
 from stator_node.features.backups.archive.problems import NoArchive
 from stator_node.features.backups.archive.remote import ARCHIVE, BUNDLES
+from stator_node.features.backups.archive.timeline_feed import LOOK_SECONDS, TimelineFeed
 from stator_node.interfaces import Operation, StorageDamaged, StorageFailed
 from stator_node.pending import when_cancelled
 
@@ -98,15 +99,19 @@ class ArchiveRequests:
             return
         archiver = self.archivers.of(hosted.partition_id)
         if archiver is None:
-            feed = HostedFeed(self._host, hosted, state.table.archive_line)
+            feed = self._feed(hosted, state.table.archive_line)
             if feed.is_led():
                 self.archivers.start(feed)
         elif state.frozen_for is not None:  # Clients wait for the merge, and that for the store.
             archiver.write_all()
 
+    def _feed(self, hosted: HostedPartition, timeline: str) -> TimelineFeed:
+        source = HostedSource(self._host, hosted, outlasts_table=True)
+        return TimelineFeed(source, timeline, self._host.clock)
+
     async def _checkpoint(self, hosted: HostedPartition, body: bytes) -> bytes:
         line, place, above = orjson.loads(body)
-        feed = HostedFeed(self._host, hosted, line)
+        feed = self._feed(hosted, line)
         start, end, epoch = feed.held()
         if not (start <= place < end and hosted.may_write):
             raise NotLeading

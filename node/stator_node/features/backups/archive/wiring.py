@@ -10,11 +10,12 @@ from stator_core.model.tables.table import Table
 from stator_node.engine.cluster.partition_call import PartitionCalls
 from stator_node.engine.cluster.view import ClusterView
 from stator_node.engine.commit.group_commit import GroupCommit
+from stator_node.engine.local.streams import LocalStreams
 from stator_node.engine.object_store.bucket import Objects
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.features.backups.archive.archive_manager import ArchiveManager
 from stator_node.features.backups.archive.archivers import Archivers
-from stator_node.features.backups.archive.local import Cursors, LocalPartitions, save
+from stator_node.features.backups.archive.local import LocalPartitions, save
 from stator_node.features.backups.archive.problems import NoArchive
 from stator_node.features.backups.archive.record import ArchiveRecord
 from stator_node.features.backups.archive.remote import RemotePartitions
@@ -27,7 +28,7 @@ from stator_node.interfaces import Clock, ItemStore
 def local_archive_manager(
     catalog: Catalog,
     commit: GroupCommit,
-    cursors: Cursors,
+    streams: LocalStreams,
     archive: Objects | None,
     clock: Clock,
     free_bytes: Callable[[], int] = lambda: sys.maxsize,
@@ -35,7 +36,7 @@ def local_archive_manager(
     archive = archive or NoArchive()
     record = ArchiveRecord(commit.store)
     archivers = Archivers(archive, commit.store, partial(save, commit), clock, free_bytes)
-    partitions = LocalPartitions(catalog, commit, cursors, archivers, clock)
+    partitions = LocalPartitions(catalog, commit, streams, archivers, clock)
     claims = Claims(record, archive, clock)
     points = RetainedPoints(record, archive, claims)
     shared = TimelineContext(record, catalog, partitions, archive, points, claims, clock)

@@ -15,11 +15,12 @@ from stator_core.model.formats.entry_format import EntryKind
 from stator_core.model.formats.transaction_format import Attempt, Effect, Lock, lock_write
 from stator_core.sdk_metrics import page
 from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.feeds.sources import HostedSource
 from stator_node.engine.object_store.bucket import StoreFailed
 from stator_node.engine.transport.frame_format import Status
 from stator_node.features.backups.archive.archivers import Archivers
-from stator_node.features.backups.archive.hosted import HostedFeed
 from stator_node.features.backups.archive.remote import ARCHIVE
+from stator_node.features.backups.archive.timeline_feed import TimelineFeed
 from support.archived_table import ArchivedTable
 from support.memory_store import at_once
 from support.small_cluster import SmallCluster
@@ -234,7 +235,7 @@ def test_nodes_log_that_writing_goes_on_only_once_it_has(caplog, monkeypatch):
         await cluster.until(lambda: "writing a bundle waits" in caplog.text)
         await asyncio.sleep(3)
         # With a slow checkpoint, the changes miss a round, which then has nothing to write.
-        monkeypatch.setattr(HostedFeed, "checkpoint", slowed(HostedFeed.checkpoint))
+        monkeypatch.setattr(TimelineFeed, "checkpoint", slowed(TimelineFeed.checkpoint))
         await asyncio.sleep(7)
         assert "goes on" not in caplog.text
         it.store_is_away(False)
@@ -280,7 +281,8 @@ async def test_a_checkpoints_watermark_is_below_a_lock_even_one_in_flight(cluste
     key = hosted.state.item_bounds()[0]
     lock = Lock(key, Attempt(bytes(16), key), prepared_at, Effect.NONE)
     hosted.commit.stage_together([lock_write(lock)])
-    checkpoint = await HostedFeed(host, hosted, it.window.line).checkpoint(0)
+    feed = TimelineFeed(HostedSource(host, hosted), it.window.line, host.clock)
+    checkpoint = await feed.checkpoint(0)
     assert checkpoint.vouched == prepared_at - 1 < checkpoint.stamp
 
 
