@@ -52,10 +52,15 @@ class Phase(Enum):
 class Health:
     """The phase of a pod, and what draining it means."""
 
-    def __init__(self, metrics: Metrics | None = None, problems: Problems | None = None) -> None:
+    def __init__(
+        self,
+        metrics: Metrics | None = None,
+        problems: Problems | None = None,
+        of_loop: Collect = tuple,
+    ) -> None:
         self.metrics = metrics or Metrics()
         self.problems = problems or Problems()  # of the process
-        self.of_loop: Collect = tuple  # the metrics of the process' event loop
+        self._of_loop = of_loop  # the metrics of the process' event loop
         self.unready_with: frozenset[Cause] = frozenset()
         self.phase = Phase.STARTING
         self._hand_over: Callable[[], Coroutine[Any, Any, None]] | None = None
@@ -83,7 +88,7 @@ class Health:
         self.phase = Phase.CATCHING_UP
         self._hand_over, self._draining = hand_over, None
         self.metrics.tell(
-            figures and (lambda: (family(self.problems), *self.of_loop(), *figures()))
+            figures and (lambda: (family(self.problems), *self._of_loop(), *figures()))
         )
 
     def has_caught_up(self) -> None:

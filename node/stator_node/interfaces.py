@@ -21,6 +21,7 @@ FAMILIES: tuple[Family, ...] = get_args(Family)
 
 # (family, key, value); value None deletes the key.
 Operation = tuple[Family, bytes, bytes | None]
+KeyRange = tuple[Family, bytes, bytes]  # [start, end)
 
 
 class StorageFailed(Exception):

@@ -187,6 +187,9 @@ class ClusterWorld:
         store = ObservedDisk(node.disk, self.observer)
         hello = self._hello(node, self.identities[node.name], "node")
         settings, node.time = self.shape.settings, AgreedClock(node.clock, hello.sender_id)
+        if self.world.seed % 4 == 3:  # These seeds have more data than memory.
+            chance = random.Random(f"reads {self.world.seed} {node.name} {node.lives}")
+            RandomReads(node.loop, chance).disk_reads.serve(store)
         product = storage_node.build(
             store,
             hello,
@@ -197,9 +200,6 @@ class ClusterWorld:
             thread=HangingSyncs,
         )
         keep_time(product, node.time)
-        if self.world.seed % 4 == 3:  # These seeds have more data than memory.
-            chance = random.Random(f"reads {self.world.seed} {node.name} {node.lives}")
-            product.items.disk_reads = RandomReads(node.loop, chance).disk_reads
         product.host.on_changed = self.observer.changed
         features = Features()
         features.triggers.call = self.call

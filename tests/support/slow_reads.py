@@ -6,7 +6,7 @@ import itertools
 import sys
 
 from stator_node.engine.disk_reads.misses import Miss
-from stator_node.engine.disk_reads.waiting import DiskReads
+from stator_node.engine.disk_reads.waiting import ThreadedReads
 
 
 class _Threads:
@@ -39,7 +39,7 @@ class SlowReads:
         self._loop, self._seconds = loop, seconds
         self._tells = {}  # by miss: who has begun it, of clients and background work
         self.blocks_read = itertools.count().__next__  # The disk is always in use.
-        self.disk_reads = DiskReads(loop, self, self._threads)
+        self.disk_reads = ThreadedReads(loop, self, self._threads)
 
     def of_keys(self, reads):
         return [Miss(self._load, (each,)) for each in reads if not self.has(each)]

@@ -61,6 +61,14 @@ class Storage(Protocol):
         """From `low` to before `high`: one, then as many as fit in all; raises Compacted."""
         ...
 
+    def is_at_hand(self, low: int, high: int, bytes_max: int) -> bool:
+        """Whether those entries, and the term before them, can be read without a wait.
+
+        If not, the shell loads them, and then calls `Raft.entries_loaded`. Only a leader asks, for
+        a peer that is behind.
+        """
+        ...
+
     def snapshot(self) -> SnapshotMetadata | None:
         """The snapshot that could be sent to a peer now; None if none can be had yet."""
         ...

@@ -75,6 +75,9 @@ class MemoryStorage:
             found.append(entry)
         return found
 
+    def is_at_hand(self, low: int, high: int, bytes_max: int) -> bool:
+        return True
+
     def snapshot(self) -> SnapshotMetadata | None:
         return self._snapshot
 

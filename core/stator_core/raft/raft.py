@@ -348,6 +348,12 @@ class Raft:
         if peer is not None and peer.state is SNAPSHOT:
             peer.snapshot_finished(delivered=delivered)
 
+    def entries_loaded(self, now: int) -> None:
+        """Entries of which `Storage.is_at_hand` said no can be read now."""
+        state = self._set_time(now)
+        if state.role is LEADER:
+            state.append_due = True
+
     # ----------------------------------------------------------------- Ready and its answers
 
     def ready(self) -> Ready | None:

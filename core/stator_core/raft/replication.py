@@ -57,21 +57,28 @@ def send_due(state: ReplicaState) -> None:
             while (
                 peer.next <= last or (peer.state is PROBE and peer.match + 1 < peer.next)
             ) and not peer.paused:
-                send_append(state, peer)
+                if not send_append(state, peer):
+                    break
     if state.commit_notice_at is not None and state.commit_notice_at <= state.now:
         notify_commit(state)
 
 
-def send_append(state: ReplicaState, peer: Progress, *, empty: bool = False) -> None:
-    """One AppendEntries from `peer.next` on, empty if there is nothing; or a snapshot."""
-    log = state.log
+def send_append(state: ReplicaState, peer: Progress, *, empty: bool = False) -> bool:
+    """One AppendEntries from `peer.next` on, empty if there is nothing; or a snapshot.
+
+    False: nothing is sent, because the entries are being loaded. That is like a lost message.
+    """
+    log, bytes_max = state.log, state.settings.append_bytes_max
+    is_stored = peer.next < log.tail_first
+    if is_stored and not log.storage.is_at_hand(peer.next, log.tail_first, bytes_max):
+        return False
     previous = peer.next - 1
     try:
         previous_term = log.term(previous)
-        entries = [] if empty else log.entries(peer.next, state.settings.append_bytes_max)
+        entries = [] if empty else log.entries(peer.next, bytes_max)
     except Compacted:
         send_snapshot(state, peer)
-        return
+        return True
     commit = log.commit
     peer.commit_sent = commit
     state.messages.append(
@@ -93,6 +100,7 @@ def send_append(state: ReplicaState, peer: Progress, *, empty: bool = False) -> 
         peer.sent(entries[-1].index, size)
     elif peer.state is PROBE:
         peer.probe_sent = True
+    return True
 
 
 def send_snapshot(state: ReplicaState, peer: Progress) -> None:

@@ -15,7 +15,7 @@ from stator_core.model.formats.item_format import Damaged
 from stator_node.clock import SystemClock
 from stator_node.engine.commit.group_commit import GroupCommit
 from stator_node.engine.commit.replica import Replica
-from stator_node.engine.disk_reads.waiting import DiskReads
+from stator_node.engine.disk_reads.waiting import ThreadedReads
 from stator_node.engine.local import clock_behind, sync_watch
 from stator_node.engine.local.expiries import LocalExpiries
 from stator_node.engine.local.router import Router
@@ -68,7 +68,8 @@ async def _serve(settings: LocalSettings) -> int:
     except (FolderRefused, StorageFailed) as error:
         folder.close()
         raise CannotStart(f"{error}{verify * isinstance(error, StorageFailed)}") from error
-    disk_reads = DiskReads(asyncio.get_running_loop(), encryption.misses_over(RocksMisses(below)))
+    misses = encryption.misses_over(RocksMisses(below))
+    disk_reads = ThreadedReads(asyncio.get_running_loop(), misses)
     disk_reads.serve(store)
     try:
         try:
@@ -79,7 +80,6 @@ async def _serve(settings: LocalSettings) -> int:
         below.failures.on_damage = damaged_files.DamageWatch(
             control.problems, folder.path, damaged_files.OF_ONE_PROCESS, is_mended=lambda: False
         ).met
-        data.replica.disk_reads = disk_reads
         control.add_metrics(disk_reads.families)
         tell = partial(setattr, data.commit, "space")
         watch = SpaceWatch(data.volume, below, control.problems, tell)

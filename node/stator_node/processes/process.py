@@ -19,10 +19,11 @@ import uvloop
 
 from stator_node import open_files
 from stator_node.health import Health, HealthServer
+from stator_node.problems import Problems
 from stator_node.roles.role import CannotStart
 from stator_node.scheduler import running_scheduler, scheduler_of
 from stator_node.telemetry.loop_lag import LoopLag
-from stator_node.telemetry.metrics import Collect, Metrics
+from stator_node.telemetry.metrics import Metrics
 from stator_node.telemetry.settings import TelemetrySettings
 
 T = TypeVar("T")
@@ -95,18 +96,17 @@ def process_name(role: str) -> str:
     return f"{role}-{socket.gethostname()}-{os.getpid()}"
 
 
-def loop_metrics() -> Collect:
-    """The lag of the running event loop, and what background work takes of it."""
+def new_health(telemetry: TelemetrySettings | None, problems: Problems | None = None) -> Health:
+    """Its metrics have the lag of the running event loop, and what background work takes of it."""
     lag, scheduler = LoopLag(), running_scheduler()
-    return lambda: (lag.family(), *scheduler.families())
+    return Health(Metrics(telemetry), problems, lambda: (lag.family(), *scheduler.families()))
 
 
 async def open_health(
     port: int | None, telemetry: TelemetrySettings | None = None
 ) -> tuple[Health, HealthServer]:
     """The health port, where one is wanted. Raises CannotStart."""
-    health = Health(Metrics(telemetry))
-    health.of_loop = loop_metrics()
+    health = new_health(telemetry)
     server = HealthServer(health)
     if port is not None:
         try:

@@ -23,7 +23,6 @@ from stator_node.roles.control import ClusterData, ControlRole
 from stator_node.roles.gateway import ControlLink, GatewayRole
 from stator_node.roles.role import CannotStart
 from stator_node.roles.settings import LocalSettings
-from stator_node.telemetry.metrics import Metrics
 
 logger = logging.getLogger(__name__)
 
@@ -87,8 +86,7 @@ async def serve_locally(
         SystemClock() if control.view is None else control.view.links.clock,
         control.problems,
     )
-    health = Health(Metrics(settings.telemetry), control.problems)
-    health.of_loop = process.loop_metrics()
+    health = process.new_health(settings.telemetry, control.problems)
     if control.view is not None:
         health.metrics.of_others = partial(metrics.fetch, control.view)
     async with AsyncExitStack() as stack:

@@ -26,7 +26,7 @@ from stator_node.engine.cluster import metrics
 from stator_node.engine.cluster.agreed_clock import AgreedClock
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.cluster.view import RESOURCES
-from stator_node.engine.disk_reads.waiting import DiskReads
+from stator_node.engine.disk_reads.waiting import ThreadedReads
 from stator_node.engine.object_store.bucket import Store
 from stator_node.engine.object_store.store import open_store
 from stator_node.engine.storage import node_identity
@@ -140,12 +140,15 @@ async def _serve_folder(
         path, forgetful = folder.database_path, encryption.forgetful
         rocks = RocksItemStore(path, buffered_log=True, forgetful=forgetful, budget=budget)
         queued = QueuedStore(rocks)
-        store = WatchedItemStore(encryption.over(queued))
+        unwatched = encryption.over(queued)
+        store = WatchedItemStore(unwatched)
     except (FolderRefused, StorageFailed, TlsRefused) as error:
         folder.close()
         raise CannotStart(str(error)) from error
-    disk_reads = DiskReads(asyncio.get_running_loop(), encryption.misses_over(RocksMisses(rocks)))
+    misses = encryption.misses_over(RocksMisses(rocks))
+    disk_reads = ThreadedReads(asyncio.get_running_loop(), misses)
     disk_reads.serve(store)
+    disk_reads.serve(unwatched)  # The encryption of plain data has only this one.
     try:
         objects, agreed = open_store(settings.store), AgreedClock(SystemClock(), folder.folder_id)
         clock: Clock = MovableClock(agreed) if settings.test_clock else agreed
@@ -168,7 +171,6 @@ async def _serve_folder(
         rocks.failures.on_damage = _damage_watch(node, folder.path).met
         _watch_space(node, Volume(folder.path, settings.disk_reserve), queued.database)
         role = storage_role(features, node, objects, settings.regions, folder.path)
-        node.items.disk_reads = disk_reads
         role.add_metrics(disk_reads.families)
         node.background.append(asyncio.create_task(_sync_leftovers(queued, node)))
         node.background.append(asyncio.create_task(_probe_idle_disk(node)))

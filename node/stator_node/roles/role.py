@@ -10,7 +10,6 @@ from typing import Any, Final
 from stator_core.exposition import Family
 from stator_node.printing import host_and_port
 from stator_node.problems import Problems
-from stator_node.scheduler import Scheduler, running_scheduler
 
 CANCEL_SECONDS: Final = 5.0  # for cancelled work to end
 
@@ -44,11 +43,6 @@ class Role:
         self._tasks: list[asyncio.Task[Any]] | None = None
         self._closing = AsyncExitStack()
         self._metrics: list[Metrics] = []
-
-    @property
-    def scheduler(self) -> Scheduler:
-        """It gives long work its slices of the event loop. The roles of a process share it."""
-        return running_scheduler()
 
     def at_start(self, open_: Callable[[], Awaitable[object]]) -> None:
         """Before the background work begins. It may raise CannotStart."""

@@ -9,6 +9,7 @@ item and its index entries leave in one Evaluation, so they are stored together 
 
 from __future__ import annotations
 
+import contextlib
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Any
@@ -97,6 +98,15 @@ def point_reads(
     if table.local_indexes and request is not None:
         reads.append(("indexes", keys.collection_counter_key(table, request.key_item())))
     return reads
+
+
+def point_reads_at(table: Table, key: bytes) -> list[tuple[StoredFamily, bytes]]:
+    """The same for any write that reads its old item, where only the stored key is at hand."""
+    request = None
+    if table.local_indexes:
+        with contextlib.suppress(ValueError, LookupError):  # The write itself refuses such a key.
+            request = DeleteItem(table.name, keys.stored_key_attributes(table, None, key))
+    return point_reads(table, request, key, needs_item=True)
 
 
 def evaluate_write(

@@ -64,6 +64,13 @@ def attempt_id(stamp: int, chance: int) -> bytes:
     return stamp.to_bytes(8, "big") + chance.to_bytes(8, "big")
 
 
+def records_of(attempt: Attempt) -> list[bytes]:
+    """The keys of the records that the primary's steps may read."""
+    of_token = [MEMO + attempt.primary + attempt.token] if attempt.token != NO_DIGEST else []
+    kinds = (MEMO, DECISION) if attempt.id != NO_DIGEST else ()
+    return of_token + [kind + attempt.primary + attempt.id for kind in kinds]
+
+
 def prepare(attempt: Attempt, actions: Sequence[Action], write_view: WriteView) -> Step:
     """Lock all of these items, or none. Raises the errors of tokens."""
     trial = try_actions(attempt, actions, write_view)

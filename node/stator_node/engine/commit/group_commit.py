@@ -28,7 +28,7 @@ from stator_node.engine.commit.stamp_mark import StampMark
 from stator_node.engine.commit.sync_pace import SyncPace, stall_pauses
 from stator_node.engine.commit.sync_thread import SyncThread
 from stator_node.engine.commit.sync_times import SyncTimes
-from stator_node.interfaces import Clock, ItemStore, Operation, StorageFailed, StorageLocked
+from stator_node.interfaces import Clock, Family, ItemStore, Operation, StorageFailed, StorageLocked
 from stator_node.pending import Pending, wait
 
 logger = logging.getLogger(__name__)
@@ -55,6 +55,12 @@ class Group:
         self.prefixes: set[bytes] = set()  # table and hash of every key written
         self.waiters: list[tuple[Pending[bytes], bytes | DynamoDBError]] = []
         self.after: list[Callable[[], None]] = []  # reads that wait for this group
+
+    def writes(self, family: Family, key: bytes) -> bool:
+        """Whether it writes this item, index entry or record."""
+        if family == "items":
+            return key in self.values
+        return key in (self.index_values if family == "indexes" else self.records)
 
     def take_in(self, operations: Sequence[Operation], known: OpenRecords) -> None:
         """Add writes of any family."""
@@ -97,6 +103,9 @@ class Commit(Protocol):
     def index_entry(self, key: bytes) -> bytes | None: ...
 
     def record(self, key: bytes) -> bytes | None: ...
+
+    def is_in_flight(self, family: Family, key: bytes) -> bool:
+        """Whether those three may show something newer than the store. It reads nothing."""
 
     def has_records_in_flight(self) -> bool: ...
 
@@ -172,6 +181,9 @@ class GroupCommit:
         """The same for a key of the family "transactions"."""
         records = self.collecting.records
         return records[key] if key in records else self.store.get_from("transactions", key)
+
+    def is_in_flight(self, family: Family, key: bytes) -> bool:
+        return any(each and each.writes(family, key) for each in (self.collecting, self.syncing))
 
     def has_records_in_flight(self) -> bool:
         return bool(self.collecting.records)

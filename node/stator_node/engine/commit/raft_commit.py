@@ -26,7 +26,7 @@ from stator_core.errors import DynamoDBError, InternalServerError
 from stator_core.model.formats.entry_format import StoredWrite
 from stator_node.engine.commit.group_commit import Group, WaitObserver
 from stator_node.engine.commit.open_records import OpenRecords
-from stator_node.interfaces import ItemStore, Operation
+from stator_node.interfaces import Family, ItemStore, Operation
 from stator_node.pending import Pending
 
 logger = logging.getLogger(__name__)
@@ -120,8 +120,8 @@ class RaftCommit:
         """That record as a reader must see it."""
         return self.store.get_from("transactions", key)
 
-    def is_in_flight(self, key: bytes) -> bool:
-        return any(key in group.records for group in self._newest_first())
+    def is_in_flight(self, family: Family, key: bytes) -> bool:
+        return any(group.writes(family, key) for group in self._newest_first())
 
     def has_records_in_flight(self) -> bool:
         return any(group.records for group in self._newest_first())
@@ -280,7 +280,8 @@ class RaftCommit:
             self._deletions.update(zlib.crc32(key) % DELETION_COUNTERS for key in deleted)
         for key, value in group.records.items():
             # A later group, of this batch too, may have locked the item again.
-            if value is None and not self.is_in_flight(key) and self.applied_record(key) is None:
+            is_gone = value is None and not self.is_in_flight("transactions", key)
+            if is_gone and self.applied_record(key) is None:
                 self.open.discard(key)
         _answer(group, None)
 

@@ -42,7 +42,7 @@ from stator_core.requests.ranges.read import RangeRead
 from stator_node.engine.commit.group_commit import STORAGE_FAILED, Commit, Group
 from stator_node.engine.commit.storage_errors import STORAGE_ERRORS, for_client
 from stator_node.engine.disk_reads.misses import PointRead
-from stator_node.engine.disk_reads.waiting import DiskReads
+from stator_node.engine.disk_reads.waiting import disk_reads_of
 from stator_node.engine.usage.meters import Meters
 from stator_node.interfaces import Clock, Cursor, ItemStore, Operation
 from stator_node.pending import Pending, as_pending, failed
@@ -51,7 +51,7 @@ from stator_node.scheduler import scheduler_of
 # A Query reads so many entries at once, so that a small one never waits for the scheduler.
 SLICE_ENTRIES = 200
 STEP_ENTRIES = 25  # The rest of a page, and all of a Scan's, is read so many at a time.
-
+FETCHED_ITEMS = 1_000  # of a page are loaded before it is read: a page of items of 1 KB
 
 WRITTEN_IN_PART = "The request may have taken effect in part."
 NO_REGIONS = "This table is strongly consistent over Regions, and this server was told of none."
@@ -101,7 +101,7 @@ class Replica:
         self._clock = clock
         self._stamps = stamps
         self.strong_items: StrongTableItems = _NoStrongTables()
-        self.disk_reads = DiskReads(loop)  # Who has a disk replaces it.
+        self.disk_reads = disk_reads_of(commit.store)
         is_one_of_many = partition_id is not None
         self.view = View(
             commit.item, commit.index_entry, partition_id, is_one_of_many, record=commit.record
@@ -160,6 +160,15 @@ class Replica:
         """What `write` may read of the store."""
         key = keys.item_key(table, request.key_item())
         return point_reads(table, request, key, needs_item=self.meters.of(table).enforces)
+
+    def fetched_by(self, read: RangeRead) -> list[PointRead]:
+        """The items that a page of a local index is likely to fetch. It reads their entries."""
+        count = min(read.limit or FETCHED_ITEMS, FETCHED_ITEMS)
+        try:
+            payloads, _ = contents_of(_walk(self.store, read).take(count))
+        except STORAGE_ERRORS:
+            return []  # The page meets it too, and tells.
+        return [("items", read.base_key(each)) for each in payloads]
 
     def write_all(
         self, writes: Sequence[tuple[Table, WriteRequest]], *, is_free: bool = False

@@ -1,7 +1,8 @@
 """Walks a range of the store in the scheduler's slices, for work that writes as it goes.
 
 Each slice has a cursor of its own, so an entry is read and acted on in one turn of the loop, and
-no cursor keeps the database from reopening while the work waits.
+no cursor keeps the database from reopening while the work waits. So an entry is what the store has
+at that moment, and only a write in flight can be newer.
 """
 
 from __future__ import annotations
@@ -10,6 +11,7 @@ from collections.abc import Callable, Iterator
 
 from stator_core.engine.scheduling import WorkClass
 from stator_node.engine.commit.group_commit import Commit, Group
+from stator_node.engine.disk_reads.background import ReadAhead
 from stator_node.interfaces import Cursor, Family, ItemStore
 from stator_node.pending import Pending, wait
 from stator_node.scheduler import running_scheduler
@@ -21,10 +23,17 @@ Entries = Iterator[tuple[bytes, bytes]]
 Bounds = Callable[[], tuple[bytes, bytes] | None]  # the keys that may be written now, if any
 
 
-def one_by_one(cursor: Cursor) -> Entries:
-    """A cursor's entries. Its own iterator reads further ahead than a slice gets."""
-    while found := cursor.take(TAKEN_ENTRIES):
+def one_by_one(cursor: Cursor, first: int = TAKEN_ENTRIES, most: int = TAKEN_ENTRIES) -> Entries:
+    """A cursor's entries, for who may stop soon: its own iterator reads far ahead.
+
+    It takes `first` entries, and then twice as many each time, up to `most`.
+    """
+    count = first
+    while found := cursor.take(count):
         yield from found
+        if len(found) < count:
+            return
+        count = min(2 * count, most)
 
 
 class SlicedWalk:
@@ -32,8 +41,18 @@ class SlicedWalk:
         self._store = store
         self._family = family
         self._count = 0
+        self._ahead = ReadAhead(store)
         self.position = start  # the keys before it are done
         self.is_over = False
+
+    async def next_slice(self, work_class: WorkClass, bounds: Bounds) -> tuple[bytes, bytes] | None:
+        """Return at the start of a slice whose entries are in memory, with its bounds."""
+        while True:
+            await running_scheduler().next_slice(work_class)
+            if (keys := bounds()) is None:
+                return None
+            if not await self._ahead.load((self._family, max(keys[0], self.position), keys[1])):
+                return keys
 
     def entries(self, start: bytes, end: bytes) -> Entries:
         """The next entries in these bounds, at least one, until the caller's slice is used up.
@@ -42,10 +61,13 @@ class SlicedWalk:
         """
         scheduler = running_scheduler()
         cursor = self._store.cursor(self._family, max(start, self.position), end)
+        size = 0
         for key, value in one_by_one(cursor):
+            size += len(key) + len(value)
             yield key, value
             self.position, self._count = key + b"\0", self._count + 1
             if scheduler.is_used_up(ENTRY_STEPS):
+                self._ahead.note(size)
                 return
         self.is_over = True
 
@@ -66,8 +88,8 @@ class SlicedWalk:
         staged: list[Pending[bytes]] = []
         last, may_go_on = self._count + count, True
         while may_go_on and self._count < last:
-            await running_scheduler().next_slice(work_class)
-            if (keys := bounds()) is not None and (group := stage(self.entries(*keys))) is not None:
+            keys = await self.next_slice(work_class, bounds)
+            if keys is not None and (group := stage(self.entries(*keys))) is not None:
                 staged.append(commit.answer_after(group, b""))
             may_go_on = keys is not None and not self.is_over
         for pending in staged:

@@ -12,6 +12,9 @@ write, a split or a lost lease in between is no different from one just before t
 What would break it: an operation that stages a write or takes units before it calls `need`, for it
 would do that twice.
 
+Background work awaits `background.load` before it reads, and other threads load for it. The same
+promise holds only if it checks again after that wait whatever it had checked before.
+
 A wrong guess costs time only. The second try reads on the loop whatever is still missing, and meets
 there the error that a thread has met.
 """

@@ -8,6 +8,8 @@ from typing import NamedTuple, Protocol
 from stator_node.interfaces import Family
 
 PointRead = tuple[Family, bytes]
+# Names the keys that a request reads after its walks. It may read what those have loaded.
+Further = Callable[[], Iterable[PointRead]]
 
 
 class Miss(NamedTuple):
@@ -39,6 +41,7 @@ class Misses(Protocol):
 class NotInMemory(Exception):
     """A request would wait for the disk. Nothing was begun."""
 
-    def __init__(self, misses: list[Miss]) -> None:
+    def __init__(self, misses: list[Miss], further: Further | None = None) -> None:
         super().__init__()
         self.misses = misses
+        self.further = further

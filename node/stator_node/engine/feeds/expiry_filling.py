@@ -53,9 +53,10 @@ async def fill_slice(
 
     def stage(items: Entries) -> Group | None:
         operations: list[Operation] = []
-        for key, _ in items:
+        for key, stored in items:
             try:
-                second = _second_of(commit, key, attribute)
+                newest = commit.item(key) if commit.is_in_flight("items", key) else stored
+                second = _second_of(key, newest, attribute)
             except Damaged as error:
                 damaged(error)
                 continue
@@ -71,9 +72,8 @@ async def fill_slice(
     return None if walk.is_over else walk.position
 
 
-def _second_of(commit: Commit, key: bytes, attribute: str) -> int | None:
-    """When an item ends, as its newest write has it. Raises Damaged."""
-    stored = commit.item(key)
+def _second_of(key: bytes, stored: bytes | None, attribute: str) -> int | None:
+    """When an item ends. Raises Damaged."""
     if stored is None:
         return None
     return expiry.second_of(orjson.loads(item_format.payload_of(key, stored)), attribute)

@@ -23,6 +23,7 @@ from typing import Any, Protocol
 
 import orjson
 
+from stator_core.engine.partitions.partition import point_reads_at
 from stator_core.engine.scheduling import WorkClass
 from stator_core.model.feeds import expiry
 from stator_core.model.formats import item_format
@@ -31,6 +32,8 @@ from stator_core.model.keys import keys
 from stator_core.model.tables.table import Table
 from stator_core.requests.items.delete_item import DeleteItem
 from stator_node.engine.commit.replica import Replica
+from stator_node.engine.disk_reads import background
+from stator_node.engine.disk_reads.misses import PointRead
 from stator_node.interfaces import Clock, Operation, StorageDamaged
 from stator_node.pending import Pending, rest, wait
 from stator_node.scheduler import running_scheduler
@@ -40,6 +43,7 @@ logger = logging.getLogger(__name__)
 SLICE_ENTRIES = 32  # where clients write nothing
 SLICE_ENTRIES_MAX = 8_192
 SLICE_BYTES_MAX = 16 * 1024 * 1024  # of items, which the feed may have to take
+USUAL_ENTRY_BYTES = 256  # of the index by expiry
 ROUND_SECONDS = 5.0
 ENTRY_STEPS = 20  # what an entry counts for, in the scheduler's steps
 
@@ -100,9 +104,12 @@ class SliceSizes:
         since = written - self._seen.get(table.identifier, written)
         return min(since, SLICE_ENTRIES_MAX)
 
-    def begun(self, table: Table) -> None:
-        """A slice's deletes are staged: what is written from now on is the clients'."""
-        self._seen[table.identifier] = self._writes.get(table.identifier, 0)
+    def begun(self, table: Table, owed: int) -> None:
+        """A slice's deletes are staged: what is written from now on is the clients'.
+
+        `owed`: the slice has taken no entry for so many earlier writes.
+        """
+        self._seen[table.identifier] = self._writes.get(table.identifier, 0) - owed
 
 
 @dataclass(slots=True)
@@ -140,7 +147,14 @@ class SweepPass:
         batch, is_over = _Batch(SLICE_ENTRIES), False
         while not is_over and batch.entries_left > 0 and batch.item_bytes < SLICE_BYTES_MAX:
             await running_scheduler().next_slice(WorkClass.EXPIRY)
-            is_over = self._add_to(batch)
+            if (table := self._place.table()) is None:
+                is_over = True
+                break
+            added = self._sizes.next(table)
+            needs_load = added or batch.entries_left == SLICE_ENTRIES  # Else the last one holds.
+            if needs_load and await self._load(table, batch.entries_left + added):
+                await running_scheduler().next_slice(WorkClass.EXPIRY)
+            is_over = self._add_to(batch, added)
         for pending, count in batch.removals:
             await wait(pending)
             self._counts.stale += count
@@ -149,7 +163,21 @@ class SweepPass:
             self._counts.deleted += 1
         return is_over
 
-    def _add_to(self, batch: _Batch) -> bool:
+    async def _load(self, table: Table, count: int) -> bool:
+        """Have the next entries in memory, and then their items. True: it has waited."""
+        store = self._place.replica.store
+        start, end = expiry.due_bounds(self._place.partition_id, self._clock.now())
+        start = max(start, self._position)
+
+        def reads() -> Iterator[PointRead]:
+            for key, _ in store.cursor("expiries", start, end).take(count):
+                yield from point_reads_at(table, expiry.read_key(key).item_key)
+
+        size = count * USUAL_ENTRY_BYTES
+        has_waited = await background.load_range(store, "expiries", start, end, size)
+        return await background.load(store, reads()) or has_waited
+
+    def _add_to(self, batch: _Batch, added: int) -> bool:
         """Stage one slice's deletes. True: nothing more is due."""
         table = self._place.table()
         if table is None:
@@ -157,7 +185,7 @@ class SweepPass:
         now = self._clock.now()
         start, end = expiry.due_bounds(self._place.partition_id, now)
         commit = self._place.replica.commit
-        added = self._sizes.next(table)
+        owed = self._sizes.next(table) - added  # for what was written during a load
         size = batch.entries_left + added
         found = commit.store.cursor("expiries", max(start, self._position), end).take(size)
         if not found:
@@ -165,7 +193,7 @@ class SweepPass:
         if not self._position:
             self._counts.backlog_seconds = now - expiry.read_key(found[0][0]).second
         stale = self._begin(table, _within_slice(found, added, batch), now, batch)
-        self._sizes.begun(table)
+        self._sizes.begun(table, owed)
         if stale:
             batch.removals.append(
                 (commit.answer_after(commit.stage_beside(stale), b""), len(stale))

@@ -59,7 +59,7 @@ async def sweep(hosted: HostedPartition, clock: Clock) -> int:
             ("indexes", key, None)
             for key, stored in found
             if clock.now() - index_entries.read_tombstone(key, stored).stored_at > TOMBSTONE_SECONDS
-            and commit.index_entry(key) == stored
+            and not commit.is_in_flight("indexes", key)
         ]
         swept += len(due)
         return commit.stage_beside(due) if due else None

@@ -69,7 +69,7 @@ class Router:
         except NotInMemory as missing:
             as_sent = type(body)(marshal.loads(sent))
             again = partial(self._execute, operation, as_sent, caller)
-            return after(disk.load(missing.misses), again)
+            return after(disk.load(missing), again)
         finally:
             disk.is_checking = False
 

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+from functools import partial
 
 import orjson
 
@@ -31,7 +32,6 @@ from stator_node.engine.commit.sync_pace import STALL_SECONDS_MAX
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.statistics import TableCounter
 from stator_node.interfaces import StorageFailed
-from stator_node.scheduler import running_scheduler
 
 logger = logging.getLogger(__name__)
 
@@ -94,11 +94,14 @@ class LocalTableWork:
             return
         table = self._catalog.tables[name]
         self._catalog.save(table_status.index_backfilling(table, index.name))
+
+        def wanted(start: bytes, end: bytes) -> tuple[bytes, bytes] | None:
+            return None if self._is_deleting(name, index.name) else (start, end)
+
         for start, end in keys.scan_bounds(table, None, 0, 1):
-            walk = SlicedWalk(self._replica.store, "items")
+            walk, bounds = SlicedWalk(self._replica.store, "items"), partial(wanted, start, end)
             while not walk.is_over:
-                await running_scheduler().next_slice(WorkClass.FEEDS)
-                if self._is_deleting(name, index.name):
+                if await walk.next_slice(WorkClass.FEEDS, bounds) is None:
                     return
                 is_disk_full = self._replica.commit.space
                 if is_disk_full or not self._put_entries(name, index, walk.entries(start, end)):

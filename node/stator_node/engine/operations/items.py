@@ -132,8 +132,8 @@ class ItemOperations:
     def _query(self, body: dict[str, Any]) -> Answer:
         request = query.parse(body)
         read = request.bind(self._serving(request.table_name))
-        if (disk := self._replica.disk_reads).is_checking:
-            disk.need(walks=_walks(read))
+        if self._replica.disk_reads.is_checking:
+            self._need_page(read)
         if self._fence is not None:
             self._fence.check_query(read)
         if type(body) is Translated and type(left := body.get(PAGE_BYTES)) is int:
@@ -152,12 +152,16 @@ class ItemOperations:
             goes_on = any(low < place_key(identifier_of(low), start) for low, _ in read.ranges)
             read = self._fence.clip(read, start, int(body[END_PLACE], 16))
             read.page_bytes_max = min(read.page_bytes_max, body.get(PAGE_BYTES, PAGE_BYTES_MAX))
-        if (disk := self._replica.disk_reads).is_checking:
-            disk.need(walks=_walks(read))
+        if self._replica.disk_reads.is_checking:
+            self._need_page(read)
         if is_own:
             return self._page(read, lambda _units, _items: None)
         operation = "ExecuteStatement" if is_statement else "Scan"
         return self._page(read, self._admitted(read, operation, b"", goes_on=goes_on))
+
+    def _need_page(self, read: RangeRead) -> None:
+        fetched = partial(self._replica.fetched_by, read) if read.fetch_base else None
+        self._replica.disk_reads.need((), _walks(read), fetched)
 
     def _admitted(
         self, read: RangeRead, operation: str, prefix: bytes, *, goes_on: bool = False

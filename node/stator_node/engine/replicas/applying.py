@@ -244,8 +244,11 @@ class Applying(Generic[Hosted]):
     def _note_change_of_state(self, before: PartitionState) -> None:
         hosted = self._hosted
         assert hosted.state is not None
-        if hosted.state.forgotten_ranges() != before.forgotten_ranges():
-            self.forget()
+        # Without a look whether they hold anything, because that would wait for the disk.
+        forgotten_before = before.forgotten_ranges()
+        for each in hosted.state.forgotten_ranges():
+            if each not in forgotten_before:
+                self._around.store.delete_range(*each)
         if hosted.state.descriptor.range_epoch != before.descriptor.range_epoch:
             hosted.range_since = self._around.now()
         if hosted.state.frozen_for is not None and before.frozen_for is None:
@@ -262,7 +265,7 @@ class Applying(Generic[Hosted]):
         self._around.sync.append((), durable)
 
     def forget(self) -> None:
-        """Delete what the log has trimmed of the feed, or deleted. Safe to do again."""
+        """Delete what the log has trimmed of the feed, or deleted, if a crash has left any."""
         assert self._hosted.state is not None
         for family, start, end in self._hosted.state.forgotten_ranges():
             if self._around.store.cursor(family, start, end).take(1):
@@ -274,8 +277,7 @@ class Applying(Generic[Hosted]):
         Before the batch: after a crash in between, the log says so again.
         """
         start, end = expiry.partition_bounds(self._hosted.partition_id)
-        if self._around.store.cursor("expiries", start, end).take(1):
-            self._around.store.delete_range("expiries", start, end)
+        self._around.store.delete_range("expiries", start, end)
         return [each for each in operations if each[0] != "expiries"]
 
     def shorten_log(self) -> None:

@@ -72,6 +72,7 @@ class HostedPartition:
             lambda: self._has_lease(replica_context.now()),
         )
         self.raft = self._new_raft()
+        log.on_loaded = self._entries_loaded
         self.last_active = replica_context.now()
         self.current_at = LONG_AGO  # It was current then, and maybe later: see `peer_contact.py`.
         self.scrubbed: Scrubbed | None = None  # the newest digest of what is held here
@@ -156,6 +157,11 @@ class HostedPartition:
         self.commit.tick(now)
         if not (self.rebuilding or self.lacks_room):
             self.raft.tick(now)
+            self._around.process_soon(self)
+
+    def _entries_loaded(self) -> None:
+        if not (self.rebuilding or self.lacks_room):
+            self.raft.entries_loaded(self._around.now())
             self._around.process_soon(self)
 
     def confirm_lead(self) -> Pending[None] | None:

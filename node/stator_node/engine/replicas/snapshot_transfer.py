@@ -37,15 +37,18 @@ from stator_core.model.formats.entry_format import (
 )
 from stator_core.raft.messages import InstallSnapshot
 from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.commit.sliced_walk import one_by_one
+from stator_node.engine.disk_reads.background import ReadAhead
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.links import Links
-from stator_node.interfaces import ItemStore, StorageFailed
+from stator_node.interfaces import ItemStore, KeyRange, StorageFailed
 from stator_node.pending import wait
 from stator_node.scheduler import running_scheduler
 
 logger = logging.getLogger(__name__)
 
 CHUNK_SECONDS_MAX = 10.0
+READ_ENTRIES = 32  # at a time: few enough to lie within what is loaded
 ALL_HERE = b'{"all_here":true}'  # the answer to a chunk that is not needed
 _LENGTH = struct.Struct(">I")
 
@@ -116,7 +119,7 @@ def content_of(
         piece: list[StoredWrite] = []
         size = 0
         for family, cursor in cursors:
-            for key, value in cursor:
+            for key, value in one_by_one(cursor, most=READ_ENTRIES):
                 piece.append((family, key, value))
                 size += len(key) + len(value)
                 if size >= piece_bytes:
@@ -136,12 +139,14 @@ async def send_snapshot(
     content: Iterator[list[StoredWrite]],
     message: InstallSnapshot,
     chunk_bytes: int = 0,
+    store: ItemStore | None = None,
 ) -> bool:
     """Send a snapshot chunk by chunk. False: it did not arrive, or nobody knows whether it did.
 
-    A chunk takes pieces of `content` until it has `chunk_bytes`.
+    A chunk takes pieces of `content` until it has `chunk_bytes`. What `content` reads of `store` is
+    loaded before.
     """
-    chunks = _Chunks(state, timestamp, content, message, chunk_bytes)
+    chunks = _Chunks(state, timestamp, content, message, chunk_bytes, store)
     try:
         while (chunk := await chunks.next()) is not None:
             answer = await wait(
@@ -179,6 +184,7 @@ class _Chunks:
         content: Iterator[list[StoredWrite]],
         message: InstallSnapshot,
         chunk_bytes: int,
+        store: ItemStore | None,
     ) -> None:
         self._members: dict[str, Any] = {
             "transfer": uuid.uuid4().hex,
@@ -189,6 +195,8 @@ class _Chunks:
             "sequence": -1,
         }
         self._content = content
+        self._loading = None if store is None else ReadAhead(store)
+        self._rest: list[KeyRange] = [*state.content_ranges()]
         self._message = message
         self._chunk_bytes = chunk_bytes
         self._ahead: list[StoredWrite] | None = None  # It tells that a chunk is not the last.
@@ -205,7 +213,7 @@ class _Chunks:
         size = 0
         while (piece := self._ahead) is not None:
             writes += piece
-            size += sum([len(key) + len(value or b"") for _, key, value in piece])
+            size += _size_of(piece)
             await self._read_ahead()
             if size >= self._chunk_bytes:
                 break
@@ -215,5 +223,22 @@ class _Chunks:
         return encode_chunk(members, writes)
 
     async def _read_ahead(self) -> None:
+        if self._loading is not None:
+            if self._ahead:
+                self._loading.note(_size_of(self._ahead))
+                self._rest = _behind(self._rest, self._ahead[-1])
+            await self._loading.load(*self._rest)
         await running_scheduler().give_way(WorkClass.REPAIR, len(self._ahead or ()))
         self._ahead = next(self._content, None)
+
+
+def _size_of(piece: list[StoredWrite]) -> int:
+    return sum([len(key) + len(value or b"") for _, key, value in piece])
+
+
+def _behind(ranges: list[KeyRange], last: StoredWrite) -> list[KeyRange]:
+    """What is left of ranges that have been read in order up to this entry."""
+    for at, (family, start, end) in enumerate(ranges):
+        if family == last[0] and start <= last[1] < end:
+            return [(family, last[1] + b"\0", end), *ranges[at + 1 :]]
+    return ranges

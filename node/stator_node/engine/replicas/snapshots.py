@@ -88,6 +88,7 @@ class Snapshots:
                 content,
                 message,
                 chunk_bytes,
+                self._host.store,
             )
             if not arrived:
                 await asyncio.sleep(1.0)  # The receiver may be busy or gone; do not hurry it.

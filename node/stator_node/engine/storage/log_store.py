@@ -9,8 +9,11 @@ for slow peers and after a restart. Invariant: what the reading methods show is 
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
+from functools import partial
+from operator import itemgetter
 from typing import Any
 
 import orjson
@@ -22,6 +25,9 @@ from stator_core.model.formats.log_format import entry_key, record_key
 from stator_core.raft.log import BOOTSTRAP_INDEX, BOOTSTRAP_TERM, size_of
 from stator_core.raft.messages import MEMBERSHIP, Configuration, Entry, HardState, SnapshotMetadata
 from stator_core.raft.refusals import Compacted
+from stator_node.engine.commit.sliced_walk import one_by_one
+from stator_node.engine.disk_reads import background
+from stator_node.engine.disk_reads.misses import PointRead, Walk
 from stator_node.interfaces import ItemStore, Operation, StorageLocked
 
 NEW_HARD_STATE = HardState(term=0, vote=0, commit=0)
@@ -142,6 +148,10 @@ class LogStore:
         self.newest_timestamp = 0  # of the entries up to `applied`
         # The Raft configuration at `applied`; set by the owner of this log.
         self.configuration: Callable[[], Configuration] = Configuration
+        self.on_loaded: Callable[[], None] = lambda: None  # See `is_at_hand`; set by the owner.
+        self._is_loaded: dict[int, bool] = {}  # by the first index of what a leader waits for
+        # The first index and the term of each run of entries that this process has written.
+        self._terms: list[tuple[int, int]] = []
         self._read_records()
         self._last = self._find_last()
         # What the writes under way will make of it.
@@ -178,7 +188,25 @@ class LogStore:
             return term
         if index < before:
             raise Compacted(index)
+        if self._knows_term(index):
+            return self._terms[bisect_right(self._terms, index, key=itemgetter(0)) - 1][1]
         return self._entry(index).term
+
+    def is_at_hand(self, low: int, high: int, bytes_max: int) -> bool:
+        """What was loaded is not checked again, so a wrong guess cannot hold a peer back."""
+        if low <= self._before[0]:
+            return True
+        if low in self._is_loaded:
+            return self._is_loaded[low] and self._is_loaded.pop(low)
+        key = partial(entry_key, self.partition_id)
+        reads: list[PointRead] = [] if self._knows_term(low - 1) else [("log", key(low - 1))]
+        # Twice, because `entries` reads a few beyond the last that fits.
+        walk = Walk("log", key(low), key(high), False, 2 * bytes_max)
+        if (loaded := background.loading(self._store, reads, [walk])) is None:
+            return True
+        self._is_loaded[low] = False
+        loaded.listen(lambda _: self._note_loaded(low))
+        return False
 
     def entries(self, low: int, high: int, bytes_max: int) -> Sequence[Entry]:
         if low <= self._before[0]:
@@ -187,7 +215,7 @@ class LogStore:
         total = 0
         expected = low
         start, end = entry_key(self.partition_id, low), entry_key(self.partition_id, high)
-        for key, stored in self._store.cursor("log", start, end):
+        for key, stored in one_by_one(self._store.cursor("log", start, end)):
             entry = log_format.decode_entry(key, stored)
             if entry.index != expected:
                 break
@@ -250,6 +278,9 @@ class LogStore:
         if self._overtaken:
             self._overtaken -= 1
         elif entries:
+            terms = self._terms
+            if not terms or entries[0].index <= self._last or entries[-1].term != terms[-1][1]:
+                self._note_terms(entries)
             self._last = entries[-1].index
 
     def apply(self, index: int, timestamp: int) -> Operation:
@@ -306,6 +337,22 @@ class LogStore:
 
     # Inside.
 
+    def _knows_term(self, index: int) -> bool:
+        return bool(self._terms) and self._terms[0][0] <= index <= self._last
+
+    def _note_terms(self, entries: Sequence[Entry]) -> None:
+        """They replace everything from their first index on."""
+        terms = self._terms
+        while terms and terms[-1][0] >= entries[0].index:
+            terms.pop()
+        for entry in entries:
+            if not terms or terms[-1][1] != entry.term:
+                terms.append((entry.index, entry.term))
+
+    def _note_loaded(self, low: int) -> None:
+        self._is_loaded[low] = True
+        self.on_loaded()
+
     def _deleted(self, low: int, high: int) -> list[Operation]:
         """Delete the entries from `low` to before `high`."""
         key = self.partition_id
@@ -317,10 +364,14 @@ class LogStore:
         operations.append(self._begin_behind(index, term))
         operations.append(self.apply(index, timestamp))
         self._last = self._submitted_last = index
+        self._terms.clear()
         return operations
 
     def _begin_behind(self, index: int, term: int) -> Operation:
         self._before = (index, term)
+        self._is_loaded = {low: it for low, it in self._is_loaded.items() if low > index}
+        while len(self._terms) > 1 and self._terms[1][0] <= index:
+            del self._terms[0]
         key = record_key(self.partition_id, b"B")
         return ("log", key, log_format.encode_position(key, index, term))
 

@@ -13,8 +13,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from typing import Any
 
-from stator_node.engine.storage.range_walks import KeyRange
-from stator_node.interfaces import Cursor, Family, ItemStore, Operation, StorageFailed
+from stator_node.interfaces import Cursor, Family, ItemStore, KeyRange, Operation, StorageFailed
 from stator_node.memory import WalkCursor
 
 OldValues = dict[Family, dict[bytes, bytes | None]]  # None: there was no such key

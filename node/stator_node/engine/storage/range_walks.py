@@ -13,14 +13,14 @@ from typing import Generic, Protocol, TypeVar
 
 from stator_core.engine.scheduling import WorkClass
 from stator_core.model.formats import log_format
-from stator_node.interfaces import Cursor, Family, ItemStore
+from stator_node.engine.disk_reads.background import STEP_BYTES, ReadAhead
+from stator_node.interfaces import Cursor, ItemStore, KeyRange
 from stator_node.scheduler import running_scheduler
 
 T = TypeVar("T")
 T_co = TypeVar("T_co", covariant=True)
 
 Entries = list[tuple[bytes, bytes]]
-KeyRange = tuple[Family, bytes, bytes]  # [start, end)
 
 SLICE_ENTRIES = 100  # Requests wait for a slice.
 
@@ -60,9 +60,7 @@ class Walker:
 
     async def recent(self, job: RangeJob[T]) -> T:
         """Walk the entries as they are now or later. Writes meanwhile may or may not be seen."""
-        return await fold_in_slices(
-            job, (found for it in job.ranges for found in slices(self.store, it))
-        )
+        return await fold_in_slices(self.store, job)
 
     def still(self, job: RangeJob[T], partition_id: int) -> asyncio.Task[Walked[T]]:
         """Walk a replica's entries exactly as they are at this call. Cancel the task to stop."""
@@ -70,7 +68,7 @@ class Walker:
         cursors = [self.store.cursor(*each) for each in job.ranges]
 
         async def walk() -> Walked[T]:
-            return Walked(await fold_in_slices(job, slices_of(cursors)), applied)
+            return Walked(await fold_in_slices(self.store, job, cursors), applied)
 
         return asyncio.create_task(walk())
 
@@ -103,10 +101,34 @@ def slices_of(cursors: Iterable[Cursor]) -> Iterator[Entries]:
             yield found
 
 
-async def fold_in_slices(job: RangeJob[T], found: Iterator[Entries]) -> T:
-    scheduler, fold = running_scheduler(), job.begin()
-    while True:
-        await scheduler.give_way(job.work_class, SLICE_ENTRIES)
-        if (entries := next(found, None)) is None:
-            return fold.result()
-        fold.add(entries)
+class LoadedSlices:
+    """Gives out the slices of one range, each once it is in memory and the scheduler has time."""
+
+    def __init__(
+        self, store: ItemStore, walked: KeyRange, found: Iterator[Entries], size: int = STEP_BYTES
+    ) -> None:
+        """`found` reads them. `size` is that of `ReadAhead`."""
+        self._rest, self._found, self._ahead = walked, found, ReadAhead(store, size)
+
+    async def next(self, work_class: WorkClass, steps: int) -> Entries | None:
+        """None at the end. Raises StorageFailed."""
+        await self._ahead.load(self._rest)
+        await running_scheduler().give_way(work_class, steps)
+        if (entries := next(self._found, None)) is not None:
+            family, _, end = self._rest
+            self._rest = family, entries[-1][0] + b"\0", end
+            self._ahead.note(sum([len(key) + len(value) for key, value in entries]))
+        return entries
+
+
+async def fold_in_slices(
+    store: ItemStore, job: RangeJob[T], cursors: Sequence[Cursor] | None = None
+) -> T:
+    """With `cursors`, one for each of the job's ranges, it reads from them."""
+    fold = job.begin()
+    for at, walked in enumerate(job.ranges):
+        found = slices(store, walked) if cursors is None else slices_of([cursors[at]])
+        loaded = LoadedSlices(store, walked, found)
+        while (entries := await loaded.next(job.work_class, SLICE_ENTRIES)) is not None:
+            fold.add(entries)
+    return fold.result()

@@ -153,9 +153,10 @@ class RocksCursor:
     An iterator that met a damaged block just ends; `status` tells that from the end of the data.
     It reads its upper bound in the bytes that it was given, at every step, and does not keep them
     alive: `options` does, so it must live as long. Without, a walk ends wherever it happens to.
+    It shows the moment at which it was made, but reads nothing before its first entry is asked for.
     """
 
-    __slots__ = ("_end", "_failure", "_iterator", "_options", "_reverse", "_start")
+    __slots__ = ("_end", "_failure", "_is_placed", "_iterator", "_options", "_reverse", "_start")
 
     def __init__(
         self,
@@ -173,6 +174,7 @@ class RocksCursor:
         self._start = start
         self._end = end
         self._reverse = reverse
+        self._is_placed = False
 
     def take(self, count: int) -> list[tuple[bytes, bytes]]:
         """The next entries; fewer than `count` only at the end. Raises StorageFailed."""
@@ -180,6 +182,9 @@ class RocksCursor:
         key, value = iterator.key, iterator.value
         found: list[tuple[bytes, bytes]] = []
         try:
+            if not self._is_placed:
+                self._is_placed = True
+                iterator.seek_to_last() if self._reverse else iterator.seek(self._start)
             if self._reverse:
                 # rocksdict takes a lower bound and then ignores it, so it is kept here.
                 start, step = self._start, iterator.prev
@@ -199,7 +204,7 @@ class RocksCursor:
 
     def seek(self, key: bytes) -> None:
         """As `interfaces.SeekingCursor` says. What fails here is raised by the next `take`."""
-        iterator = self._iterator
+        iterator, self._is_placed = self._iterator, True
         if not self._reverse:
             iterator.seek(max(key, self._start))
         elif key >= self._end:
@@ -337,10 +342,6 @@ class RocksItemStore:
         options.set_iterate_upper_bound(end)
         try:
             iterator = self._families[family].iter(options)
-            if reverse:
-                iterator.seek_to_last()
-            else:
-                iterator.seek(start)
         except Exception as error:
             raise self.failures(error) from error
         return RocksCursor(iterator, options, start, end, self.failures, reverse=reverse)

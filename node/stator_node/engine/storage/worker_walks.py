@@ -30,7 +30,6 @@ from stator_node.engine.storage.range_walks import (
     Walker,
     applied_index,
     fold_in_slices,
-    slices_of,
 )
 from stator_node.engine.storage.rocksdb import RocksItemStore
 from stator_node.engine.storage.still_view import log_sizes
@@ -115,7 +114,7 @@ class WorkerWalker(Walker):
                 done = await self._in_worker(job, overwritten, partition_id, applied)
             if done is not None:
                 return Walked(done.value, applied)
-            return Walked(await fold_in_slices(job, slices_of(cursors)), applied)
+            return Walked(await fold_in_slices(store, job, cursors), applied)
 
         task = asyncio.create_task(walk())
         task.add_done_callback(lambda _: watching.close())  # It may be cancelled before it begins.

@@ -44,7 +44,7 @@ from stator_node.engine.commit.raft_commit import NotLeading, OutcomeUnknown
 from stator_node.engine.commit.replica import Replica
 from stator_node.engine.commit.storage_errors import StorageError, for_client, key_refusal
 from stator_node.engine.disk_reads.misses import NotInMemory
-from stator_node.engine.disk_reads.waiting import DiskReads
+from stator_node.engine.disk_reads.waiting import disk_reads_of
 from stator_node.engine.feeds.index_feeder import IndexFeeder
 from stator_node.engine.feeds.read_positions import ReadPositions
 from stator_node.engine.operations.fence import Fence, OutsideRange
@@ -71,6 +71,13 @@ OF_CLIENTS = frozenset(NAMES) | {
     *(OperationCode.PREPARE, OperationCode.DECIDE, OperationCode.READ_TOGETHER),
     *(OperationCode.READ_CHANGES, OperationCode.BULK_PUT, OperationCode.SEARCH_VECTORS),
 }
+# These wait for the disk in the threads and bounds of background work.
+OF_BACKGROUND = frozenset(
+    (
+        *(OperationCode.INDEX_WRITE, OperationCode.REPLICATE),
+        *(OperationCode.BULK_PUT, OperationCode.LOAD, OperationCode.FILL),
+    )
+)
 OfBytes = Callable[[bytes], Answer]
 
 
@@ -118,7 +125,7 @@ class PartitionRequests:
         self._loads = loads
         self._operations: dict[int, Served] = {}
         self.writes: dict[int, int] = {}  # by table identifier, for statistics
-        self.disk_reads = DiskReads(host.loop)  # Who has a disk replaces it, before any request.
+        self.disk_reads = disk_reads_of(host.store)
         self.read_positions = ReadPositions(host.store)
         self._registered: list[RequestKinds] = []
         self._reads: set[int] = set()
@@ -242,6 +249,8 @@ class PartitionRequests:
         disk = self.disk_reads
         if request.flags & HAS_WAITED_FOR_DISK:
             disk.is_checking = False
+        elif request.operation in OF_BACKGROUND:
+            disk.begin_background()
         else:
             disk.begin()
         try:
@@ -259,7 +268,8 @@ class PartitionRequests:
             return
         except NotInMemory as missing:
             request.flags |= HAS_WAITED_FOR_DISK
-            loaded = disk.load(missing.misses, len(request.body))
+            is_background = request.operation in OF_BACKGROUND
+            loaded = disk.load(missing, len(request.body), is_background=is_background)
             loaded.listen(partial(self._loaded, request, asked))
             return
         except Exception as error:  # noqa: BLE001  # _refuse logs what is not an answer.
@@ -346,7 +356,6 @@ class PartitionRequests:
             hosted.partition_id,
             host.meters,
         )
-        replica.disk_reads = self.disk_reads
         fence = Fence(_range_of(hosted), self._noter(hosted.partition_id))
         operations: dict[int, OfBytes] = {}
         for kinds in self._registered:

@@ -11,7 +11,6 @@ counts are never below what the sample has seen.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import partial
 from typing import NamedTuple
@@ -21,14 +20,16 @@ from stator_core.model.formats import item_format
 from stator_core.model.keys import keys
 from stator_core.model.keys.key_format import IDENTIFIER_BYTES, PREFIX_BYTES
 from stator_core.model.tables.table import Index
-from stator_node.engine.storage.range_walks import Entries, KeyRange, RangeJob, slices
-from stator_node.interfaces import Family, ItemStore
-from stator_node.scheduler import running_scheduler
+from stator_node.engine.disk_reads import misses
+from stator_node.engine.storage.range_walks import Entries, LoadedSlices, RangeJob, slices
+from stator_node.interfaces import Family, ItemStore, KeyRange
 
 SAMPLE_ENTRIES = 1_000  # some milliseconds
 SHORT_SAMPLE_ENTRIES = 24  # Its estimate is off by about a fifth.
 SAMPLE_BYTES = 8 << 20
 SAMPLE_SLICE_ENTRIES = 50
+SAMPLE_LOAD_BYTES = 32 << 10  # at first; more where the entries are large
+USUAL_ENTRY_BYTES = 1_200
 SAMPLE_HASHES_MIN = 20  # fewer partition keys say nothing of the others
 ESTIMATE_MAX = 1 << 53  # whatever hashes there are, it fits JSON
 # Walking an entry takes about a microsecond, so walks get a thousandth of the time.
@@ -100,36 +101,29 @@ class CountedRange:
             found = [each for each in found if keys.is_entry_of(self.local, each[0])]
         return RangeSize(len(found), sum(item_format.size_of(stored) for _, stored in found))
 
+    def sample_walk(self) -> misses.Walk:
+        """What `sample` is likely to read."""
+        return misses.Walk(*self.key_range, False, SAMPLE_ENTRIES * USUAL_ENTRY_BYTES)
+
     def sample(self, store: ItemStore, entries: int = SAMPLE_ENTRIES) -> Sample:
         """Read the beginning. Raises StorageFailed."""
-        return next(each for each in self._sampling(store, entries) if each is not None)
+        sampling = _Sampling(self, store, entries)
+        for more in sampling.slices:
+            if sampling.add(more):
+                break
+        return sampling.result()
 
     async def sample_in_turns(self, store: ItemStore) -> Sample:
         """The same, and requests are served between its slices."""
-        scheduler, sampling = running_scheduler(), self._sampling(store, SAMPLE_ENTRIES)
-        while True:
-            await scheduler.give_way(WorkClass.HOUSEKEEPING, SAMPLE_SLICE_ENTRIES)
-            if (sample := next(sampling)) is not None:
-                return sample
-
-    def _sampling(self, store: ItemStore, entries: int) -> Iterator[Sample | None]:
-        """None after each whole slice, and then the sample."""
-        found: Entries = []
-        size, at_a_time = 0, min(entries, SAMPLE_SLICE_ENTRIES)
-        for more in slices(store, self.key_range, at_a_time):
-            found += more
-            size += _stored_bytes(more)
-            if len(more) < at_a_time:
+        sampling = _Sampling(self, store, SAMPLE_ENTRIES)
+        loaded = LoadedSlices(store, self.key_range, sampling.slices, SAMPLE_LOAD_BYTES)
+        while more := await loaded.next(WorkClass.HOUSEKEEPING, SAMPLE_SLICE_ENTRIES):
+            if sampling.add(more):
                 break
-            if len(found) >= entries * self.shares or size >= SAMPLE_BYTES:
-                if not store.cursor(self.family, found[-1][0] + b"\0", self.end).take(1):
-                    break
-                yield self._estimated(found)
-                return
-            yield None
-        yield Sample(self.figures(found), True, None, size)
+        return sampling.result()
 
-    def _estimated(self, found: Entries) -> Sample:
+    def estimated(self, found: Entries) -> Sample:
+        """The sample of a range that begins with these entries, and has more."""
         seen = self.figures(found)
         if len({key[:PREFIX_BYTES] for key, _ in found}) < SAMPLE_HASHES_MIN:
             return Sample(seen, False, None, _stored_bytes(found))
@@ -141,6 +135,35 @@ class CountedRange:
             for each in (*self.figures(before), _stored_bytes(before))
         )
         return Sample(seen, False, RangeSize(entries, size), stored_bytes)
+
+
+class _Sampling:
+    """Gathers the `slices` of one sample."""
+
+    def __init__(self, counted: CountedRange, store: ItemStore, entries: int) -> None:
+        self._counted, self._store, self._entries = counted, store, entries
+        self._at_a_time = min(entries, SAMPLE_SLICE_ENTRIES)
+        self._found: Entries = []
+        self._size, self._has_more = 0, False
+        self.slices = slices(store, counted.key_range, self._at_a_time)
+
+    def add(self, more: Entries) -> bool:
+        """True: that is enough. Raises StorageFailed."""
+        counted, found = self._counted, self._found
+        found += more
+        self._size += _stored_bytes(more)
+        if len(more) < self._at_a_time:
+            return True
+        if len(found) < self._entries * counted.shares and self._size < SAMPLE_BYTES:
+            return False
+        rest = self._store.cursor(counted.family, found[-1][0] + b"\0", counted.end)
+        self._has_more = bool(rest.take(1))
+        return True
+
+    def result(self) -> Sample:
+        if self._has_more:
+            return self._counted.estimated(self._found)
+        return Sample(self._counted.figures(self._found), True, None, self._size)
 
 
 class Counting:

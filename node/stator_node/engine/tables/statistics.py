@@ -21,6 +21,7 @@ from stator_core.model.formats import item_format
 from stator_core.model.keys import keys
 from stator_core.model.tables.description import NOTHING_COUNTED, IndexStatistics, TableStatistics
 from stator_core.model.tables.table import Index, Table
+from stator_node.engine.disk_reads import background
 from stator_node.engine.storage.range_walks import Walker
 from stator_node.engine.tables.quiet_start import QuietStart
 from stator_node.engine.tables.range_count import (
@@ -70,9 +71,15 @@ class TableCounter:
         self.writes: dict[int, int] = {}
 
     def statistics(self, table: Table) -> TableStatistics:
-        """Exact for a table that is small, or has not changed since its walk."""
+        """Exact for a table that is small, or has not changed since its walk.
+
+        Where a new sample would wait for the disk, the last one answers while that is loaded.
+        """
         counted = self._counted(table)
         if self._moment(table) not in (counted.sampled, counted.unreadable):
+            walks = (_range_of(table, index).sample_walk() for index in (None, *table.indexes))
+            if counted.samples and background.loading(self._store, walks=walks) is not None:
+                return counted.shown
             try:
                 self._sample(table, counted)
             except StorageFailed as error:

@@ -54,7 +54,8 @@ async def sweep(commit: Commit, held: Bounds, clock: Clock, stamps: HybridClock)
     def stage(memos: Entries) -> Group | None:
         now, over = stamp_at(int(clock.now() * 1000)), []
         for key, stored in memos:
-            if is_over(key, read_memo(key, stored), now) and commit.record(key) == stored:
+            is_due = is_over(key, read_memo(key, stored), now)
+            if is_due and not commit.is_in_flight("transactions", key):
                 over.append(removal(key))
             else:
                 commit.open.may_have_memos = True

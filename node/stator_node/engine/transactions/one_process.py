@@ -32,12 +32,12 @@ class OneProcess:
     def write(self, actions: Sequence[Action], token: Token | None) -> Pending[Written]:
         if space := self._replica.commit.space:
             check_writes(space, ((each.table, each.request) for each in actions))
-        need_reads(self._replica, actions)
+        attempt = Attempt(NO_DIGEST, PRIMARY, *(token or ()))
+        need_reads(self._replica, actions, attempt)
         written: Written
 
         def decide(write_view: WriteView) -> bytes:
             nonlocal written
-            attempt = Attempt(NO_DIGEST, PRIMARY, *(token or ()))
             writes, verdict = steps.decide(attempt, actions, NO_VOTES, write_view)
             if verdict.outcome is Outcome.CANCELLED:
                 raise cancelled(verdict.reasons)

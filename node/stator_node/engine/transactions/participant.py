@@ -8,24 +8,26 @@ begun.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 
 import orjson
 
 from stator_core.clock import HybridClock
 from stator_core.engine.full_disk import check_writes
+from stator_core.engine.partitions.partition import point_reads_at
 from stator_core.engine.transactions import messages, steps
 from stator_core.engine.transactions.evaluation import WriteView
 from stator_core.engine.transactions.messages import ABORTED, Outcome, Verdict
 from stator_core.errors import DynamoDBError
 from stator_core.model.expressions.translated import from_gateway
-from stator_core.model.formats.transaction_format import ANCHOR_BYTES, LOCK
+from stator_core.model.formats.transaction_format import ANCHOR_BYTES, LOCK, Attempt
 from stator_core.model.keys import keys
 from stator_core.model.tables.table import Table
 from stator_core.requests.transactions.action_parsing import Write
 from stator_core.requests.transactions.actions import Action
 from stator_node.engine.commit.raft_commit import size_of
 from stator_node.engine.commit.replica import Replica
+from stator_node.engine.disk_reads.misses import PointRead
 from stator_node.engine.operations.fence import Fence
 from stator_node.engine.replicas.hosted import HostedPartition
 from stator_node.engine.transactions.deduplication import Repeatable
@@ -75,7 +77,7 @@ class Participant:
     def decide(self, body: bytes) -> Pending[bytes]:
         attempt, requests, votes = messages.read_step(body)
         self._fence.check_held(attempt.primary)
-        actions = self._actions(requests)
+        actions = self._actions(requests, attempt)
 
         def step(write_view: WriteView) -> bytes:
             write_view.throttled = self._throttled()
@@ -98,8 +100,11 @@ class Participant:
             self._fence.check_held(anchor)
 
         commit, write_view, has_committed = self._commit, self._replica.write_view(), False
+        locked = [each for each in commit.open.locks if each[:ANCHOR_BYTES] in anchors]
+        if (disk := self._replica.disk_reads).is_checking:
+            disk.need(self._reads_of_finish(locked))
         self._stamps.observe(max(resolutions.values()))
-        for key in [each for each in commit.open.locks if each[:ANCHOR_BYTES] in anchors]:
+        for key in locked:
             lock = write_view.lock(key)
             if (
                 lock
@@ -115,6 +120,7 @@ class Participant:
     def abort(self, body: bytes) -> Pending[bytes]:
         attempt, _, _ = messages.read_step(body)
         self._fence.check_held(attempt.primary)
+        need_reads(self._replica, (), attempt)
 
         def step(write_view: WriteView) -> bytes:
             writes, resolution = steps.abort(attempt, write_view)
@@ -134,6 +140,7 @@ class Participant:
     def resolution(self, body: bytes) -> bytes:
         attempt, _, _ = messages.read_step(body)
         self._fence.check_held(attempt.primary)
+        need_reads(self._replica, (), attempt)
         return orjson.dumps(steps.resolution_of(attempt, self._commit.applied_record))
 
     def read(self, body: bytes) -> bytes:
@@ -165,6 +172,13 @@ class Participant:
             self._fence.check_held(anchor)
         return orjson.dumps(self._table().status == "DELETING" and not self._commit.open.decisions)
 
+    def _reads_of_finish(self, locked: list[bytes]) -> Iterator[PointRead]:
+        table = self._table()
+        for key in locked:
+            yield "transactions", LOCK + key
+            if not table.is_plain:
+                yield from point_reads_at(table, key)
+
     def _version_of_absent(self, key: bytes) -> object:
         """It may have come and gone. Deletions are counted by one leader, for one range."""
         hosted = self._hosted
@@ -172,13 +186,13 @@ class Participant:
         epoch = hosted.state.descriptor.range_epoch
         return hosted.partition_id, epoch, hosted.raft.term, self._commit.deletions_near(key)
 
-    def _actions(self, requests: list[Write]) -> list[Action]:
+    def _actions(self, requests: list[Write], decided: Attempt | None = None) -> list[Action]:
         table = self._serving()
         actions = [
             Action(table, keys.item_key(table, request.key_item()), request, None)
             for request in requests
         ]
-        need_reads(self._replica, actions)
+        need_reads(self._replica, actions, decided)
         self._fence.check_all([each.key for each in actions])
         if self._commit.space:
             check_writes(self._commit.space, ((table, request) for request in requests))

@@ -135,7 +135,7 @@ def _applied(
         stored = hosted.commit.applied_record(kind + key)
         if stored is not None:
             yield kind + key, stored
-        elif not hosted.commit.is_in_flight(kind + key):
+        elif not hosted.commit.is_in_flight("transactions", kind + key):
             del known[key]
 
 

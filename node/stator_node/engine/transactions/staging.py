@@ -11,15 +11,18 @@ from collections.abc import Callable, Iterable, Sequence
 from stator_core.engine.partitions.partition import point_reads
 from stator_core.engine.throttling.bill import Bill
 from stator_core.engine.throttling.refusals import THROTTLED
+from stator_core.engine.transactions import steps
 from stator_core.engine.transactions.evaluation import WriteView
 from stator_core.errors import DynamoDBError, ValidationException
 from stator_core.limits import TRANSACTION_BYTES_MAX
 from stator_core.model.formats import item_format
 from stator_core.model.formats.item_format import StoredItem
+from stator_core.model.formats.transaction_format import Attempt
 from stator_core.model.tables.table import Table
 from stator_core.requests.transactions.actions import RESPONSE_TOO_LARGE, Action
 from stator_node.engine.commit.replica import Replica
 from stator_node.engine.commit.storage_errors import STORAGE_ERRORS, for_client
+from stator_node.engine.disk_reads.misses import PointRead
 from stator_node.interfaces import ItemStore
 from stator_node.pending import Pending
 
@@ -39,14 +42,14 @@ def run_step(
     return replica.commit.answer_after(replica.commit.collecting, answer)
 
 
-def need_reads(replica: Replica, actions: Iterable[Action]) -> None:
-    """Raises NotInMemory where evaluating these would wait for the disk."""
+def need_reads(replica: Replica, actions: Iterable[Action], decided: Attempt | None = None) -> None:
+    """Raises NotInMemory where evaluating these, or deciding an attempt, would wait for a disk."""
     if (disk := replica.disk_reads).is_checking:
-        disk.need(
-            read
-            for each in actions
-            for read in point_reads(each.table, each.request, each.key, needs_item=True)
-        )
+        records = () if decided is None else steps.records_of(decided)
+        reads: list[PointRead] = [("transactions", key) for key in records]
+        for each in actions:
+            reads += point_reads(each.table, each.request, each.key, needs_item=True)
+        disk.need(reads)
 
 
 def read_items(store: ItemStore, items: Sequence[tuple[Table, bytes]]) -> list[StoredItem | None]:

@@ -16,6 +16,7 @@ from dataclasses import dataclass
 
 from stator_core.engine.scheduling import WorkClass
 from stator_core.model.tables.table import Table
+from stator_node.engine.disk_reads import background
 from stator_node.features.encryption.data_keys import FOLDER_KEY_SET
 from stator_node.features.encryption.key_files import KeyRecord
 from stator_node.features.encryption.key_sets import locked, wrap_and_verify
@@ -227,6 +228,7 @@ class KeyManager:
         while not self.is_whole:
             try:
                 while store.plain:
+                    await background.load(store, walks=store.next_moved())
                     await running_scheduler().give_way(WorkClass.JOBS, MOVE_STEPS)
                     if is_behind():
                         await asyncio.sleep(BEHIND_SECONDS)

@@ -9,12 +9,15 @@ the deletion of a key that is there already.
 from __future__ import annotations
 
 import heapq
+import itertools
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 
 from stator_core.model.formats.transaction_format import KINDS
 from stator_core.model.keys.key_format import IDENTIFIER_BYTES, successor
 from stator_node.engine.commit.sliced_walk import one_by_one
+from stator_node.engine.disk_reads.background import next_part
+from stator_node.engine.disk_reads.misses import Walk
 from stator_node.features.encryption.entries import Entries
 from stator_node.features.encryption.key_layout import ENCRYPTED, FAMILY_TAGS, anchor_end
 from stator_node.features.encryption.key_sets import DataKeySets
@@ -196,6 +199,11 @@ class EncryptedStore:
             if family in self.plain:
                 self._store.delete_range(family, low, high)
             self._store.delete_range(family, ENCRYPTED + low, ENCRYPTED + high)
+
+    def next_moved(self) -> Iterator[Walk]:
+        """What `move` will read."""
+        for family, start in itertools.islice(self.plain.items(), 1):
+            yield next_part(family, start, ENCRYPTED)
 
     def move(self) -> bool:
         """Encrypt some of what is plain. False: not now. Raises StorageFailed.

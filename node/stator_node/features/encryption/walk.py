@@ -13,6 +13,7 @@ from itertools import chain
 from typing import Final
 
 from stator_core.model.keys.key_format import successor
+from stator_node.engine.commit.sliced_walk import one_by_one
 from stator_node.features.encryption.entries import Entries, Entry
 from stator_node.features.encryption.key_layout import ENCRYPTED, WITHOUT_ANCHORS, anchor_end
 from stator_node.interfaces import Cursor, Family, SeekingCursor, SeekingStore, StorageFailed
@@ -63,15 +64,6 @@ def _bound(bound: bytes, plain: bytes, stored: bytes) -> bytes:
     return stored if bound < plain else successor(stored)
 
 
-def _one_by_one(cursor: SeekingCursor) -> Iterator[Entry]:
-    count = FIRST_ENTRIES
-    while found := cursor.take(count):
-        yield from found
-        if len(found) < count:
-            return
-        count = min(2 * count, ENTRIES_MAX)
-
-
 def _opened(
     entries: Entries, family: Family, found: Iterable[Entry], plain: bytes, rest_at: int
 ) -> Iterator[Entry]:
@@ -99,7 +91,7 @@ class _InOrder:
         return self._entries.opened(self._family, found, self._plain, self._rest_at)
 
     def __iter__(self) -> Iterator[Entry]:
-        found = _one_by_one(self._cursor)
+        found = one_by_one(self._cursor, FIRST_ENTRIES, ENTRIES_MAX)
         return _opened(self._entries, self._family, found, self._plain, self._rest_at)
 
 
@@ -180,7 +172,7 @@ class _Groups:
 
     def _within(self, low: bytes, high: bytes) -> Iterator[Entry]:
         self._cursor.seek(high if self._reverse else low)
-        for entry in _one_by_one(self._cursor):
+        for entry in one_by_one(self._cursor, FIRST_ENTRIES, ENTRIES_MAX):
             if not low <= entry[0] < high:
                 return
             yield entry

@@ -34,7 +34,7 @@ from stator_node.engine.storage_node.partition_requests import (
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.server import Request
 from stator_node.features.global_tables.replication import tombstone_sweep
-from stator_node.features.global_tables.replication.applying import BatchApplier
+from stator_node.features.global_tables.replication.applying import BatchApplier, reads_of
 from stator_node.features.global_tables.replication.progress import Carrier
 from stator_node.features.global_tables.replication.remote import (
     REGION_LOGS,
@@ -89,6 +89,8 @@ class ReplicationRequests:
         def replicate(body: bytes) -> Pending[bytes]:
             assert hosted.state is not None
             table, (head, writes) = hosted.state.table, batches.decode(body)
+            if replica.disk_reads.is_checking:
+                replica.disk_reads.need(reads_of(table, writes))
             stamps = {batches.stored_key(table, each): each.version[0] for each in writes}
             fence.guard = None  # One busy item would hold up all that is behind it.
             fence.check_all(list(stamps))

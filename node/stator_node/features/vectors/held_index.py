@@ -19,6 +19,7 @@ from stator_core.model.tables.table import Index
 from stator_core.model.values.item import Item
 from stator_core.requests.vectors.condition import matches
 from stator_core.requests.vectors.search import Search
+from stator_node.engine.disk_reads import background
 from stator_node.features.vectors import rows
 from stator_node.features.vectors.graph_files import Hashes
 from stator_node.features.vectors.loaded_range import LoadedRange, NoMemory
@@ -96,6 +97,7 @@ class HeldIndex:
         work = partial(parts.search, self._definition, held, wanted)
         writes = loaded.writes
         candidates, examined = await self._memory.threads.search(work)
+        await background.load(self._store, (("items", key) for key, _, _ in candidates))
 
         def results() -> bytes:
             is_current = loaded.writes == writes and not loaded.is_closed

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable, Coroutine, Iterator
+from collections.abc import Callable, Coroutine
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
@@ -18,10 +18,11 @@ from stator_core.engine.scheduling import WorkClass
 from stator_core.model.tables.table import VectorDefinition
 from stator_node.engine.commit.sliced_walk import ENTRY_STEPS
 from stator_node.engine.commit.storage_errors import STORAGE_ERRORS
+from stator_node.engine.storage.range_walks import LoadedSlices, slices
 from stator_node.features.vectors.graph_files import Hashes
 from stator_node.features.vectors.memory import NEVER, VectorMemory
 from stator_node.features.vectors.rows import Row, entry_of, row_of
-from stator_node.interfaces import ItemStore
+from stator_node.interfaces import ItemStore, KeyRange
 from stator_node.scheduler import running_scheduler
 
 if TYPE_CHECKING:
@@ -140,14 +141,18 @@ class LoadedRange:
         await self._memory.threads.import_libraries()
         scheduler, written = running_scheduler(), self._written
         assert written is not None
-        for key, stored in _entries(store, *self._bounds()):
-            if key not in written:
-                self._changes[key] = row_of(self._definition, key, entry_of(key, stored))
-            if len(self._changes) >= CHANGES_MAX:
-                self.parts()
-            if self.is_closed:
-                return
-            await scheduler.give_way(WorkClass.FEEDS, ENTRY_STEPS)
+        # No cursor lives between two pages: it would keep the database from reopening.
+        walked: KeyRange = "items", *self._bounds()
+        pages = LoadedSlices(store, walked, slices(store, walked, PAGE_ENTRIES))
+        while page := await pages.next(WorkClass.FEEDS, 0):
+            for key, stored in page:
+                if key not in written:
+                    self._changes[key] = row_of(self._definition, key, entry_of(key, stored))
+                if len(self._changes) >= CHANGES_MAX:
+                    self.parts()
+                if self.is_closed:
+                    return
+                await scheduler.give_way(WorkClass.FEEDS, ENTRY_STEPS)
         self._written = None
         self._hold(self.parts())
         self.settled.set()
@@ -243,10 +248,3 @@ class LoadedRange:
             logger.error("vectors of index %d are dropped", self.hashes.identifier, exc_info=error)
         self.failure = error
         self.close()
-
-
-def _entries(store: ItemStore, start: bytes, end: bytes) -> Iterator[tuple[bytes, bytes]]:
-    """No cursor lives between two pages: it would keep the database from reopening."""
-    while page := store.cursor("items", start, end).take(PAGE_ENTRIES):
-        yield from page
-        start = page[-1][0] + b"\x00"

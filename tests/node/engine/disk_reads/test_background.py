@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 
-from stator_node.engine.disk_reads import waiting
+from stator_node.engine.disk_reads import loads
 from stator_node.engine.disk_reads.background import (
     COLD_SECONDS,
     WARM_CHECKS_MAX,
@@ -12,6 +12,7 @@ from stator_node.engine.disk_reads.background import (
     load_range,
     loading,
 )
+from stator_node.engine.disk_reads.misses import NotInMemory
 from stator_node.memory import MemoryItemStore
 from support import virtual_hosts
 from support.slow_reads import SlowReads
@@ -40,16 +41,16 @@ def test_it_waits_for_what_is_not_in_memory_and_for_nothing_else():
 
 
 def test_a_read_that_hangs_is_waited_for_and_takes_nothing_of_clients_bounds(monkeypatch):
-    monkeypatch.setattr(waiting, "MISSES_MAX", 1)
-    monkeypatch.setattr(waiting, "REQUESTS_MAX", 1)
+    monkeypatch.setattr(loads, "MISSES_MAX", 1)
+    monkeypatch.setattr(loads, "REQUESTS_MAX", 1)
 
     async def run():
         store, disk = cold()
         disk.hanging = hanging = []
         loaded = loading(store, [A])
         disk.hanging = None
-        of_client = disk.disk_reads.load(disk.of_keys([B]))
-        await asyncio.sleep(10 * waiting.WAIT_SECONDS_MAX)
+        of_client = disk.disk_reads.load(NotInMemory(disk.of_keys([B])))
+        await asyncio.sleep(10 * loads.WAIT_SECONDS_MAX)
 
         assert (of_client.done, of_client.error, loaded.done) == (True, None, False)
         disk.end(*hanging)

@@ -64,6 +64,7 @@ class Cold:
         for holder, store in holders:
             self.disks.append(disk := SlowReads(asyncio.get_running_loop()))
             disk.watch(store)
+            disk.disk_reads.serve(store)
             holder.disk_reads = disk.disk_reads
         types = {"AttributeDefinitions": attributes(pk="S", sk="S")}
         await served.create(ranged_body(**types | self._table))

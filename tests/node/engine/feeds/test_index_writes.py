@@ -45,7 +45,7 @@ class Led:
         self.asked = 0
         self.commit = RaftCommit(self.store, self._propose_soon, lambda: True)
         fence = Fence(lambda: (0, HALF), lambda _: None)
-        self.writes = IndexWrites(TABLE, fence, self.commit, self.clock, DiskReads(None))
+        self.writes = IndexWrites(TABLE, fence, self.commit, self.clock, DiskReads())
 
     def _propose_soon(self) -> None:
         self.asked += 1

@@ -329,11 +329,11 @@ def test_a_damaged_or_missing_entry_is_damage_when_it_is_read() -> None:
     disk.store.write([("log", entry_key(PARTITION, 6), None)], sync=True)
 
     with pytest.raises(LogDamaged):
-        disk.log.term(4)
+        disk.reopened().term(4)
     with pytest.raises(LogDamaged):
         disk.log.entries(2, 6, ENOUGH)
     with pytest.raises(LogDamaged, match="entry 6 is missing"):
-        disk.log.term(6)
+        disk.reopened().term(6)
     with pytest.raises(LogDamaged, match="entry 6 is missing"):
         disk.log.entries(5, 8, ENOUGH)
 

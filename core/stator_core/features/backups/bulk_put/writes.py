@@ -14,14 +14,14 @@ only records with a condition.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from hashlib import blake2b
 from typing import Final, NamedTuple
 
 import orjson
 
 from stator_core import capacity
-from stator_core.engine.partitions.partition import evaluate_write
+from stator_core.engine.partitions.partition import evaluate_write, point_reads
 from stator_core.engine.transactions import series, steps
 from stator_core.engine.transactions.evaluation import WriteView
 from stator_core.errors import (
@@ -32,7 +32,7 @@ from stator_core.errors import (
 from stator_core.features.backups.bulk_put.records import Record, fault_of, request_of
 from stator_core.limits import WRITE_UNIT_BYTES
 from stator_core.model.feeds.indexes import IndexChange, size_in_units
-from stator_core.model.formats.entry_format import StoredWrite
+from stator_core.model.formats.entry_format import StoredFamily, StoredWrite
 from stator_core.model.formats.transaction_format import (
     ANCHOR_BYTES,
     DIGEST_BYTES,
@@ -144,7 +144,7 @@ def write(
     marks = {each: series.stored_mark(anchor, each, write_view) for each in named}
     told, size = [], 0
     for put in request.puts:
-        memo_key = MEMO + put.key[:ANCHOR_BYTES] + put.name
+        memo_key = _memo_key(put)
         if put.name and (memo := steps.remembered(memo_key, write_view)) is not None:
             answer = memo.answer
         elif put.position < marks[put.position[: series.SERIES_BYTES]]:
@@ -159,6 +159,18 @@ def write(
         if (size := size + len(answer)) > ANSWER_BYTES_MAX:
             break
     return b"[%b]" % b",".join(told)
+
+
+def reads_of(table: Table, request: Request) -> Iterator[tuple[StoredFamily, bytes]]:
+    """What `write` may read for its records, so that it can be brought into memory before."""
+    for put in request.puts:
+        if put.name:
+            yield "transactions", _memo_key(put)
+        yield from point_reads(table, put.request, put.key, needs_item=False)
+
+
+def _memo_key(put: Put) -> bytes:
+    return MEMO + put.key[:ANCHOR_BYTES] + put.name
 
 
 def _memo(key: bytes, position: bytes, answer: bytes, write_view: WriteView) -> StoredWrite:

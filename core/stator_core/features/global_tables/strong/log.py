@@ -102,6 +102,9 @@ class StoredLog:
             found.append(entry)
         return found
 
+    def is_at_hand(self, low: int, high: int, bytes_max: int) -> bool:
+        return True
+
     def snapshot(self) -> None:
         """There is none."""
 

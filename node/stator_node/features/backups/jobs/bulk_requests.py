@@ -25,6 +25,8 @@ def register(node: Node) -> None:
             check_disk_space(node.room_bytes())
             table = served_table(hosted)()
             request = writes.decode(table, body)
+            if replica.disk_reads.is_checking:
+                replica.disk_reads.need(writes.reads_of(table, request))
             fence.check_all([each.key for each in request.puts])
             assert hosted.state is not None
             return put_in_use(replica, table, request, hosted.state.descriptor.range.start)

@@ -14,12 +14,13 @@ from __future__ import annotations
 
 import asyncio
 from bisect import bisect_left
-from collections.abc import Awaitable, Callable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
 from functools import partial
 from typing import Any, Protocol, TypeVar
 
 import orjson
 
+from stator_core.engine.partitions.partition import point_reads_at
 from stator_core.engine.partitions.state import place_key
 from stator_core.errors import (
     ResourceNotFoundException,
@@ -30,6 +31,7 @@ from stator_core.features.backups import bulk
 from stator_core.features.backups.bulk import SizedItem
 from stator_core.features.backups.bulk_put import writes as bulk_writes
 from stator_core.features.backups.bulk_put.writes import Outcome, Put, Request
+from stator_core.model.keys import keys
 from stator_core.model.keys.key_format import HASH_SPACE, hash_of
 from stator_core.model.tables.table import Table
 from stator_core.model.values.item import Item, item_size
@@ -37,6 +39,8 @@ from stator_core.requests.items.put_item import PutItem
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.cluster.partition_call import PartitionCalls, Scattered
 from stator_node.engine.commit.replica import Replica
+from stator_node.engine.disk_reads import background
+from stator_node.engine.disk_reads.misses import PointRead
 from stator_node.engine.routing.router import partition_holding
 from stator_node.engine.transactions.staging import run_step
 from stator_node.features.backups.archive.changed_items import SPARED_MEBIBYTES
@@ -76,6 +80,9 @@ class LocalSink:
         self._replica = replica
 
     async def write(self, table: Table, items: Sequence[SizedItem]) -> None:
+        if not table.is_plain:
+            parsed = (orjson.loads(item) for _, item, _ in items)
+            await background.load(self._replica.store, _reads_of(table, parsed))
         check_disk_space(self._free_bytes())
         await wait(load(self._replica, table, items))
 
@@ -92,6 +99,7 @@ class LocalSink:
         await self._put_some(table, Request((), marks))
 
     async def _put_some(self, table: Table, request: Request) -> list[Outcome]:
+        await background.load(self._replica.store, bulk_writes.reads_of(table, request))
         check_disk_space(self._free_bytes())
         if (present := self._serving(table.name)).identifier != table.identifier:
             raise ResourceNotFoundException("Requested resource not found")
@@ -198,6 +206,8 @@ def load(replica: Replica, table: Table, items: Sequence[SizedItem]) -> Pending[
 
 def put_all(replica: Replica, table: Table, items: list[Item]) -> Pending[bytes]:
     """Unchecked: an item that is older than an index may have a key of the wrong type for it."""
+    if replica.disk_reads.is_checking:
+        replica.disk_reads.need(_reads_of(table, items))
     puts = [(table, PutItem(table.name, each, item_size(each))) for each in items]
     return then(replica.write_all(puts, is_free=True), lambda _: b"")
 
@@ -210,6 +220,11 @@ def put_in_use(replica: Replica, table: Table, request: Request, start: int) -> 
     anchor = place_key(table.identifier, start)
     step = partial(bulk_writes.write, table, request, anchor, replica.stage)
     return run_step(replica, (table,), step)
+
+
+def _reads_of(table: Table, items: Iterable[Item]) -> Iterator[PointRead]:
+    for item in () if table.is_plain else items:
+        yield from point_reads_at(table, keys.item_key(table, item))
 
 
 def _place(item: SizedItem | Put) -> int:

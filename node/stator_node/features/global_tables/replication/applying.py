@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict, deque
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 import orjson
 
 from stator_core.clock import milliseconds_of
 from stator_core.engine.full_disk import check_following_write
+from stator_core.engine.partitions.partition import point_reads_at
 from stator_core.engine.transactions.evaluation import WriteView
 from stator_core.exposition import Family
 from stator_core.features.global_tables import batches
@@ -19,6 +20,7 @@ from stator_core.model.keys import keys
 from stator_core.model.tables.replication import region_number
 from stator_core.model.tables.table import Table
 from stator_node.engine.commit.replica import Replica
+from stator_node.engine.disk_reads.misses import PointRead
 from stator_node.engine.transactions.staging import run_step
 from stator_node.features.global_tables.replication.progress import Conflict
 from stator_node.interfaces import Clock
@@ -26,6 +28,12 @@ from stator_node.pending import Pending, then
 
 CONFLICT_SECONDS = 3_600
 CONFLICTS_MAX = 1_000  # listed for each table
+
+
+def reads_of(table: Table, writes: Sequence[Write]) -> Iterator[PointRead]:
+    """What `BatchApplier.take` may read of the store."""
+    for write in writes:
+        yield from point_reads_at(table, batches.stored_key(table, write))
 
 
 class BatchApplier:

@@ -8,16 +8,18 @@ import orjson
 
 from stator_core.errors import ServiceUnavailable
 from stator_core.exposition import Family
+from stator_core.features.global_tables import batches
 from stator_core.features.global_tables.batches import Head, Write
 from stator_core.model.tables.table import Table
 from stator_node.engine.commit.group_commit import GroupCommit
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.commit.replica import Replica
+from stator_node.engine.disk_reads import background
 from stator_node.engine.local.feed_source import LocalSource
 from stator_node.engine.local.streams import LocalStreams
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.features.global_tables.replication import tombstone_sweep
-from stator_node.features.global_tables.replication.applying import BatchApplier
+from stator_node.features.global_tables.replication.applying import BatchApplier, reads_of
 from stator_node.features.global_tables.replication.progress import Carrier, Conflict, Progress
 from stator_node.features.global_tables.replication.receiver import BatchReceiver
 from stator_node.features.global_tables.replication.region_log_client import RegionLogClient
@@ -44,6 +46,7 @@ class LocalReplication:
         self.arrivals = BatchReceiver(
             lambda: catalog.tables, self._deliver, self.region_logs.receive
         )
+        self._catalog = catalog
         self._commit = commit
         self._replica = replica
         self._streams = streams
@@ -88,6 +91,10 @@ class LocalReplication:
             raise ServiceUnavailable("The table's journal does not run here now.") from None
 
     async def _deliver(self, table: Table, head: Head, writes: list[Write]) -> list[int]:
+        if await background.load(self._commit.store, reads_of(table, writes)):
+            present = self._catalog.tables.get(table.name)
+            is_same = present is not None and present.identifier == table.identifier
+            table, _ = batches.admitted(present if is_same else None, head)
         return list(orjson.loads(await wait(self._taking.take(self._replica, table, head, writes))))
 
     def _wake(self, identifier: int) -> None:

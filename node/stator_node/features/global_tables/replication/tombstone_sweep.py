@@ -67,7 +67,7 @@ async def _sweep(
         over = [
             removal(key)
             for key, stored in found
-            if is_over(table, key, stored) and commit.record(key) == stored
+            if is_over(table, key, stored) and not commit.is_in_flight("transactions", key)
         ]
         return commit.stage_together(over) if over else None
 
