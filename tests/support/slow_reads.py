@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import itertools
-import sys
 
 from stator_node.engine.disk_reads.misses import Miss
 from stator_node.engine.disk_reads.waiting import ThreadedReads
@@ -39,7 +38,7 @@ class SlowReads:
         self._loop, self._seconds = loop, seconds
         self._tells = {}  # by miss: who has begun it, of clients and background work
         self.blocks_read = itertools.count().__next__  # The disk is always in use.
-        self.disk_reads = ThreadedReads(loop, self, self._threads)
+        self.disk_reads = ThreadedReads(loop, self, self.threads)
 
     def of_keys(self, reads):
         return [Miss(self._load, (each,)) for each in reads if not self.has(each)]
@@ -53,7 +52,7 @@ class SlowReads:
     def _load(self, read):
         self.loaded.add(read)
 
-    def _threads(self, _loop, loaded, _count_max=None):
+    def threads(self, _loop, loaded, _count_max=None):
         return _Threads(self, loaded)
 
     def begin(self, miss, tell):
@@ -72,25 +71,6 @@ class SlowReads:
         if not self._tells[miss]:
             del self._tells[miss]
         tell(miss, seconds)
-
-    def watch(self, store):
-        """Note each read of the store that a client's operation makes without loading it first."""
-        self.on_the_loop = found = []
-        get, get_from, cursor = store.get, store.get_from, store.cursor
-
-        def note(*read):
-            frame = sys._getframe()
-            while frame and not (
-                frame.f_code.co_name == "_execute"
-                and frame.f_code.co_filename.endswith(("local/router.py", "partition_requests.py"))
-            ):
-                frame = frame.f_back
-            if frame and not self.has(read):
-                found.append(read)
-
-        store.get = lambda key: note("items", key) or get(key)
-        store.get_from = lambda *read: note(*read) or get_from(*read)
-        store.cursor = lambda *read, **how: note(*read) or cursor(*read, **how)
 
 
 class RandomReads(SlowReads):

@@ -41,9 +41,13 @@ def remembering(key: bytes, position: bytes, answer: bytes, write_view: WriteVie
     return memo_write(key, Memo(write_view.now + _KEPT_SPAN, position, answer))
 
 
+def mark_key(anchor: bytes, series: bytes) -> bytes:
+    return MEMO + anchor + _OF_MARK + series
+
+
 def stored_mark(anchor: bytes, series: bytes, write_view: WriteView) -> bytes:
     """The mark of the partition whose range begins at `anchor`. Empty if it has none."""
-    memo = remembered(MEMO + anchor + _OF_MARK + series, write_view)
+    memo = remembered(mark_key(anchor, series), write_view)
     return b"" if memo is None else memo.fingerprint
 
 
@@ -52,7 +56,7 @@ def marking(anchor: bytes, mark: bytes, write_view: WriteView) -> list[StoredWri
     series = mark[:SERIES_BYTES]
     if mark <= stored_mark(anchor, series, write_view):
         return []
-    return [remembering(MEMO + anchor + _OF_MARK + series, mark, b"", write_view)]
+    return [remembering(mark_key(anchor, series), mark, b"", write_view)]
 
 
 class Sweep:

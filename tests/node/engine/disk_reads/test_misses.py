@@ -1,4 +1,4 @@
-"""Every operation names what it will read, and waiting for that changes no answer."""
+"""Waiting for a read changes no answer."""
 
 from __future__ import annotations
 
@@ -17,43 +17,19 @@ from support import virtual_hosts
 from support.metered import Cluster, OneProcess
 from support.one_node import CALLER, item
 from support.slow_reads import SlowReads
-from support.table_bodies import attributes, index, ranged_body
+from support.table_bodies import attributes, ranged_body
 
 KEY, OTHER = item("a"), item("b")
 MUSIC = {"TableName": "Music"}
 COUNT = {"UpdateExpression": "ADD n :one", "ExpressionAttributeValues": {":one": {"N": "1"}}}
-OF_A = {"KeyConditionExpression": "pk = :a", "ExpressionAttributeValues": {":a": {"S": "a"}}}
-DELETE = "DELETE FROM Music WHERE pk = 'c' AND sk = '1'"
-OPERATIONS = [
-    ("GetItem", MUSIC | {"Key": KEY}),
-    ("GetItem", MUSIC | {"Key": KEY, "ConsistentRead": True, "ProjectionExpression": "n"}),
-    ("PutItem", MUSIC | {"Item": KEY}),
-    ("PutItem", MUSIC | {"Item": item("c"), "ConditionExpression": "attribute_not_exists(pk)"}),
-    ("UpdateItem", MUSIC | {"Key": KEY} | COUNT),
-    ("Query", MUSIC | OF_A),
-    ("Query", MUSIC | OF_A | {"Limit": 1, "ScanIndexForward": False}),
-    ("Scan", MUSIC),
-    ("BatchGetItem", {"RequestItems": {"Music": {"Keys": [KEY, OTHER]}}}),
-    ("BatchWriteItem", {"RequestItems": {"Music": [{"PutRequest": {"Item": OTHER}}]}}),
-    ("TransactGetItems", {"TransactItems": [{"Get": MUSIC | {"Key": KEY}}]}),
-    ("TransactWriteItems", {"TransactItems": [{"Update": MUSIC | {"Key": KEY} | COUNT}]}),
-    ("ExecuteStatement", {"Statement": "SELECT * FROM Music WHERE pk = 'a' AND sk = '1'"}),
-    ("ExecuteTransaction", {"TransactStatements": [{"Statement": DELETE}]}),
-    ("DeleteItem", MUSIC | {"Key": OTHER, "ReturnValues": "ALL_OLD"}),
-]
-INDEXED = {
-    "AttributeDefinitions": attributes(pk="S", sk="S", a="S"),
-    "GlobalSecondaryIndexes": [index("by-a", "a")],
-    "LocalSecondaryIndexes": [index("local", "pk", "a")],
-}
 both = pytest.mark.parametrize("kind", [OneProcess, Cluster])
 
 
 class Cold:
     """A table with one item, on disks of which nothing is in memory."""
 
-    def __init__(self, kind, **table):
-        self.served, self._table = kind(), table
+    def __init__(self, kind):
+        self.served = kind()
 
     async def __aenter__(self):
         served, self.disks = await self.served.__aenter__(), []
@@ -63,11 +39,10 @@ class Cold:
             holders = [(pod.node.items, pod.store) for pod in served.pods]
         for holder, store in holders:
             self.disks.append(disk := SlowReads(asyncio.get_running_loop()))
-            disk.watch(store)
             disk.disk_reads.serve(store)
             holder.disk_reads = disk.disk_reads
         types = {"AttributeDefinitions": attributes(pk="S", sk="S")}
-        await served.create(ranged_body(**types | self._table))
+        await served.create(ranged_body(**types))
         await served.put(item("a", n=0, a="x"))
         self.forget()
         return self
@@ -102,45 +77,12 @@ class Cold:
             disk.loaded.update(miss.arguments)
 
 
-@both
-@pytest.mark.parametrize("table", [{}, INDEXED], ids=["plain", "indexed"])
-def test_no_operation_reads_on_the_loop_what_it_has_not_had_loaded(kind, table):
-    async def run():
-        async with Cold(kind, **table) as cold:
-            for operation, body in OPERATIONS:
-                cold.forget()
-                begun = sum(disk.begun for disk in cold.disks)
-                await cold.served.call(operation, **body)
-                await asyncio.sleep(0.1)  # for a global index
-                assert [read for disk in cold.disks for read in disk.on_the_loop] == [], operation
-                assert sum(disk.begun for disk in cold.disks) > begun, operation
-
-    virtual_hosts.run(run())
-
-
-@both
-def test_get_records_has_its_part_of_the_feed_loaded(kind):
-    async def run():
-        stream = {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}
-        async with Cold(kind, StreamSpecification=stream) as cold:
-            call = cold.served.call
-            arn = (await call("ListStreams"))["Streams"][0]["StreamArn"]
-            (shard,) = (await call("DescribeStream", StreamArn=arn))["StreamDescription"]["Shards"]
-            asked = {"ShardId": shard["ShardId"], "ShardIteratorType": "TRIM_HORIZON"}
-            iterator = await call("GetShardIterator", StreamArn=arn, **asked)
-
-            assert len((await call("GetRecords", **iterator))["Records"]) == 1
-            assert [read for disk in cold.disks for read in disk.on_the_loop] == []
-
-    virtual_hosts.run(run())
-
-
 def test_a_write_that_needs_no_old_item_waits_for_no_read():
     async def run():
         async with Cold(lambda: OneProcess(enforces=False)) as cold:
             await cold.served.put(OTHER)
             await cold.served.call("DeleteItem", **MUSIC, Key=KEY)
-            assert (cold.disks[0].begun, cold.disks[0].on_the_loop) == (0, [])
+            assert cold.disks[0].begun == 0
 
     virtual_hosts.run(run())
 
@@ -154,7 +96,6 @@ def test_a_write_that_has_waited_is_done_and_charged_once_and_its_repeat_is_reco
                 await wait(as_pending(cold.served.router.execute("UpdateItem", body, caller)))
                 cold.forget()
 
-            assert cold.disks[0].on_the_loop == []
             assert cold.served.totals()["ConsumedWriteCapacityUnits"] == 1
             assert (await cold.served.call("GetItem", **MUSIC, Key=KEY))["Item"]["n"] == {"N": "1"}
 

@@ -161,8 +161,11 @@ def write(
     return b"[%b]" % b",".join(told)
 
 
-def reads_of(table: Table, request: Request) -> Iterator[tuple[StoredFamily, bytes]]:
-    """What `write` may read for its records, so that it can be brought into memory before."""
+def reads_of(table: Table, request: Request, anchor: bytes) -> Iterator[tuple[StoredFamily, bytes]]:
+    """What `write` may read, so that it can be brought into memory before."""
+    positions = (*request.marks, *(put.position for put in request.puts))
+    for named in dict.fromkeys(each[: series.SERIES_BYTES] for each in positions):
+        yield "transactions", series.mark_key(anchor, named)
     for put in request.puts:
         if put.name:
             yield "transactions", _memo_key(put)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from stator_core.engine.partitions.state import place_key
 from stator_core.features.backups.bulk_put import writes
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.commit.replica import Replica
@@ -25,11 +26,12 @@ def register(node: Node) -> None:
             check_disk_space(node.room_bytes())
             table = served_table(hosted)()
             request = writes.decode(table, body)
-            if replica.disk_reads.is_checking:
-                replica.disk_reads.need(writes.reads_of(table, request))
-            fence.check_all([each.key for each in request.puts])
             assert hosted.state is not None
-            return put_in_use(replica, table, request, hosted.state.descriptor.range.start)
+            start = hosted.state.descriptor.range.start
+            if (disk := replica.disk_reads).is_checking:
+                disk.need(writes.reads_of(table, request, place_key(table.identifier, start)))
+            fence.check_all([each.key for each in request.puts])
+            return put_in_use(replica, table, request, start)
 
         return {OperationCode.BULK_PUT: put}
 

@@ -99,7 +99,8 @@ class LocalSink:
         await self._put_some(table, Request((), marks))
 
     async def _put_some(self, table: Table, request: Request) -> list[Outcome]:
-        await background.load(self._replica.store, bulk_writes.reads_of(table, request))
+        reads = bulk_writes.reads_of(table, request, place_key(table.identifier, 0))
+        await background.load(self._replica.store, reads)
         check_disk_space(self._free_bytes())
         if (present := self._serving(table.name)).identifier != table.identifier:
             raise ResourceNotFoundException("Requested resource not found")
