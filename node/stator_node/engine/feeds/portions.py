@@ -15,8 +15,8 @@ from __future__ import annotations
 import asyncio
 import math
 from abc import ABC, abstractmethod
-from collections.abc import Iterator
-from typing import Final, NamedTuple, Self
+from collections.abc import Awaitable, Iterator
+from typing import Final, NamedTuple
 
 from stator_core.engine.partitions.feed_position import Pace
 from stator_core.engine.partitions.state import place_key
@@ -119,14 +119,20 @@ class Portion(ABC):
         """Whether it has entries, and none was taken."""
         return not (self.is_all or self._taken)
 
-    def __aiter__(self) -> Self:
-        return self
+    def __aiter__(self) -> _Iteration:
+        """The cursor goes with the loop over it, and is not kept while a batch is delivered.
 
-    async def __anext__(self) -> FeedEntry:
+        That may take hours, and RocksDB can neither delete files nor reopen while a cursor lives.
+        """
+        entries = self.entries
+        del self.entries
+        return _Iteration(self, entries)
+
+    async def _next(self, entries: Iterator[FeedEntry]) -> FeedEntry:
         if not self._count:
             await until_durable(self._reader.source.commit)
         self._taken = self._given
-        entry = next(self.entries, None)
+        entry = next(entries, None)
         if entry is None:
             self._reach_end()
             raise StopAsyncIteration
@@ -152,6 +158,17 @@ class Portion(ABC):
     @abstractmethod
     def _is_due(self, key: bytes) -> bool:
         """False: the entry waits for a slice."""
+
+
+class _Iteration(NamedTuple):
+    portion: Portion
+    entries: Iterator[FeedEntry]
+
+    def __aiter__(self) -> _Iteration:
+        return self
+
+    def __anext__(self) -> Awaitable[FeedEntry]:
+        return self.portion._next(self.entries)
 
 
 class Changes(Portion):

@@ -1,6 +1,7 @@
 """A portion gives what is durable, and waits for the disk and the scheduler only when behind."""
 
 import asyncio
+import weakref
 
 import pytest
 
@@ -69,11 +70,26 @@ async def test_an_entry_at_which_the_caller_breaks_off_is_not_taken(source, read
     source.write(1, 2)
     source.put(1, 2)
     changes, items = await reader.changes(0, Limit()), await reader.items(source.key(0), Limit())
-    for portion in (changes, items, changes, items):
-        await anext(portion)
+    for entries in 2 * [aiter(changes), aiter(items)]:
+        await anext(entries)
 
     assert (changes.until, changes.is_all) == (stamp_at(1000), False)
     assert items.following == source.key(1) + b"\x00"
+
+
+@with_a_feed
+async def test_it_keeps_no_cursor_while_its_batch_is_delivered(source, reader):
+    source.write(1, 2, 3)
+    cursors, open_cursor = weakref.WeakSet(), source.store.cursor
+    source.store.cursor = lambda *asked: cursors.add(made := open_cursor(*asked)) or made
+    full, broken_off = await reader.changes(0, Limit(1)), await reader.changes(0, Limit())
+    assert len(cursors) == 2
+
+    assert len([each async for each in full]) == 1
+    async for _ in broken_off:
+        break
+
+    assert not cursors
 
 
 @with_a_feed
