@@ -6,7 +6,9 @@
         ...  # one small step
 
 A slice ends when its work next awaits anything. Requests never call the scheduler: it learns of
-them from how long the loop's turns take. It sets no timer, and does nothing while no work waits.
+them from how long the loop's turns take. It does nothing while no work waits.
+
+Work that writes batches, which cost the disk and other nodes, uses `Batches` instead.
 """
 
 from __future__ import annotations
@@ -17,7 +19,7 @@ from collections.abc import Callable, Iterator
 from contextvars import copy_context
 from functools import partial
 
-from stator_core.engine.scheduling import Schedule, Slice, WorkClass
+from stator_core.engine.scheduling import Clients, Schedule, Slice, WorkClass, is_batch
 from stator_core.exposition import Family
 
 
@@ -57,6 +59,13 @@ class Scheduler:
     def call_in_slice(self, work_class: WorkClass, work: Callable[[], object]) -> None:
         """`next_slice` for work that is no coroutine."""
         self._enqueue(work_class, partial(self._loop.call_soon, work, context=copy_context()))
+
+    async def after_batch(self, work_class: WorkClass, seconds: float) -> None:
+        """Charge a class for a batch beside clients, and return when its next one may begin."""
+        debt = self._schedule.charge_batch(work_class, self._loop.time(), seconds)
+        self._waited_seconds[work_class] += debt
+        await asyncio.sleep(debt)
+        await self.next_slice(work_class)
 
     def families(self) -> Iterator[Family]:
         said = "time of the event loop that background work has taken"
@@ -99,6 +108,35 @@ class Scheduler:
         seconds, self._steps_left = self._now() - self._began_at, 0
         self._seconds[work_class] += seconds
         self._schedule.charge(work_class, seconds)
+
+
+class Batches:
+    """The batches that one piece of work writes. With `clients` None it gives way to nobody."""
+
+    def __init__(self, work_class: WorkClass, clients: Clients | None) -> None:
+        self._work_class = work_class
+        self._clients = clients
+        self._began_at: float | None = None  # The first batch has waited for its source too.
+
+    def is_full(self, items: int, size: int) -> bool:
+        beside_clients = self._clients is not None and self._clients.are_served
+        return is_batch(items, size, beside_clients=beside_clients)
+
+    async def give_way(self) -> None:
+        """Call it after each batch. The next one begins on return."""
+        now = asyncio.get_running_loop().time()
+        if self._clients is not None:
+            self._clients.look(now)
+        if self._clients is not None and self._clients.are_served:
+            seconds = 0.0 if self._began_at is None else now - self._began_at
+            await running_scheduler().after_batch(self._work_class, seconds)
+        else:
+            await asyncio.sleep(0)  # A batch without a valid item has awaited nothing.
+        self.begin()
+
+    def begin(self) -> None:
+        """The next batch begins only now: the work has waited for something else meanwhile."""
+        self._began_at = asyncio.get_running_loop().time()
 
 
 def scheduler_of(loop: asyncio.AbstractEventLoop, now: Callable[[], float] = float) -> Scheduler:

@@ -7,9 +7,16 @@ import asyncio
 import pytest
 import uvloop
 
-from stator_core.engine.scheduling import LEAST_SHARES, WorkClass
+from stator_core.engine.scheduling import (
+    BATCH_BYTES,
+    BATCH_DEBT_SECONDS_MAX,
+    BATCH_SHARE,
+    LEAST_SHARES,
+    Clients,
+    WorkClass,
+)
 from stator_node.memory import ManualClock
-from stator_node.scheduler import running_scheduler, scheduler_of
+from stator_node.scheduler import Batches, running_scheduler, scheduler_of
 from support import virtual_time
 
 STEP_SECONDS = 0.000_03
@@ -128,5 +135,44 @@ def test_a_loop_without_work_is_not_woken():
         for _ in range(3):
             await asyncio.sleep(0)
         assert not loop._ready and not loop._scheduled
+
+    virtual_time.run(main())
+
+
+@pytest.mark.parametrize("units_a_second", [None, 0, 10, 100])
+def test_batches_are_small_and_charged_only_while_clients_are_served(units_a_second):
+    async def main():
+        now, gives_way = asyncio.get_running_loop().time, units_a_second == 100
+        clients = None if units_a_second is None else Clients(lambda: units_a_second * now())
+        await asyncio.sleep(1)
+        writing, ends_at = 0.0, now() + 10
+
+        async def write():
+            nonlocal writing
+            batches = Batches(WorkClass.JOBS, clients)
+            while now() < ends_at:
+                await asyncio.sleep(0.01)
+                writing += 0.01
+                await batches.give_way()
+                assert batches.is_full(1, BATCH_BYTES // 2) is gives_way
+                assert batches.is_full(1, BATCH_BYTES)
+
+        await asyncio.gather(*(write() for _ in range(3)))
+        # Three tasks share the time of their class. Each one's batch overlaps the others' debts.
+        assert writing / 10 == pytest.approx(BATCH_SHARE if gives_way else 3, rel=0.3)
+
+    virtual_time.run(main())
+
+
+def test_a_batch_that_took_very_long_delays_the_next_little_and_slices_not_at_all():
+    async def main():
+        now, scheduler = asyncio.get_running_loop().time, running_scheduler()
+        began, waiting = now(), asyncio.create_task(scheduler.after_batch(WorkClass.JOBS, 60))
+        await asyncio.sleep(0)
+        await scheduler.next_slice(WorkClass.JOBS)
+        assert now() - began < 0.01
+        await waiting
+        assert now() - began == pytest.approx(BATCH_DEBT_SECONDS_MAX, abs=0.01)
+        assert figures(WorkClass.JOBS)[1] == pytest.approx(BATCH_DEBT_SECONDS_MAX)
 
     virtual_time.run(main())

@@ -26,13 +26,13 @@ from simulation.faults import EVERYTHING, Faults, Rhythm
 from simulation.promise import PromiseBroken
 from simulation.restore_run import RestoreRun
 from simulation.workloads import TABLES
+from stator_core.engine import scheduling
 from stator_core.errors import ServiceUnavailable
 from stator_core.features.backups.archive.timelines import Moment, NotRestorable
 from stator_core.model.formats import change_format, item_format
 from stator_core.model.formats.entry_format import decode_writes, read_header
 from stator_core.model.keys.key_format import identifier_of
 from stator_node.engine.object_store.bucket import StoreFailed
-from stator_node.engine.usage import pace
 from stator_node.features.backups.archive import (
     archive_manager,
     archiver,
@@ -76,7 +76,7 @@ SMALLER = (
     (table_loader, "WRITER_ITEMS", 2),
     (table_loader, "PARTITIONS_MAX", 2),
     (state, "BATCH_ITEMS", 1),
-    (pace, "BATCH_ITEMS", 2),
+    (scheduling, "BATCH_ITEMS", 2),
     (tasks, "STEP_BYTES", 1),
 )
 

@@ -21,7 +21,6 @@ from stator_node.engine.operations.streams import StreamOperations
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle
 from stator_node.engine.tables.statistics import TableCounter
-from stator_node.engine.usage.pace import Pace
 from stator_node.features.backups.archive.wiring import local_archive_manager
 from stator_node.features.backups.jobs.item_sinks import LocalSink
 from stator_node.features.backups.jobs.service import BackupService
@@ -68,8 +67,8 @@ class Node:
         sink = LocalSink(self.replica, lambda: self.free_bytes, self.catalog.serving)
         parts = self.store, self.catalog, self.life, sink, self.archive_manager
         scan = lambda body, caller: self.router.execute("Scan", body, caller)
-        pace = Pace(self.replica.meters.consumed)
-        self.backups = BackupService(*parts, self.object_store, self.clock, scan, pace=pace)
+        own = {"consumed": self.replica.meters.consumed}
+        self.backups = BackupService(*parts, self.object_store, self.clock, scan, **own)
         self.backing_up = loop.create_task(self.backups.run())
         self.router = Router(
             self.catalog,

@@ -6,8 +6,8 @@ import asyncio
 
 import pytest
 
+from stator_core.engine import scheduling
 from stator_core.errors import DynamoDBError
-from stator_node.engine.usage import pace
 from stator_node.features.backups.archive import archiver, copying, state
 from stator_node.features.backups.jobs import tasks
 from support import virtual_hosts
@@ -26,7 +26,7 @@ def in_small_steps(patch):
     """Each item is a slice of a base, a batch, and a step of a task."""
     patch.setattr(copying, "OBJECT_BYTES", 1)
     patch.setattr(state, "BATCH_ITEMS", 1)
-    patch.setattr(pace, "BATCH_ITEMS", 1)
+    patch.setattr(scheduling, "BATCH_ITEMS", 1)
     patch.setattr(tasks, "STEP_BYTES", 1)
     patch.setattr(archiver, "SEGMENT_BYTES", 1)
 

@@ -4,6 +4,10 @@ The loop runs in turns. After each turn, `Schedule.slices` is told how long ever
 it. The classes that are behind their least share get slices. If none is, and the turn was empty,
 then no client wants the loop, and the classes take turns. See docs/design/scheduling.md.
 
+A batch of writes costs the disk and other nodes more than it costs the loop. Its own replication
+also fills the loop's turns, so those do not tell whether there are clients: `Clients` does. While
+there are, a class is charged for the whole time of its batches (`Schedule.charge_batch`).
+
 Invariants: a class that waits gets its least share of the time, however busy the loop is; a class
 that has had its share gets no slice after a turn in which clients were served.
 """
@@ -11,7 +15,7 @@ that has had its share gets no slice after a turn in which clients were served.
 from __future__ import annotations
 
 import math
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from enum import StrEnum
 from typing import Final, NamedTuple
 
@@ -46,6 +50,35 @@ DEBT_SECONDS_MAX: Final = 0.001
 # A slice follows every second turn, and all classes together may take a little longer than those.
 TURNS_PER_SLICE: Final = 5
 
+BATCH_SHARE: Final = 0.2  # of the time, in which a class may have batches under way beside clients
+# A batch may have taken long only because its leader was away, so little of it is held against it.
+BATCH_DEBT_SECONDS_MAX: Final = 0.2
+BATCH_ITEMS = 256
+BATCH_BYTES: Final = 256 << 10
+BATCH_DIVISOR: Final = 8  # A batch is so many times smaller beside clients, who wait behind it.
+CLIENTS_UNITS_MIN: Final = 20  # a second
+CLIENTS_LOOK_SECONDS: Final = 0.25
+
+
+class Clients:
+    """Tells whether clients are served, from a count of their units that only grows."""
+
+    def __init__(self, units: Callable[[], float]) -> None:
+        self._units = units
+        self._looked_at = self._seen = 0.0
+        self.are_served = True
+
+    def look(self, now: float) -> None:
+        if (passed := now - self._looked_at) >= CLIENTS_LOOK_SECONDS:
+            before, self._seen, self._looked_at = self._seen, self._units(), now
+            self.are_served = self._seen - before >= CLIENTS_UNITS_MIN * passed
+
+
+def is_batch(items: int, size: int, *, beside_clients: bool) -> bool:
+    """Whether so many items, of so many bytes together, should be written now."""
+    times = BATCH_DIVISOR if beside_clients else 1
+    return items * times >= BATCH_ITEMS or size * times >= BATCH_BYTES
+
 
 class Slice(NamedTuple):
     """The work of this class that has waited longest may run for so long."""
@@ -65,6 +98,7 @@ class Schedule:
         self._credits = dict.fromkeys(WorkClass, 0.0)  # The class that ran last is the last key.
         self._credited_at = now
         self._shortest_turn = math.inf  # what an empty turn takes on this machine
+        self._next_batch_at = dict.fromkeys(WorkClass, -math.inf)
 
     def slices(self, now: float, turn: float, waiting: Mapping[WorkClass, int]) -> list[Slice]:
         """What runs next. The last `turn` took so many seconds, and so many of each class wait."""
@@ -82,6 +116,15 @@ class Schedule:
         # Time that clients left is free: it uses up credit, but makes no debt.
         least = -DEBT_SECONDS_MAX if credit >= SLICE_SECONDS else min(credit, 0.0)
         self._credits[work_class] = max(least, credit - seconds)
+
+    def charge_batch(self, work_class: WorkClass, now: float, seconds: float) -> float:
+        """A batch has taken so long beside clients. Returns how long its work must wait now.
+
+        The debts of a class's batches add up. They never delay its slices.
+        """
+        debt = min(BATCH_DEBT_SECONDS_MAX, seconds / BATCH_SHARE - seconds)
+        self._next_batch_at[work_class] = max(now, self._next_batch_at[work_class]) + debt
+        return self._next_batch_at[work_class] - now
 
     def _add_credit(self, now: float) -> None:
         passed, self._credited_at = now - self._credited_at, now

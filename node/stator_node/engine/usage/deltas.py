@@ -6,14 +6,15 @@ most once. A lost message or process loses a few seconds of metrics, and none is
 
 from __future__ import annotations
 
-import asyncio
 import logging
 from collections import deque
 from collections.abc import Callable, Iterable
 from typing import Any, Final, Protocol
 
+from stator_core.engine.scheduling import WorkClass
 from stator_core.model import samples
 from stator_core.model.samples import Point, Sample, Series
+from stator_node.scheduler import running_scheduler
 
 logger = logging.getLogger(__name__)
 
@@ -80,8 +81,8 @@ class Sinks:
         return True
 
     async def settle(self) -> None:
-        while self.take_waiting():  # noqa: ASYNC110  # It works, and lets others in between.
-            await asyncio.sleep(0)
+        while self.take_waiting():
+            await running_scheduler().next_slice(WorkClass.HOUSEKEEPING)
 
     def _hand_out(self, deltas: Deltas) -> None:
         for topic, take in self._takers:

@@ -30,7 +30,6 @@ class Backups(Feature):
     def control(self, role: ControlRole) -> None:
         from stator_node.engine.object_store.store import open_store
         from stator_node.engine.system.confirmed_objects import ConfirmedStore
-        from stator_node.engine.usage.pace import Pace
         from stator_node.features.backups.archive.problems import WatchedStore
         from stator_node.features.backups.jobs import other_regions
         from stator_node.features.backups.jobs.service import BackupService
@@ -48,7 +47,7 @@ class Backups(Feature):
         self.archive = archive if objects else None
         parts = role.store, role.catalog, role.life, sink, archive, objects, role.clock, scan
         if isinstance(role.data, LocalData):
-            self.service = BackupService(*parts, scratch, pace=Pace(role.data.meters.consumed))
+            self.service = BackupService(*parts, scratch, consumed=role.data.meters.consumed)
         else:
             self.service = BackupService(*parts, scratch, view=role.data.view)
         if settings.store is not None:

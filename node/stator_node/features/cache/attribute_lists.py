@@ -25,6 +25,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import orjson
 
+from stator_core.engine.scheduling import WorkClass
 from stator_core.errors import DynamoDBError, ServiceUnavailable, ValidationException
 from stator_core.exposition import Family, by, one
 from stator_core.features.cache.dax.attribute_lists import (
@@ -43,6 +44,7 @@ from stator_node.engine.storage.records import Record, Records
 from stator_node.interfaces import Caller, Clock, StorageFailed
 from stator_node.pending import Tasks, as_pending, wait
 from stator_node.roles.archived_records import ArchivedRecords, ByName
+from stator_node.scheduler import running_scheduler
 
 if TYPE_CHECKING:
     from stator_node.roles.control import ControlRole
@@ -278,7 +280,7 @@ class RememberedLists:
                 body = {"ids": [], "names": [], "owner": ANSWERS, "used": used}
                 await wait(as_pending(self._define(body, caller)))
                 self._unreported.difference_update(used)
-                await asyncio.sleep(0)
+                await running_scheduler().next_slice(WorkClass.HOUSEKEEPING)
 
     async def complete(self, lookup: Lookup, caller: Caller) -> None:
         """Ask for all that a request misses, at once. Raises DynamoDBError."""

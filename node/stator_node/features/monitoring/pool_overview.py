@@ -17,6 +17,7 @@ import orjson
 
 from stator_core.engine.partitions.descriptor import Role
 from stator_core.engine.placement.types import NodeState
+from stator_core.engine.scheduling import WorkClass
 from stator_core.engine.system.records import SYSTEM_PARTITION
 from stator_core.model.tables.status import DELETED, DELETED_MARK
 from stator_core.problems import PartProblem
@@ -29,6 +30,7 @@ from stator_node.engine.supervisor.pool_problems import pool_problems
 from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.interfaces import Caller, Clock
 from stator_node.pending import Pending, Tasks
+from stator_node.scheduler import running_scheduler
 
 Members = dict[str, Any]
 
@@ -128,7 +130,7 @@ class PoolOverview:
             own.sort(key=lambda each: (each.name, each.newest.descriptor.range.start))
             tables.append({"TableName": name, **_sums(own)})
             if len(own) > SLICE or len(tables) % SLICE == 0:
-                await asyncio.sleep(0)
+                await running_scheduler().next_slice(WorkClass.PAGES)
         troubled = [each for each in partitions if each.state != WHOLE]
         worst = heapq.nsmallest(PAGE, troubled, key=lambda it: (STATES.index(it.state), it.name))
         warm = (each for each in partitions if each.name and each.heat)
@@ -155,7 +157,7 @@ class PoolOverview:
         for node in tuple(self._view.nodes.values()):
             for partition_id, replica in node.replicas.items():
                 reports.setdefault(partition_id, []).append(replica)
-            await asyncio.sleep(0)
+            await running_scheduler().next_slice(WorkClass.PAGES)
         served, found = {"", *self._supervisor.served_names()}, []
         for number, replicas in enumerate(reports.values(), 1):
             partition = _partition(replicas, answering)
@@ -164,7 +166,7 @@ class PoolOverview:
             elif partition.state == WHOLE or not self._is_merged_away(partition):
                 found.append(partition)
             if number % SLICE == 0:
-                await asyncio.sleep(0)
+                await running_scheduler().next_slice(WorkClass.PAGES)
         return found
 
     def _is_merged_away(self, partition: Partition) -> bool:

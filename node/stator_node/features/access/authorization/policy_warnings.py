@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from typing import Final, NamedTuple
 
+from stator_core.engine.scheduling import WorkClass
 from stator_core.features.access.accounts.account import Account
 from stator_core.features.access.accounts.entities import Group, ManagedPolicy, Role, User
 from stator_core.model.policies import ineffective
@@ -18,6 +19,7 @@ from stator_core.model.policies.documents import parse
 from stator_core.model.policies.policy import Kind, PolicyRefused
 from stator_core.model.tables.arn import stream_arn
 from stator_core.model.tables.table import Table
+from stator_node.scheduler import running_scheduler
 
 logger = logging.getLogger(__name__)
 
@@ -41,7 +43,7 @@ async def warn_forever(account: Callable[[], Account], tables: Mapping[str, Tabl
         for each in found:
             if each not in seen:
                 _warn(each, present.number)
-                await asyncio.sleep(0)
+                await running_scheduler().next_slice(WorkClass.HOUSEKEEPING)
         seen = set(found)
         await asyncio.sleep(ROUND_SECONDS)
 

@@ -5,16 +5,17 @@ Everything raises StoreFailed. Invariant: no more than a page is held for each p
 
 from __future__ import annotations
 
-import asyncio
 import heapq
 from bisect import bisect_left, bisect_right
 from collections import deque
 from collections.abc import Collection
 
 from stator_core.clock import stamp_at
+from stator_core.engine.scheduling import WorkClass
 from stator_core.features.backups.archive import objects
 from stator_core.features.backups.archive.retention import LAST_STAMP, Segment
 from stator_node.engine.object_store.bucket import Page, ReadableObjects
+from stator_node.scheduler import running_scheduler
 
 NAMES_AT_ONCE = 1000  # then the event loop serves others
 FIRST_STEP_BACK = stamp_at(60_000)
@@ -35,7 +36,7 @@ class Names:
         if name < self._after or (at == len(names) and not is_last):
             names, is_last = self._page = await self._store.page(self._folder, name)
             self._after, at = name, 0
-        await asyncio.sleep(0)
+        await running_scheduler().next_slice(WorkClass.JOBS)
         return Page(names[at : at + NAMES_AT_ONCE], is_last and at + NAMES_AT_ONCE >= len(names))
 
 

@@ -19,6 +19,7 @@ from stator_core.engine.partitions.archive_coverage import (
     Reach,
     reach,
 )
+from stator_core.engine.scheduling import WorkClass
 from stator_core.features.backups.archive import objects, retention
 from stator_core.features.backups.archive.bundles import Part
 from stator_core.features.backups.archive.objects import Entry
@@ -35,8 +36,9 @@ from stator_node.engine.object_store.bucket import (
 from stator_node.features.backups.archive.bundle_index import BundleIndex
 from stator_node.features.backups.archive.listing import SegmentsInTime
 from stator_node.features.backups.archive.missing_segments import stored_watermark
+from stator_node.scheduler import running_scheduler
 
-BATCH_ITEMS = 200  # then the event loop serves others
+BATCH_ITEMS = 32  # in a slice of the scheduler
 BATCH_BYTES = 1 << 20
 GETS_AT_ONCE = 4
 SEGMENTS_KNOWN_MAX = 20_000
@@ -177,7 +179,7 @@ class Walk:
             if self._take_key is not None:
                 for key, _ in batch:
                     self._take_key(key)
-            await asyncio.sleep(0)
+            await running_scheduler().next_slice(WorkClass.JOBS)
 
 
 async def get_object(store: ReadableObjects, name: str) -> bytes:

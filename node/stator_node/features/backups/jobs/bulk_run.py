@@ -21,6 +21,7 @@ from functools import partial
 from itertools import accumulate, pairwise
 from typing import Final
 
+from stator_core.engine.scheduling import WorkClass
 from stator_core.engine.transactions import series
 from stator_core.errors import ServiceUnavailable
 from stator_core.features.backups.bulk_put import outputs, writes
@@ -41,6 +42,7 @@ from stator_node.features.backups.jobs.transfers import (
 )
 from stator_node.features.backups.jobs.workers import Task
 from stator_node.pending import side_by_side
+from stator_node.scheduler import running_scheduler
 
 OBJECT_BYTES_MAX = 5 << 30
 SHARE_BYTES_MIN = 256 << 10
@@ -158,7 +160,7 @@ class BulkRun:
                 status = self._status(share, number)
                 lines.append(outputs.manifest_line(source, objects[number].etag, *status))
                 if len(lines) % import_run.AUTHORIZED_IN_A_TURN == 0:
-                    await asyncio.sleep(0)
+                    await running_scheduler().next_slice(WorkClass.JOBS)
         await self._upload(self._names.manifest, b"".join(lines))
 
     def _status(self, share: Share, number: int) -> tuple[str, int]:
@@ -184,7 +186,7 @@ class BulkRun:
         for at in range(0, len(found), OBJECTS_IN_A_PART):
             some = found[at : at + OBJECTS_IN_A_PART]
             jobs.save_part(job, f"listed-{at // OBJECTS_IN_A_PART}", [*map(tuple, some)])
-            await asyncio.sleep(0)
+            await running_scheduler().next_slice(WorkClass.JOBS)
         rate = job.facts["shown"].get("MaxWriteRequestUnits")
         self._shares = divided(found, self._context.workers.count, rate)
         job.facts |= {"objects": len(found), "total_bytes": sum(each.size for each in found)}
@@ -207,7 +209,7 @@ class BulkRun:
         while len(objects) < self._job.facts["objects"]:
             part = self._context.jobs.part(self._job, f"listed-{len(objects) // OBJECTS_IN_A_PART}")
             objects += (Tagged(*each) for each in part)
-            await asyncio.sleep(0)
+            await running_scheduler().next_slice(WorkClass.JOBS)
         return objects
 
     async def _read(self, table: Table, objects: list[Tagged], number: int) -> None:
@@ -221,7 +223,7 @@ class BulkRun:
                 note = partial(self._note, number, listed)
                 if not listed.size:  # Such as the mark of a folder, which no store lets one read.
                     await note(Step(bulk_task.BEGINNING | {"is_done": True}, {}))
-                    await asyncio.sleep(0)
+                    await running_scheduler().next_slice(WorkClass.JOBS)
                     continue
                 own = {"object": list(listed), "rate": share.rate, "series": [own_series, share.at]}
                 task = Task(number, facts | own, table.identifier, place, needs=NAMES_ALL_RECORDS)

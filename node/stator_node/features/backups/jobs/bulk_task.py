@@ -22,6 +22,7 @@ from typing import Final, NamedTuple
 
 import orjson
 
+from stator_core.engine.scheduling import WorkClass
 from stator_core.engine.transactions.series import position_of
 from stator_core.errors import DynamoDBError
 from stator_core.features.backups.bulk_put import outputs, records, writes
@@ -35,7 +36,6 @@ from stator_core.features.backups.bulk_put.writes import Outcome, Put, Request
 from stator_core.limits import WRITE_UNIT_BYTES
 from stator_core.model.keys import keys
 from stator_core.model.tables.table import from_json
-from stator_node.engine.usage import pace
 from stator_node.features.backups.files import reading
 from stator_node.features.backups.files.ion_records import IonRecords
 from stator_node.features.backups.files.json_records import JsonRecords
@@ -43,6 +43,7 @@ from stator_node.features.backups.jobs import tasks, transfers
 from stator_node.features.backups.jobs.jobs import Job, with_retries
 from stator_node.features.backups.jobs.tasks import Json, Step, TaskContext
 from stator_node.item_files.rows import Row
+from stator_node.scheduler import Batches
 
 STEP_SECONDS = 1.0
 CONDITIONS_MAX: Final = 100  # in a batch: each may bring an old item of 400 KB
@@ -68,9 +69,9 @@ async def steps(context: TaskContext, task: Job, progress: Json) -> AsyncGenerat
     source, tally = _Source(context, task, progress["rows"]), _Tally(task, progress)
     now, rate = asyncio.get_running_loop().time, task.facts["rate"] or math.inf
     is_accelerated = task.facts["shown"]["PerformanceTier"] == "ACCELERATED"
-    pacing = pace.Pace() if is_accelerated else context.live_pace  # The first sees no clients.
+    pacing = Batches(WorkClass.JOBS, None if is_accelerated else context.metered_clients)
     told_at = due_at = now()
-    began_at, marks = None, source.marks(tally.rows)
+    marks = source.marks(tally.rows)
     async with aclosing(source.batches(pacing, rate / BATCHES_A_SECOND)) as batches:
         async for batch in batches:
             puts = [each.put for each in batch if each.put is not None]
@@ -85,12 +86,12 @@ async def steps(context: TaskContext, task: Job, progress: Json) -> AsyncGenerat
                 if tally.found_size >= tasks.STEP_BYTES:
                     yield tally.step(source.bytes_read)
                     marks = source.marks(tally.rows)
-            await pacing.rest(began_at)
+            await pacing.give_way()
             await asyncio.sleep(due_at - now())
             if now() - told_at >= STEP_SECONDS and not tally.is_stopped:
                 yield tally.step(source.bytes_read)
                 told_at, marks = now(), source.marks(tally.rows)
-            began_at = now()
+            pacing.begin()
     yield tally.step(source.bytes_read, is_done=True)
 
 
@@ -120,7 +121,7 @@ class _Source:
     def _position(self, index: int) -> bytes:
         return position_of(self._series, self._first_number + index)
 
-    async def batches(self, pacing: pace.Pace, units_max: float) -> AsyncGenerator[list[_Read]]:
+    async def batches(self, pacing: Batches, units_max: float) -> AsyncGenerator[list[_Read]]:
         reader = IonRecords() if self._asked["InputFormat"] == "ION" else JsonRecords()
         batch: list[_Read] = []
         size = units = conditions = 0

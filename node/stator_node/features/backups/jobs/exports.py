@@ -11,6 +11,7 @@ import uuid
 from functools import partial
 from typing import Final
 
+from stator_core.engine.scheduling import WorkClass
 from stator_core.errors import (
     ExportConflictException,
     ExportNotFoundException,
@@ -33,6 +34,7 @@ from stator_node.features.backups.jobs.transfers import TransferFailed, describe
 from stator_node.features.backups.jobs.workers import Task
 from stator_node.interfaces import Caller
 from stator_node.pending import side_by_side
+from stator_node.scheduler import running_scheduler
 
 KIND: Final = "export"
 EXPORTS_MAX: Final = 300
@@ -127,7 +129,7 @@ class Exports:
             for number in range(done["files"]):
                 entries.append(context.jobs.part(job, f"{share}-{number}"))
                 if len(entries) % ENTRIES_IN_A_TURN == 0:
-                    await asyncio.sleep(0)
+                    await running_scheduler().next_slice(WorkClass.JOBS)
         items, size = (sum(each[name] for each in shares) for name in ("items", "size"))
         billed = max(size, INCREMENTAL_BILLED_BYTES_MIN if PERIOD in shown else 0)
         ended = round(context.clock.now(), 3)

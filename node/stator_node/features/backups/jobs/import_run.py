@@ -6,7 +6,6 @@ Invariant: a share's progress is saved only after its wrong rows are logged.
 
 from __future__ import annotations
 
-import asyncio
 import logging
 from collections.abc import Iterable
 from dataclasses import asdict, dataclass
@@ -15,6 +14,7 @@ from typing import Any, Final
 
 import orjson
 
+from stator_core.engine.scheduling import WorkClass
 from stator_core.features.access.authorization.requester import Requester
 from stator_core.model.tables.table import Table, to_json
 from stator_node.engine.object_store.bucket import AccessRefused, Listed, StoreFailed
@@ -24,6 +24,7 @@ from stator_node.features.backups.jobs.tasks import Step
 from stator_node.features.backups.jobs.transfers import TransferFailed, check_allowed, requester_of
 from stator_node.features.backups.jobs.workers import Task
 from stator_node.pending import side_by_side
+from stator_node.scheduler import running_scheduler
 
 logger = logging.getLogger(__name__)
 
@@ -71,7 +72,7 @@ async def authorize_reading(requester: Requester, bucket: str, names: Iterable[s
     for number, name in enumerate(names, 1):
         check_allowed(requester.refusal("GetObject", bucket, name))
         if number % AUTHORIZED_IN_A_TURN == 0:
-            await asyncio.sleep(0)
+            await running_scheduler().next_slice(WorkClass.JOBS)
 
 
 class ImportRun:

@@ -15,6 +15,7 @@ from functools import partial
 
 import orjson
 
+from stator_core.engine.scheduling import WorkClass
 from stator_core.features.backups.bulk import SizedItem
 from stator_core.model.feeds.indexes import size_in_units
 from stator_core.model.keys.keys import item_key
@@ -23,6 +24,7 @@ from stator_node.features.backups.files.reading import rows_of
 from stator_node.features.backups.jobs import tasks, transfers
 from stator_node.features.backups.jobs.jobs import Job, with_retries
 from stator_node.features.backups.jobs.tasks import Json, Step, TaskContext
+from stator_node.scheduler import Batches
 
 STEP_ROWS = 4_000
 
@@ -30,7 +32,7 @@ STEP_ROWS = 4_000
 async def steps(context: TaskContext, task: Job, progress: Json) -> AsyncGenerator[Step]:
     shown, table = task.facts["shown"], from_json(task.facts["table"])
     rows = bytes_read = batch_rows = batch_size = step_size = 0
-    told, began_at = progress["rows"], None
+    told, batches = progress["rows"], Batches(WorkClass.JOBS, context.clients)
     batch: dict[bytes, SizedItem] = {}
     wrong: list[tuple[int, int, str, bool]] = []
 
@@ -57,12 +59,12 @@ async def steps(context: TaskContext, task: Job, progress: Json) -> AsyncGenerat
                 batch_size + len(stored),
             )
         rows, batch_rows = rows + 1, batch_rows + 1
-        if context.pace.is_full(batch_rows, batch_size):
+        if batches.is_full(batch_rows, batch_size):
             await write()
             step_size, batch_rows, batch_size = step_size + batch_size, 0, 0
             if rows - told >= STEP_ROWS or step_size >= tasks.STEP_BYTES:
                 yield Step({"rows": rows, "bytes_read": bytes_read, "is_done": False}, wrong)
                 told, step_size, wrong = rows, 0, []
-            began_at = await context.pace.rest(began_at)
+            await batches.give_way()
     await write()
     yield Step({"rows": max(rows, told), "bytes_read": bytes_read, "is_done": True}, wrong)

@@ -12,6 +12,7 @@ import uuid
 from collections import Counter
 from typing import Any
 
+from stator_core.engine.scheduling import WorkClass
 from stator_core.errors import DynamoDBError, LimitExceededException, ValidationException
 from stator_core.features.backups.archive import pool_plan
 from stator_core.features.backups.archive.pool_objects import PoolRecord
@@ -34,6 +35,7 @@ from stator_node.features.backups.jobs.sources import Source
 from stator_node.features.backups.jobs.stator_operations import token_of
 from stator_node.interfaces import Caller
 from stator_node.roles.archived_records import ByName
+from stator_node.scheduler import running_scheduler
 
 KIND = "pool-restore"
 LOOK_SECONDS = 0.2
@@ -224,7 +226,7 @@ class PoolRestores:
         source = Source(table, Moment(plan.line, plan.stamp), seconds, plan.backup_arn)
         name, maker = _child_name(job, plan), self._maker_of(table)
         self._tables.start_with_settings(source, maker, name, {"try": job.facts["try"]})
-        await asyncio.sleep(0)
+        await running_scheduler().next_slice(WorkClass.JOBS)
 
     def _activating(self) -> int:
         return sum(bool(each.facts.get("is_filled")) for each in self._jobs.running())

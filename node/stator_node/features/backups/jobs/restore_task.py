@@ -10,20 +10,21 @@ from collections.abc import AsyncGenerator
 from contextlib import aclosing
 from functools import partial
 
+from stator_core.engine.scheduling import WorkClass
 from stator_core.features.backups.archive.timelines import Moment
 from stator_core.features.backups.bulk import SizedItem
 from stator_core.model.tables.table import from_json
-from stator_node.engine.usage.pace import Pace
 from stator_node.features.backups.jobs import tasks
 from stator_node.features.backups.jobs.jobs import Job, with_retries
 from stator_node.features.backups.jobs.tasks import Json, Step, TaskContext
+from stator_node.scheduler import Batches
 
 
 async def steps(context: TaskContext, task: Job, progress: Json) -> AsyncGenerator[Step]:
     table, retried = from_json(task.facts["table"]), partial(with_retries, task)
-    pace = Pace() if task.facts["is_at_full_speed"] else context.pace
+    batches = Batches(WorkClass.JOBS, None if task.facts["is_at_full_speed"] else context.clients)
     items, size = progress["items"], progress["size"]
-    told, batch_size, began_at = size, 0, None
+    told, batch_size = size, 0
     batch: list[SizedItem] = []
     async with (
         context.reader.state(Moment(*task.facts["moment"]), *task.facts["share"]) as state,
@@ -32,13 +33,13 @@ async def steps(context: TaskContext, task: Job, progress: Json) -> AsyncGenerat
         async for some in found:
             batch += some
             items, batch_size = items + len(some), batch_size + sum([len(e[1]) for e in some])
-            if pace.is_full(len(batch), batch_size):
+            if batches.is_full(len(batch), batch_size):
                 await retried(partial(context.sink.write, table, batch))
                 size, batch, batch_size = size + batch_size, [], 0
                 if size - told >= tasks.STEP_BYTES:
                     position, told = some[-1][0] + b"\x00", size
                     yield Step(progress_of(items, size, False, position.hex()))
-                began_at = await pace.rest(began_at)
+                await batches.give_way()
         if batch:
             await retried(partial(context.sink.write, table, batch))
     yield Step(progress_of(items, size + batch_size, True))

@@ -13,6 +13,7 @@ from pathlib import Path
 
 import orjson
 
+from stator_core.engine.scheduling import Clients
 from stator_core.errors import DynamoDBError, InternalServerError, ServiceUnavailable
 from stator_node.engine.cluster.view import ClusterView
 from stator_node.engine.commit.storage_errors import for_client
@@ -20,7 +21,6 @@ from stator_node.engine.object_store.bucket import Store, StoreFailed
 from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle
-from stator_node.engine.usage.pace import Pace
 from stator_node.features.backups.archive.interface import ArchiveInterface
 from stator_node.features.backups.archive.pool_records import ControlRecords
 from stator_node.features.backups.jobs import no_archive
@@ -70,11 +70,12 @@ class BackupService:
         scratch: Path | None = None,
         *,
         view: ClusterView | None = None,
-        pace: Pace | None = None,
+        consumed: Callable[[], float] = float,
     ) -> None:
         """Before `TableLifecycle.resume`. `records` holds the catalog. `store` None: no archive.
 
-        `view` has the storage nodes that take tasks, and `pace` is for those that run here.
+        `view` has the storage nodes that take tasks. Tasks that run here give way to the clients
+        whose units `consumed` counts.
         """
         self._lifecycle = lifecycle
         self._scan = scan
@@ -87,8 +88,8 @@ class BackupService:
         }
         if archive_manager is not None and store is not None:
             reader = reader_of(store, scratch, records)
-            pace = pace or Pace()
-            own = TaskRunner(TaskContext(store, reader, sink, pace, pace), WORKS)
+            clients = Clients(consumed)
+            own = TaskRunner(TaskContext(store, reader, sink, clients, clients), WORKS)
             workers = Workers(own, view)
             working = self.jobs, TableLoader(catalog, lifecycle, sink, workers), workers
             parts = catalog, lifecycle, archive_manager, store, reader, *working, clock

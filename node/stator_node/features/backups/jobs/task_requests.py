@@ -12,13 +12,13 @@ from pathlib import Path
 
 import orjson
 
+from stator_core.engine.scheduling import Clients
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.object_store.bucket import Store
 from stator_node.engine.replicas.host import PartitionHost
 from stator_node.engine.storage_node.node import Node
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.server import Request
-from stator_node.engine.usage.pace import Pace
 from stator_node.features.backups.archive.reader import Reader
 from stator_node.features.backups.jobs import bulk_task, export_task, import_task, restore_task
 from stator_node.features.backups.jobs.item_sinks import TASKS, ClusterSink
@@ -57,8 +57,8 @@ def _served(host: PartitionHost) -> float:
 
 def register(node: Node, store: Store, folder: Path | None) -> None:
     reader = reader_of(store, folder and folder / SCRATCH, node.host.store)
-    sink, pace = ClusterSink(node.partition_calls), Pace(partial(_served, node.host))
-    context = TaskContext(store, reader, sink, pace, Pace(node.host.meters.consumed))
+    clients = Clients(partial(_served, node.host)), Clients(node.host.meters.consumed)
+    context = TaskContext(store, reader, ClusterSink(node.partition_calls), *clients)
     runner, answering = TaskRunner(context, WORKS), Tasks()
 
     async def answer(request: Request) -> None:

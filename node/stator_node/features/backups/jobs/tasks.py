@@ -18,8 +18,8 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any, NamedTuple
 
+from stator_core.engine.scheduling import Clients
 from stator_node.engine.object_store.bucket import Store
-from stator_node.engine.usage.pace import Pace
 from stator_node.features.backups.archive.reader import Reader
 from stator_node.features.backups.jobs.item_sinks import ItemSink
 from stator_node.features.backups.jobs.jobs import Job, with_retries
@@ -36,8 +36,9 @@ class TaskContext:
     store: Store
     reader: Reader
     sink: ItemSink
-    pace: Pace
-    live_pace: Pace  # for writes to a table in use, which it must not take for those of clients
+    clients: Clients
+    # For a task that writes to a table in use: it must not take its own writes for clients'.
+    metered_clients: Clients
 
 
 class Step(NamedTuple):

@@ -2,7 +2,8 @@
 
 A table without traffic has no points, and nor has one that nobody watched. So this keeps a series
 of its own, `WATCHED`: the seconds of each minute in which metrics were taken.
-Invariants: a turn of the loop reads one series; the metrics take at most a hundredth of the time.
+Invariants: a slice of the scheduler reads one series; the metrics are computed so seldom that they
+take at most a hundredth of the time.
 """
 
 from __future__ import annotations
@@ -15,6 +16,7 @@ from typing import Any, Final
 
 import orjson
 
+from stator_core.engine.scheduling import WorkClass
 from stator_core.errors import ValidationException
 from stator_core.exposition import Family, Labels
 from stator_core.features.capacity.cost import estimate, load, request
@@ -33,6 +35,7 @@ from stator_node.engine.usage.deltas import ROUND_SECONDS, MinuteHistory
 from stator_node.features.capacity.cost import price_file
 from stator_node.interfaces import Caller, Clock, StorageFailed
 from stator_node.pending import Pending, Tasks
+from stator_node.scheduler import running_scheduler
 
 logger = logging.getLogger(__name__)
 
@@ -111,7 +114,7 @@ class Costs:
         prices, spans = price_file.read(self._prices)[1], self._spans(request.WINDOW_SECONDS)
         metrics: list[tuple[Labels, float]] = []
         for table in self._catalog.selected(None):
-            if found := await self._of(table, spans, prices):
+            if found := await self._of(table, spans, prices, WorkClass.HOUSEKEEPING):
                 modes = {"on_demand": found[0].on_demand, "provisioned": found[0].provisioned}
                 metrics += [({"table": table.name, "mode": m}, it) for m, it in modes.items()]
         return metrics
@@ -141,7 +144,7 @@ class Costs:
             if number and (number == PAGE_TABLES or self._now() > deadline):
                 page["LastEvaluatedTableName"] = names[number - 1]
                 break
-            if found := await self._of(tables[name], spans, prices):
+            if found := await self._of(tables[name], spans, prices, WorkClass.PAGES):
                 shown.append(found[1])
         return {**page, "Tables": shown}
 
@@ -153,7 +156,7 @@ class Costs:
         return load.spans_of(((at, point.total) for at, point in minutes), start, now)
 
     async def _of(
-        self, table: Table, spans: list[Span], prices: Prices
+        self, table: Table, spans: list[Span], prices: Prices, work_class: WorkClass
     ) -> tuple[Estimate, Members] | None:
         """None for a table that is going."""
         start = max(table.created, spans[0][0] if spans else self._clock.now())
@@ -161,7 +164,9 @@ class Costs:
         loads: dict[str | None, tuple[Load, Load]] = {}
         for index in (None, *(each.name for each in table.global_secondary_indexes)):
             reads, writes = [
-                await self._load(samples.of_table(metric, table.name, index), start, time)
+                await self._load(
+                    samples.of_table(metric, table.name, index), start, time, work_class
+                )
                 for metric in ("ConsumedReadCapacityUnits", "ConsumedWriteCapacityUnits")
             ]
             loads[index] = reads, writes
@@ -177,8 +182,10 @@ class Costs:
         self._worked += self._now() - began
         return bill, shown
 
-    async def _load(self, series: samples.Series, start: float, time: load.Measured) -> Load:
-        await asyncio.sleep(0)
+    async def _load(
+        self, series: samples.Series, start: float, time: load.Measured, work_class: WorkClass
+    ) -> Load:
+        await running_scheduler().next_slice(work_class)
         began = self._now()
         minutes = self._past.minutes(series, start // MINUTE * MINUTE, self._clock.now() + MINUTE)
         found = load.load_of(((at, point.total) for at, point in minutes), time)

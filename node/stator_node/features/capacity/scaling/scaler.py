@@ -6,11 +6,11 @@ Invariant: a change is on record before UpdateTable is called, so a crash loses 
 
 from __future__ import annotations
 
-import asyncio
 import logging
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 
+from stator_core.engine.scheduling import WorkClass
 from stator_core.errors import DynamoDBError, ResourceInUseException
 from stator_core.exposition import Family, Labels
 from stator_core.features.capacity.scaling import alarms, firing, replicas, tracking
@@ -24,6 +24,7 @@ from stator_node.features.capacity.scaling.target_store import TargetStore
 from stator_node.interfaces import ScalingCaller, StorageFailed
 from stator_node.movable_clock import MovableClock
 from stator_node.pending import Tasks, as_pending, rest, wait
+from stator_node.scheduler import running_scheduler
 
 logger = logging.getLogger(__name__)
 
@@ -93,7 +94,7 @@ class Scaler:
                 until = now + MINUTE
             target_store.changed.discard(name)
             self._rests[name] = table, now, until
-            await asyncio.sleep(0)
+            await running_scheduler().next_slice(WorkClass.HOUSEKEEPING)
 
     def alarms(self) -> Iterator[Members]:
         """Of all policies. Where the table has no units, they are those for the minimum."""

@@ -13,6 +13,7 @@ import logging
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Final
 
+from stator_core.engine.scheduling import WorkClass
 from stator_core.errors import DynamoDBError, ValidationException
 from stator_core.exposition import Family
 from stator_core.features.access.authorization.lookups import Resource
@@ -25,6 +26,7 @@ from stator_node.engine.storage.records import Records
 from stator_node.features.monitoring.cloudwatch.reading import done
 from stator_node.features.monitoring.usage.history import History
 from stator_node.interfaces import Caller, Clock, StorageFailed
+from stator_node.scheduler import running_scheduler
 
 logger = logging.getLogger(__name__)
 
@@ -175,14 +177,14 @@ class Alarms:
                 if len(changes) == SAVED_AT_ONCE:
                     self._save(changes)
                     changes = []
-                await asyncio.sleep(0)
+                await running_scheduler().next_slice(WorkClass.HOUSEKEEPING)
             self._save(changes)
         except StorageFailed as error:
             logger.warning("alarms are not evaluated in this minute: %s", error)
 
     async def _evaluated(self, alarm: Alarm, now: float) -> Alarm:
         try:
-            return await done(alarms.judged(alarm, now), self._history)
+            return await done(alarms.judged(alarm, now), self._history, WorkClass.HOUSEKEEPING)
         except DynamoDBError as error:
             if alarm["StateValue"] == "INSUFFICIENT_DATA":
                 return alarm

@@ -2,18 +2,19 @@
 
 from __future__ import annotations
 
-import asyncio
 from typing import Any, TypeVar
 
+from stator_core.engine.scheduling import WorkClass
 from stator_core.features.monitoring.cloudwatch import history_format
 from stator_core.features.monitoring.cloudwatch.computing import Find, Read, Work
 from stator_core.model.samples import Series
 from stator_node.features.monitoring.usage.history import History
+from stator_node.scheduler import running_scheduler
 
 T = TypeVar("T")
 
 
-async def done(work: Work[T], history: History) -> T:
+async def done(work: Work[T], history: History, work_class: WorkClass = WorkClass.PAGES) -> T:
     """Raises what the work raises, and StorageFailed."""
     answer: Any = None
     while True:
@@ -22,7 +23,7 @@ async def done(work: Work[T], history: History) -> T:
         except StopIteration as end:
             result: T = end.value
             return result
-        await asyncio.sleep(0)
+        await running_scheduler().next_slice(work_class)
         if isinstance(asked, Read):
             answer = history.minutes(*asked)
         else:

@@ -11,6 +11,7 @@ from typing import Any, Final
 
 import orjson
 
+from stator_core.engine.scheduling import WorkClass
 from stator_core.exposition import Family, Labels
 from stator_core.features.monitoring.insights import hot_keys, key_counter
 from stator_core.features.monitoring.insights.history import History
@@ -19,6 +20,7 @@ from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.interfaces import Caller, Clock
 from stator_node.pending import Pending, Tasks
+from stator_node.scheduler import running_scheduler
 
 METRICS_SECONDS: Final = 5.0
 ANSWER_BYTES_MAX: Final = 4 << 20  # the table or index that passes it is the last
@@ -60,14 +62,14 @@ class HotKeys:
             await self.figure()
 
     async def figure(self) -> None:
-        """Work out the metrics, a table or index in each turn of the loop."""
+        """Work out the metrics, a table or index in each slice of the scheduler."""
         now, shares = self._clock.now(), list[tuple[Labels, float]]()
         self.history.forget(now)
         for subject in self.subjects() if self.history.bytes else ():
             labels = {"table": subject.table.name, "index": subject.index_name or ""}
             found = hot_keys.hottest_shares(subject, self.history, now)
             shares += [({**labels, "kind": kind}, share) for kind, share in found.items()]
-            await asyncio.sleep(0)
+            await running_scheduler().next_slice(WorkClass.HOUSEKEEPING)
         self._shares = shares
 
     def _start(self, body: dict[str, Any], _: Caller) -> Pending[bytes]:
@@ -83,6 +85,6 @@ class HotKeys:
             written = orjson.dumps(request.entry(subject, self.history, self._clock.now()))
             listed.append(orjson.Fragment(written))
             room -= len(written)
-            await asyncio.sleep(0)
+            await running_scheduler().next_slice(WorkClass.PAGES)
         left_out = len(subjects) - len(listed)
         return orjson.dumps({"Minutes": request.minutes, "Insights": listed, "LeftOut": left_out})

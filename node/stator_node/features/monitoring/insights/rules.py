@@ -8,13 +8,13 @@ itself. It is a way to read what insights have counted, also before it was put.
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Any, Final
 
 import orjson
 
+from stator_core.engine.scheduling import WorkClass
 from stator_core.features.monitoring.insights import rule_requests, rules
 from stator_core.features.monitoring.insights.report import Asked, Report
 from stator_core.features.monitoring.insights.rule_requests import DISABLED, ENABLED
@@ -25,6 +25,7 @@ from stator_node.engine.storage.records import Record, Records
 from stator_node.features.monitoring.insights.hot_keys import HotKeys
 from stator_node.interfaces import Caller
 from stator_node.pending import Pending, Tasks
+from stator_node.scheduler import running_scheduler
 
 RULES: Final = "insight-rule"  # the kind of their records
 
@@ -90,7 +91,7 @@ class InsightRules:
         report = Report(asked, rule)
         for subject in subjects:
             report.add(subject, self._hot.history)
-            await asyncio.sleep(0)
+            await running_scheduler().next_slice(WorkClass.PAGES)
         return orjson.dumps(report.answer())
 
     def _own(self, name: str) -> tuple[Rule, str] | None:

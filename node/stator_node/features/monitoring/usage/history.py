@@ -9,7 +9,6 @@ are removed by their number and size, never by their age, so a clock that jumps 
 
 from __future__ import annotations
 
-import asyncio
 import logging
 from collections.abc import AsyncIterator, Callable
 from dataclasses import dataclass
@@ -17,12 +16,14 @@ from itertools import islice
 from math import isfinite
 from typing import Any, Final
 
+from stator_core.engine.scheduling import WorkClass
 from stator_core.features.monitoring.cloudwatch import history_format
 from stator_core.features.monitoring.cloudwatch.history_format import SERIES, SIZES, end_of
 from stator_core.model import samples
 from stator_core.model.formats.item_format import Damaged
 from stator_core.model.samples import Point, Series
 from stator_node.interfaces import Clock, ItemStore, Operation, StorageDamaged, StorageFailed
+from stator_node.scheduler import running_scheduler
 
 logger = logging.getLogger(__name__)
 
@@ -93,7 +94,7 @@ class History:
         try:
             while self._store_some(self._minute()):
                 self._remove_excess()
-                await asyncio.sleep(0)
+                await running_scheduler().next_slice(WorkClass.HOUSEKEEPING)
             if self._is_list_stale:
                 await self._unlist_removed()
         except StorageDamaged as error:
@@ -137,9 +138,9 @@ class History:
         for at in range(0, len(unstored), 4 * SLICE):
             named = ((history_format.name_of(each), each) for each in unstored[at : at + 4 * SLICE])
             fresh.update(each for each in named if each[0] > after and each[0].startswith(prefix))
-            await asyncio.sleep(0)
+            await running_scheduler().next_slice(WorkClass.PAGES)
         waiting = sorted(fresh, reverse=True)
-        async for rows in self._list(prefix, after):
+        async for rows in self._list(prefix, after, WorkClass.PAGES):
             for name, hour in rows:
                 while waiting and waiting[-1] <= name:
                     yield waiting[-1], fresh[waiting.pop()]
@@ -217,7 +218,7 @@ class History:
 
     async def _unlist_removed(self) -> None:
         self._is_list_stale = False
-        async for rows in self._list(b"", b""):
+        async for rows in self._list(b"", b"", WorkClass.HOUSEKEEPING):
             gone: list[Operation] = [
                 ("meta", SERIES + name, None) for name, hour in rows if hour not in self._sizes
             ]
@@ -225,13 +226,15 @@ class History:
                 self._is_list_stale = True
                 return
 
-    async def _list(self, prefix: bytes, after: bytes) -> AsyncIterator[list[tuple[bytes, int]]]:
+    async def _list(
+        self, prefix: bytes, after: bytes, work_class: WorkClass
+    ) -> AsyncIterator[list[tuple[bytes, int]]]:
         """Names and last hours, in slices. No cursor outlives its turn: it would hold the store."""
         start, end = SERIES + max(prefix, after + b"\0"), end_of(SERIES + prefix)
         while start < end and (rows := self._store.cursor("meta", start, end).take(SLICE)):
             yield [(key[len(SERIES) :], _number(key, stored, "hour")) for key, stored in rows]
             start = rows[-1][0] + b"\0"
-            await asyncio.sleep(0)
+            await running_scheduler().next_slice(work_class)
 
 
 def _number(key: bytes, stored: bytes, member: str) -> int:
