@@ -39,8 +39,8 @@ from stator_node.features.backups.archive import (
     archivers,
     bundle_writer,
     compaction,
-    copying,
     pool_watermark,
+    slices,
     state,
     timeline_maintenance,
 )
@@ -58,7 +58,7 @@ CLIENTS = [(bank.WRITES | {"transfer": 8}, 0.05)] * 2
 COMMANDS = {"split": 4, "merge": 6, "transfer": 2, "learner": 1, "change": 1}
 # So that a few seconds and ten items make many segments, slices and bases.
 SMALLER = (
-    (copying, "OBJECT_BYTES", 400),
+    (slices, "OBJECT_BYTES", 400),
     (archiver, "PART_BYTES", 1000),
     (archiver, "OBJECT_BYTES", 3000),
     (archiver, "SEGMENT_BYTES", 400),

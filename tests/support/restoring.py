@@ -8,7 +8,7 @@ import pytest
 
 from stator_core.engine import scheduling
 from stator_core.errors import DynamoDBError
-from stator_node.features.backups.archive import archiver, copying, state
+from stator_node.features.backups.archive import archiver, slices, state
 from stator_node.features.backups.jobs import tasks
 from support import virtual_hosts
 from support.one_node import Node, item, table_body
@@ -24,7 +24,7 @@ ITEMS = [item(f"{number:02}", b=number) for number in range(25)]
 
 def in_small_steps(patch):
     """Each item is a slice of a base, a batch, and a step of a task."""
-    patch.setattr(copying, "OBJECT_BYTES", 1)
+    patch.setattr(slices, "OBJECT_BYTES", 1)
     patch.setattr(state, "BATCH_ITEMS", 1)
     patch.setattr(scheduling, "BATCH_ITEMS", 1)
     patch.setattr(tasks, "STEP_BYTES", 1)

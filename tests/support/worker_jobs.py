@@ -6,7 +6,7 @@ from contextlib import contextmanager
 from functools import partial
 
 from stator_core.model.formats import log_format
-from stator_node.engine.storage.range_walks import RangeJob
+from stator_node.engine.storage.range_walks import RangeJob, Step
 
 APPLIED = log_format.record_key(1, b"A")
 
@@ -33,6 +33,18 @@ def listing(*arguments, start=b"", size_bytes=1 << 30):
     return RangeJob(partial(Listing, os.getpid(), *arguments), ranges, size_bytes)
 
 
+def reading(store):
+    """A portion: who has read the items, and those."""
+    yield Step()
+    return os.getpid(), list(store.cursor("items", b"", b"\xff"))
+
+
+def computing():
+    """A portion: who has done it."""
+    yield Step()
+    return os.getpid()
+
+
 def applied_up_to(index):
     return "log", APPLIED, log_format.encode_applied(APPLIED, index, 0)
 
@@ -54,10 +66,11 @@ def walker_in(path, key_source=None, allowed_bytes=1 << 30):
         encryption, budget = Encryption(folder, key_source), MemoryBudget.of(allowed_bytes)
         rocks = RocksItemStore(folder.database_path, buffered_log=True, budget=budget)
         store = WatchedItemStore(encryption.over(QueuedStore(rocks)))
+        walker = WorkerWalker(store, rocks, budget, encryption.for_worker)
         try:
-            walker = WorkerWalker(store, rocks, budget, encryption.for_worker)
             walker.written = partial(asyncio.to_thread, store.sync)
             walker.bytes_below_limit = lambda: allowed_bytes
             yield walker
         finally:
+            walker.close()
             store.close()

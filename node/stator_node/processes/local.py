@@ -71,9 +71,9 @@ async def _serve(settings: LocalSettings) -> int:
     misses = encryption.misses_over(RocksMisses(below))
     disk_reads = ThreadedReads(asyncio.get_running_loop(), misses)
     disk_reads.serve(store)
+    walker = WorkerWalker(store, below, budget, encryption.for_worker)
     try:
         try:
-            walker = WorkerWalker(store, below, budget, encryption.for_worker)
             control, data = local_control(settings, features, store, walker)
         except (Damaged, ValueError, StorageFailed) as error:
             raise CannotStart(f"the catalog of tables cannot be read: {error}{verify}") from error
@@ -91,6 +91,7 @@ async def _serve(settings: LocalSettings) -> int:
         await _flush(data.commit, store)
         return 0
     finally:
+        walker.close()
         disk_reads.close()
         store.close()
         folder.close()
@@ -108,7 +109,7 @@ def local_control(
     meters = Meters(clock, enforces=settings.enforce_capacity)
     replica = Replica(commit, loop, of_tables, commit.stamps, counter.writes, meters=meters)
     volume = Volume(settings.folder, settings.disk_reserve)
-    data = LocalData(commit, replica, streams, meters, settings.folder, volume)
+    data = LocalData(commit, replica, streams, meters, settings.folder, volume, walker)
     work = LocalTableWork(catalog, replica, counter)
     role = control_role(settings, features, store, catalog, work, data, of_tables)
     role.operations |= role.life.answered_when_done(role.operations.copy())

@@ -149,10 +149,10 @@ async def _serve_folder(
     disk_reads = ThreadedReads(asyncio.get_running_loop(), misses)
     disk_reads.serve(store)
     disk_reads.serve(unwatched)  # The encryption of plain data has only this one.
+    walker = WorkerWalker(store, rocks, budget, encryption.for_worker)
     try:
         objects, agreed = open_store(settings.store), AgreedClock(SystemClock(), folder.folder_id)
         clock: Clock = MovableClock(agreed) if settings.test_clock else agreed
-        walker = WorkerWalker(store, rocks, budget, encryption.for_worker)
         node = build(
             store,
             Hello(settings.cluster_id, folder.folder_id, "node", settings.zone),
@@ -186,6 +186,7 @@ async def _serve_folder(
         where = host_and_port(settings.host, settings.port)
         raise CannotStart(f"cannot listen on {where}: {error}") from error
     finally:
+        walker.close()
         disk_reads.close()
         store.close()
         folder.close()

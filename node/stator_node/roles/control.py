@@ -15,6 +15,7 @@ from stator_node.engine.commit.replica import Replica
 from stator_node.engine.local.streams import LocalStreams
 from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.storage.pool_key import PoolKey, PoolKeyRefused
+from stator_node.engine.storage.range_walks import Walker
 from stator_node.engine.storage.volume import Volume
 from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.engine.system.leadership import Leadership
@@ -38,6 +39,7 @@ class LocalData:
     meters: Meters
     folder: Path
     volume: Volume
+    walker: Walker | None = None
 
     def free_bytes(self) -> int:
         return self.volume.free_bytes()

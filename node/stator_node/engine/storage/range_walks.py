@@ -2,16 +2,22 @@
 
 In: a `RangeJob`. Out: what its fold makes of the entries. `Walker` does that on the event loop, in
 the slices that the scheduler gives it. `worker_walks.py` has another process do it for large ones.
+
+A job whose result is too large to hold comes in *portions*, such as the slices of a base. A portion
+is a generator function of a module, or a `partial` of one, which yields each small `Step` and
+returns its result. It takes well under a second, and may be begun again. A new kind of bulk work
+needs only such a function, and a call of `Walker.read` or `Walker.compute`.
 """
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
+from contextlib import closing
 from dataclasses import dataclass
-from typing import Generic, Protocol, TypeVar
+from typing import Generic, NamedTuple, Protocol, TypeVar
 
-from stator_core.engine.scheduling import WorkClass
+from stator_core.engine.scheduling import Clients, WorkClass
 from stator_core.model.formats import log_format
 from stator_node.engine.disk_reads.background import STEP_BYTES, ReadAhead
 from stator_node.interfaces import Cursor, ItemStore, KeyRange
@@ -23,6 +29,17 @@ T_co = TypeVar("T_co", covariant=True)
 Entries = list[tuple[bytes, bytes]]
 
 SLICE_ENTRIES = 100  # Requests wait for a slice.
+
+
+class Step(NamedTuple):
+    """What a portion has just handled, and the range that it goes on to read, if any."""
+
+    entries: int = 1
+    read_bytes: int = 0
+    rest: KeyRange | None = None
+
+
+Steps = Generator[Step, None, T]
 
 
 class Fold(Protocol[T_co]):
@@ -71,6 +88,30 @@ class Walker:
             return Walked(await fold_in_slices(self.store, job, cursors), applied)
 
         return asyncio.create_task(walk())
+
+    def mark(self) -> int:
+        """Names the present moment for `read`."""
+        return 0
+
+    async def read(
+        self,
+        portion: Callable[[ItemStore], Steps[T]],
+        since: int,
+        job_bytes: int,
+        work_class: WorkClass,
+    ) -> T:
+        """Do a portion of a job on the store as it was at some moment after the mark `since`."""
+        return await steps_in_slices(self.store, portion(self.store), work_class)
+
+    async def compute(
+        self,
+        portion: Callable[[], Steps[T]],
+        job_bytes: int,
+        work_class: WorkClass,
+        clients: Clients,
+    ) -> T:
+        """Do a portion of a job that needs no store. Without `clients` it may take a whole core."""
+        return await steps_in_slices(self.store, portion(), work_class)
 
 
 def applied_index(store: ItemStore, partition_id: int) -> int:
@@ -132,3 +173,18 @@ async def fold_in_slices(
         while (entries := await loaded.next(job.work_class, SLICE_ENTRIES)) is not None:
             fold.add(entries)
     return fold.result()
+
+
+async def steps_in_slices(store: ItemStore, steps: Steps[T], work_class: WorkClass) -> T:
+    scheduler, ahead = running_scheduler(), ReadAhead(store)
+    with closing(steps):
+        while True:
+            try:
+                step = next(steps)
+            except StopIteration as end:
+                result: T = end.value
+                return result
+            if step.rest is not None:
+                ahead.note(step.read_bytes)
+                await ahead.load(step.rest)
+            await scheduler.give_way(work_class, step.entries)

@@ -1,9 +1,10 @@
-"""The program of the worker process, which does one `RangeJob` on a view of its own and ends.
+"""The program of the worker process, which does bulk work for its node on a view of its own.
 
-Its standard input is a socket to `worker_walks.py` in its node. Each message is a length and a
-pickle, since both ends are one program and nobody else has the socket.
+Its standard input is a socket to `worker_walks.py` in its node. Each message is a pickle, since
+both ends are one program and nobody else has the socket.
 
-    node: Order     worker: Opened     node: Reading     worker: Working, ..., Done
+    node: Order     worker: Opened     node: Keys      (only if the order names a database)
+    node: Call      worker: Working, ..., Done         (any number of times)
 
 The worker may say Failed instead of any. It changes no entry and no log, so it may be killed at
 any time. Invariant: it ends with its node, at once on Linux, and elsewhere at its next message.
@@ -21,19 +22,20 @@ import time
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from pathlib import Path
-from struct import Struct
-from typing import Any, Final, NoReturn
+from typing import IO, Any, Final, NoReturn, TypeVar
 
 from stator_node.engine.storage.overwritten import OldValues, as_it_was
-from stator_node.engine.storage.range_walks import RangeJob, applied_index, slices_of
+from stator_node.engine.storage.range_walks import RangeJob, Step, Steps, applied_index, slices_of
 from stator_node.engine.storage.still_view import StillView
 from stator_node.interfaces import ItemStore, SeekingStore, StorageFailed
 
-LENGTH: Final = Struct(">Q")
+T = TypeVar("T")
+
 NICENESS: Final = 10
 # Priority does not help under a limit on the pod's processor time, which both processes use up.
 CORE_SHARE: Final = 0.5
 REST_SECONDS_MIN: Final = 0.005
+SAVED_SECONDS_MAX: Final = 0.1  # Its share of so much waiting may be used later, for one portion.
 WORKING_SECONDS: Final = 1.0
 _PR_SET_PDEATHSIG: Final = 1
 
@@ -50,9 +52,8 @@ Decrypting = Callable[[SeekingStore], ItemStore]
 @dataclass(frozen=True)
 class Order:
     node_pid: int
-    database: Path
+    database: Path | None  # None: no view is needed
     scratch: Path
-    job: RangeJob[Any]
 
 
 @dataclass(frozen=True)
@@ -63,13 +64,15 @@ class Opened:
 
 
 @dataclass(frozen=True)
-class Reading:
-    """How to read the view, which must have the partition's log applied up to `applied`."""
-
+class Keys:
     decrypting: Decrypting | None = field(repr=False)
-    old_values: OldValues = field(repr=False)
-    partition_id: int = 0
-    applied: int = 0
+
+
+@dataclass(frozen=True)
+class Call:
+    work: Callable[..., Steps[Any]] = field(repr=False)
+    takes_store: bool = True
+    keeps_to_share: bool = True
 
 
 class Working:
@@ -86,50 +89,79 @@ class Failed:
     text: str
 
 
-def framed(message: object) -> bytes:
-    pickled = pickle.dumps(message)
-    return LENGTH.pack(len(pickled)) + pickled
+def send(file: IO[bytes], message: object) -> None:
+    pickle.dump(message, file, pickle.HIGHEST_PROTOCOL)
+    file.flush()
+
+
+def folded(
+    job: RangeJob[T], old_values: OldValues, applied: tuple[int, int] | None, view: ItemStore
+) -> Steps[T]:
+    """`applied` is a partition, and the entry of its log that the view must have."""
+    if applied is not None and applied_index(view, applied[0]) < applied[1]:
+        raise StorageFailed(f"the view lacks entry {applied[1]} of the log")
+    fold = job.begin()
+    for entries in slices_of(as_it_was(view, each, old_values) for each in job.ranges):
+        fold.add(entries)
+        yield Step(len(entries))
+    return fold.result()
 
 
 def main() -> NoReturn:
     node = socket.socket(fileno=0)
+    incoming, outgoing = node.makefile("rb"), node.makefile("wb")
     with contextlib.suppress(OSError):  # The node is gone.
         try:
-            _work(node)
+            _work(incoming, outgoing)
         except Exception as error:  # noqa: BLE001  # The node does the job then, and meets it too.
-            node.sendall(framed(Failed(f"{type(error).__name__}: {error}")))
+            send(outgoing, Failed(f"{type(error).__name__}: {error}"))
     os._exit(0)  # Closing the view would only take time.
 
 
-def _work(node: socket.socket) -> None:
-    incoming = node.makefile("rb")
-    began = time.monotonic() - time.process_time() / CORE_SHARE
-
-    def receive() -> Any:
-        (length,) = LENGTH.unpack(incoming.read(LENGTH.size))
-        return pickle.loads(incoming.read(length))
-
-    order: Order = receive()
+def _work(incoming: IO[bytes], outgoing: IO[bytes]) -> NoReturn:
+    """It raises EOFError when the node has closed the socket."""
+    share, store = _CoreShare(), None
+    order: Order = pickle.load(incoming)
     _end_before(order.node_pid)
-    view = StillView(order.database, order.scratch)
-    node.sendall(framed(Opened(frozenset(view.table_files()))))
-    reading: Reading = receive()
-    store = view if reading.decrypting is None else reading.decrypting(view)
-    if reading.applied and applied_index(store, reading.partition_id) < reading.applied:
-        raise StorageFailed(f"the view lacks entry {reading.applied} of the log")
-    fold, said_at = order.job.begin(), time.monotonic()
-    cursors = (as_it_was(store, each, reading.old_values) for each in order.job.ranges)
-    for entries in slices_of(cursors):
-        fold.add(entries)
-        now = time.monotonic()
-        if now - said_at >= WORKING_SECONDS:
-            node.sendall(framed(Working()))
+    if order.database is not None:
+        view = StillView(order.database, order.scratch)
+        send(outgoing, Opened(frozenset(view.table_files())))
+        keys: Keys = pickle.load(incoming)
+        store = view if keys.decrypting is None else keys.decrypting(view)
+    while True:
+        call: Call = pickle.load(incoming)
+        steps = call.work(store) if call.takes_store else call.work()
+        send(outgoing, Done(_result_of(steps, share if call.keeps_to_share else None, outgoing)))
+        if not call.keeps_to_share:
+            share = _CoreShare()  # It owes nothing for that.
+
+
+def _result_of(steps: Steps[Any], share: _CoreShare | None, outgoing: IO[bytes]) -> Any:
+    said_at = time.monotonic()
+    while True:
+        try:
+            next(steps)
+        except StopIteration as end:
+            return end.value
+        if (now := time.monotonic()) - said_at >= WORKING_SECONDS:
+            send(outgoing, Working())
             said_at = now
-        # Time in which it has waited gives no right to a whole core later.
-        began = max(began, now - time.process_time() / CORE_SHARE - REST_SECONDS_MIN)
-        if (rest := began + time.process_time() / CORE_SHARE - now) >= REST_SECONDS_MIN:
+        if share is not None:
+            share.keep_to(now)
+
+
+class _CoreShare:
+    """Sleeps so much that the process takes `CORE_SHARE` of a core."""
+
+    def __init__(self) -> None:
+        self._began = time.monotonic() - time.process_time() / CORE_SHARE
+
+    def keep_to(self, now: float) -> None:
+        earned_in = time.process_time() / CORE_SHARE
+        # Time in which it has waited gives no right to a whole core for long.
+        self._began = max(self._began, now - earned_in - SAVED_SECONDS_MAX)
+        if (rest := self._began + earned_in - now) >= REST_SECONDS_MIN:
             time.sleep(min(rest, WORKING_SECONDS))
-    node.sendall(framed(Done(fold.result())))
 
 
 def _end_before(node_pid: int) -> None:

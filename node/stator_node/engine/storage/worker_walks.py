@@ -1,10 +1,11 @@
-"""Has large ranges walked by a worker process (`worker_process.py`), one job at a time.
+"""Has large jobs done by a worker process (`worker_process.py`), one walk or portion at a time.
 
     FOLDER/worker/   RocksDB's info log, only while a worker opens its view
 
-A process is started for each job and ends with it, so an idle node has none. Invariant: every job
-is done, with the same result as on the event loop, whatever becomes of the worker. What fails there
-is done on the loop, so damage is always met and told by the node itself.
+A process is started for each walk and ends with it. After a portion it stays a few seconds for the
+next one, of any job. So an idle node has none. Invariant: every job is done, with the same result
+as on the event loop, whatever becomes of the worker. What fails there is done on the loop, so
+damage is always met and told by the node itself.
 See docs/design/storage.md.
 """
 
@@ -18,14 +19,19 @@ import shutil
 import socket
 import subprocess
 import sys
-from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
-from contextlib import ExitStack, asynccontextmanager
+from collections.abc import Awaitable, Callable, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, suppress
+from functools import partial
+from pathlib import Path
 from typing import Any, Final, TypeVar
 
+from stator_core.engine.scheduling import Clients, WorkClass
 from stator_node.engine.storage.memory_budget import MIB, MemoryBudget, bytes_below_limit
 from stator_node.engine.storage.overwritten import Overwritten, WatchedItemStore
 from stator_node.engine.storage.range_walks import (
     RangeJob,
+    Steps,
     Walked,
     Walker,
     applied_index,
@@ -35,15 +41,16 @@ from stator_node.engine.storage.rocksdb import RocksItemStore
 from stator_node.engine.storage.still_view import log_sizes
 from stator_node.engine.storage.worker_process import (
     COMMAND,
-    LENGTH,
+    Call,
     Decrypting,
     Done,
     Failed,
+    Keys,
     Opened,
     Order,
-    Reading,
     Working,
-    framed,
+    folded,
+    send,
 )
 from stator_node.interfaces import ItemStore, StorageFailed
 
@@ -61,10 +68,60 @@ WATCHED_MAX: Final = 4  # still walks at a time: each looks at every write
 ATTEMPTS: Final = 3  # If so many fail in a row, no worker is started for a while.
 PAUSE_SECONDS: Final = 600.0
 SILENCE_SECONDS: Final = 120.0
+IDLE_SECONDS: Final = 5.0  # for which a worker waits for the next portion
+VIEW_SECONDS_MAX: Final = 60.0  # A view keeps deleted table files on the disk.
 
 
 class WorkerFailed(Exception):
     """The worker has not done its job; the text says why."""
+
+
+class _Worker:
+    """One process. `ask`, `tell` and `clear` wait, and are for a thread."""
+
+    def __init__(self, command: Sequence[str], silence_seconds: float, now: float) -> None:
+        """Raises OSError."""
+        self.started_at = now
+        self.view = 0  # the number of its view; 0: it has none
+        self.decrypting: Decrypting | None = None
+        ours, theirs = socket.socketpair()
+        with ours, theirs:  # The files keep ours open.
+            # Not by the loop's own call, which forks and so copies the tables of all memory.
+            # Not in a thread either: the kernel ends the worker with the thread that started it.
+            self.process = subprocess.Popen(
+                command,
+                stdin=theirs.fileno(),
+                stdout=subprocess.DEVNULL,
+                env=os.environ | {"PYTHONPATH": os.pathsep.join(sys.path)},
+                process_group=0,  # A terminal's Ctrl-C is for the node.
+            )
+            ours.settimeout(silence_seconds)
+            self._incoming, self._outgoing = ours.makefile("rb"), ours.makefile("wb")
+
+    def tell(self, message: object) -> None:
+        send(self._outgoing, message)
+
+    def ask(self, message: object) -> Any:
+        """The next message but Working. Raises WorkerFailed, OSError."""
+        try:
+            self.tell(message)
+            while isinstance(answer := pickle.load(self._incoming), Working):
+                pass
+        except TimeoutError:
+            raise WorkerFailed("it has said nothing for too long") from None
+        except (EOFError, pickle.UnpicklingError):
+            raise WorkerFailed("it has ended") from None
+        if isinstance(answer, Failed):
+            raise WorkerFailed(answer.text)
+        return answer
+
+    def clear(self, scratch: Path) -> None:
+        """After it was killed."""
+        self.process.wait()
+        self._incoming.close()
+        with suppress(OSError):  # It tries to send the rest of a message.
+            self._outgoing.close()
+        shutil.rmtree(scratch, ignore_errors=True)
 
 
 class WorkerWalker(Walker):
@@ -83,24 +140,31 @@ class WorkerWalker(Walker):
         self._write_buffers_bytes = budget.write_buffers_bytes
         self._decrypting = decrypting
         self._turn = asyncio.Lock()
+        # Megabytes pass the socket, so a thread does that. It also clears up, in the same order.
+        self._thread = ThreadPoolExecutor(1, "worker")
+        self._worker: _Worker | None = None
+        self._idle: asyncio.TimerHandle | None = None
+        self._views = 0  # that were begun so far
+        self._walks = 0  # that have the turn, or wait for it
         self._failures = 0  # in a row
         self._paused_until = float("-inf")
         self.command: Sequence[str] = COMMAND
         self.bytes_below_limit: Callable[[], float] = bytes_below_limit
         self.bytes_min, self.silence_seconds = BYTES_MIN, SILENCE_SECONDS
+        self.idle_seconds, self.view_seconds_max = IDLE_SECONDS, VIEW_SECONDS_MAX
         # Returns when all writes so far are in the log's file, for a store that holds them back.
         self.written: Callable[[], Awaitable[object]] | None = None
         shutil.rmtree(self._scratch, ignore_errors=True)  # of a node that was killed
 
     async def recent(self, job: RangeJob[T]) -> T:
-        if self._suits(job) and (done := await self._in_worker(job, None)) is not None:
+        if (done := await self._walk(job)) is not None:
             value: T = done.value
             return value
         return await super().recent(job)
 
     def still(self, job: RangeJob[T], partition_id: int) -> asyncio.Task[Walked[T]]:
         store = self.store
-        if not (isinstance(store, WatchedItemStore) and self._suits(job)):
+        if not (isinstance(store, WatchedItemStore) and self._suits(job.size_bytes)):
             return super().still(job, partition_id)
         if len(store.watchers) >= WATCHED_MAX:
             return super().still(job, partition_id)
@@ -111,7 +175,7 @@ class WorkerWalker(Walker):
 
         async def walk() -> Walked[T]:
             with watching:
-                done = await self._in_worker(job, overwritten, partition_id, applied)
+                done = await self._walk(job, overwritten, (partition_id, applied))
             if done is not None:
                 return Walked(done.value, applied)
             return Walked(await fold_in_slices(store, job, cursors), applied)
@@ -120,29 +184,104 @@ class WorkerWalker(Walker):
         task.add_done_callback(lambda _: watching.close())  # It may be cancelled before it begins.
         return task
 
-    def _suits(self, job: RangeJob[Any]) -> bool:
+    def mark(self) -> int:
+        return self._views
+
+    async def read(
+        self,
+        portion: Callable[[ItemStore], Steps[T]],
+        since: int,
+        job_bytes: int,
+        work_class: WorkClass,
+    ) -> T:
+        if (done := await self._portion(Call(portion), since, job_bytes)) is None:
+            return await super().read(portion, since, job_bytes, work_class)
+        value: T = done.value
+        return value
+
+    async def compute(
+        self,
+        portion: Callable[[], Steps[T]],
+        job_bytes: int,
+        work_class: WorkClass,
+        clients: Clients,
+    ) -> T:
+        clients.look(asyncio.get_running_loop().time())
+        call = Call(portion, takes_store=False, keeps_to_share=clients.are_served)
+        if (done := await self._portion(call, None, job_bytes)) is None:
+            return await super().compute(portion, job_bytes, work_class, clients)
+        value: T = done.value
+        return value
+
+    def close(self) -> None:
+        """End the worker, if there is one, and start no other."""
+        self._paused_until = float("inf")
+        self._end_worker()
+        self._thread.submit(int).result()
+
+    def _suits(self, size_bytes: int) -> bool:
         is_paused = asyncio.get_running_loop().time() < self._paused_until
         has_memory = self._write_buffers_bytes >= WRITE_BUFFERS_BYTES_MIN
-        return has_memory and job.size_bytes >= self.bytes_min and not is_paused
+        return has_memory and size_bytes >= self.bytes_min and not is_paused
 
-    async def _in_worker(
-        self, job: RangeJob[Any], overwritten: Overwritten | None, *applied: int
+    async def _walk(
+        self,
+        job: RangeJob[Any],
+        overwritten: Overwritten | None = None,
+        applied: tuple[int, int] | None = None,
     ) -> Done | None:
         """None: the job is left to the loop."""
 
-        def reading() -> Reading | None:
-            old_values = {} if overwritten is None else overwritten.hand_over()
-            return None if old_values is None else Reading(self._decrypting(), old_values, *applied)
+        async def attempt() -> Done | None:
+            if overwritten is not None and overwritten.is_given_up:
+                return None
+            if (worker := await self._worker_for(self.mark(), job.size_bytes)) is None:
+                return None
+            if (old_values := {} if overwritten is None else overwritten.hand_over()) is None:
+                return None
+            call = Call(partial(folded, job, old_values, applied))
+            done: Done = await self._in_thread(worker.ask, call)
+            return done
 
+        self._walks += 1
+        try:
+            return await self._in_turn(attempt, job.size_bytes, stays=False)
+        finally:
+            self._walks -= 1
+
+    async def _portion(self, call: Call, since: int | None, job_bytes: int) -> Done | None:
+        """None: it is left to the loop, also rather than wait for a walk, which may take long."""
+
+        async def attempt() -> Done | None:
+            worker = await self._worker_for(since, job_bytes)
+            return None if worker is None else await self._in_thread(worker.ask, call)
+
+        return None if self._walks else await self._in_turn(attempt, job_bytes, stays=True)
+
+    async def _in_turn(
+        self, attempt: Callable[[], Awaitable[Done | None]], size_bytes: int, *, stays: bool
+    ) -> Done | None:
+        """`stays`: a worker that has done it is kept for a while."""
+        if not self._suits(size_bytes):
+            return None
         async with self._turn:
-            while self._suits(job) and not (overwritten and overwritten.is_given_up):
+            while self._suits(size_bytes):
+                done = None
+                if self._idle is not None:
+                    self._idle.cancel()
                 try:
-                    done = await self._attempt(job, reading)
+                    done = await attempt()
                 except (WorkerFailed, StorageFailed, OSError) as error:
                     self._note_failure(error)
                 else:
                     self._failures = self._failures if done is None else 0
                     return done
+                finally:
+                    if done is not None and stays:
+                        loop = asyncio.get_running_loop()
+                        self._idle = loop.call_later(self.idle_seconds, self._end_worker)
+                    else:
+                        await self._be_without_worker()
         return None
 
     def _note_failure(self, error: Exception) -> None:
@@ -151,76 +290,64 @@ class WorkerWalker(Walker):
         if self._failures >= ATTEMPTS:
             logger.warning("the event loop does the worker's jobs for %d s", PAUSE_SECONDS)
             self._failures = 0
-            self._paused_until = asyncio.get_running_loop().time() + PAUSE_SECONDS
+            until = asyncio.get_running_loop().time() + PAUSE_SECONDS
+            self._paused_until = max(self._paused_until, until)
 
-    async def _attempt(
-        self, job: RangeJob[Any], reading: Callable[[], Reading | None]
-    ) -> Done | None:
+    async def _worker_for(self, since: int | None, size_bytes: int) -> _Worker | None:
+        """One whose view was opened after this mark; `since` None: any. None: none should start."""
+        if (worker := self._worker) is not None:
+            age = asyncio.get_running_loop().time() - worker.started_at
+            # It must not go on reading with a key that the node no longer has.
+            is_stale = worker.view and (
+                age >= self.view_seconds_max or worker.decrypting != self._decrypting()
+            )
+            if not is_stale and (since is None or worker.view > since):
+                return worker
+            await self._be_without_worker()
+        if since is not None:
+            return await self._worker_with_view(size_bytes)
+        if self.bytes_below_limit() < WORKER_BYTES:
+            return None
+        worker = self._start()
+        await self._in_thread(worker.tell, Order(os.getpid(), None, self._scratch))
+        return worker
+
+    async def _worker_with_view(self, size_bytes: int) -> _Worker | None:
         database = self._database
-        log_bytes = sum((await asyncio.to_thread(log_sizes, database.path)).values())
-        if log_bytes > LOG_BYTES_PER_BYTE_MAX * job.size_bytes:
+        log_bytes = sum((await self._in_thread(log_sizes, database.path)).values())
+        if log_bytes > LOG_BYTES_PER_BYTE_MAX * size_bytes:
             return None
         # At its limit Kubernetes kills a whole container. Twice, since the node may grow meanwhile.
         if self.bytes_below_limit() < WORKER_BYTES + 2 * min(log_bytes, self._write_buffers_bytes):
             return None
+        self._views += 1  # Before the wait, which is only for the writes so far.
         if self.written is not None:
             await self.written()
-        async with self._worker() as (reader, writer):
-            files_before = database.table_files().keys()
-            writer.write(framed(Order(os.getpid(), database.path, self._scratch, job)))
-            opened: Opened = await self._receive(reader)
-            if opened.table_files not in (files_before, database.table_files().keys()):
-                raise WorkerFailed("its view has other table files than the database")
-            if (how := reading()) is None:
-                return None
-            writer.write(framed(how))
-            done: Done = await self._receive(reader)
-            return done
+        files_before, worker = database.table_files().keys(), self._start()
+        order = Order(os.getpid(), database.path, self._scratch)
+        opened: Opened = await self._in_thread(worker.ask, order)
+        if opened.table_files not in (files_before, database.table_files().keys()):
+            raise WorkerFailed("its view has other table files than the database")
+        worker.view, worker.decrypting = self._views, self._decrypting()
+        await self._in_thread(worker.tell, Keys(worker.decrypting))
+        return worker
 
-    async def _receive(self, reader: asyncio.StreamReader) -> Any:
-        """The next message but Working. Raises WorkerFailed, OSError."""
-        while True:
-            try:
-                async with asyncio.timeout(self.silence_seconds):
-                    (length,) = LENGTH.unpack(await reader.readexactly(LENGTH.size))
-                    message = pickle.loads(await reader.readexactly(length))
-            except TimeoutError:
-                raise WorkerFailed(f"it has said nothing for {self.silence_seconds} s") from None
-            except EOFError:
-                raise WorkerFailed("it has ended") from None
-            if isinstance(message, Failed):
-                raise WorkerFailed(message.text)
-            if not isinstance(message, Working):
-                return message
+    def _start(self) -> _Worker:
+        now = asyncio.get_running_loop().time()
+        self._worker = _Worker(self.command, self.silence_seconds, now)
+        return self._worker
 
-    @asynccontextmanager
-    async def _worker(self) -> AsyncIterator[tuple[asyncio.StreamReader, asyncio.StreamWriter]]:
-        """A new process, which is gone at the end. Raises OSError."""
-        ours, theirs = socket.socketpair()
-        with ours:
-            with theirs:
-                process = self._start(theirs)
-            try:
-                reader, writer = await asyncio.open_connection(sock=ours)
-                try:
-                    yield reader, writer
-                finally:
-                    writer.transport.abort()
-            finally:
-                process.kill()
-                await asyncio.to_thread(self._clear_after, process)
+    def _end_worker(self) -> None:
+        worker, self._worker = self._worker, None
+        if worker is not None:
+            worker.process.kill()  # So the thread no longer waits for its answer.
+            self._thread.submit(worker.clear, self._scratch)
 
-    def _start(self, connection: socket.socket) -> subprocess.Popen[bytes]:
-        # Not by the loop's own call, which forks and so copies the tables of all the node's memory.
-        # Not in a thread either: the kernel ends the worker with the thread that has started it.
-        return subprocess.Popen(
-            self.command,
-            stdin=connection.fileno(),
-            stdout=subprocess.DEVNULL,
-            env=os.environ | {"PYTHONPATH": os.pathsep.join(sys.path)},
-            process_group=0,  # A terminal's Ctrl-C is for the node.
-        )
+    async def _be_without_worker(self) -> None:
+        """Return when the process is gone, with its memory."""
+        if self._worker is not None:
+            self._end_worker()
+            await self._in_thread(int)
 
-    def _clear_after(self, process: subprocess.Popen[bytes]) -> None:
-        process.wait()
-        shutil.rmtree(self._scratch, ignore_errors=True)
+    async def _in_thread(self, function: Callable[..., T], *arguments: object) -> T:
+        return await asyncio.get_running_loop().run_in_executor(self._thread, function, *arguments)

@@ -88,6 +88,7 @@ class Node:
     free_bytes: Callable[[], int]  # of its volume
     peers: PeerHealth
     spaces: PartitionSpaces
+    walker: Walker
     reserve_bytes: Callable[[], int] = lambda: 0  # of its volume
     sources: Sources = field(default_factory=Sources)  # what it counts
     failed: bool = False
@@ -205,7 +206,7 @@ def build(
     ended = asyncio.Event()
     parts = host, feeder, server, links, requests, items, members
     disks = loads.free_bytes, *_watch_disks(host, view, requests, background)
-    node = Node(*parts, partition_calls, looking, catching_up, background, ended, *disks)
+    node = Node(*parts, partition_calls, looking, catching_up, background, ended, *disks, walker)
     return node
 
 

@@ -47,7 +47,8 @@ class Backups(Feature):
         self.archive = archive if objects else None
         parts = role.store, role.catalog, role.life, sink, archive, objects, role.clock, scan
         if isinstance(role.data, LocalData):
-            self.service = BackupService(*parts, scratch, consumed=role.data.meters.consumed)
+            consumed, walker = role.data.meters.consumed, role.data.walker
+            self.service = BackupService(*parts, scratch, consumed=consumed, walker=walker)
         else:
             self.service = BackupService(*parts, scratch, view=role.data.view)
         if settings.store is not None:
@@ -86,7 +87,7 @@ class Backups(Feature):
         if objects is not None:
             task_requests.register(node, objects, role.folder)
         archive = objects.archive if objects else None
-        archiving = ArchiveRequests(node.host, archive, node.free_bytes)
+        archiving = ArchiveRequests(node.host, archive, node.free_bytes, node.walker)
         node.background.append(archiving.register(node.items, node.requests))
         role.add_metrics(archiving.archivers.families)
 
@@ -114,7 +115,7 @@ def _by_data(
     data, catalog, clock = role.data, role.catalog, role.clock
     if isinstance(data, LocalData):
         local = local_archive_manager(
-            catalog, data.commit, data.streams, archive, clock, data.free_bytes
+            catalog, data.commit, data.streams, archive, clock, data.free_bytes, data.walker
         )
         scan = ItemOperations(catalog.serving, data.replica).by_name()["Scan"]
         sink = LocalSink(data.replica, data.room_bytes, catalog.serving)

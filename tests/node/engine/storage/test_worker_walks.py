@@ -10,6 +10,7 @@ import pytest
 import uvloop
 
 from stator_core.engine.partitions.state import place_key
+from stator_core.engine.scheduling import Clients, WorkClass
 from stator_core.model.formats import item_format
 from stator_core.model.tables.table import Index, IndexProjection
 from stator_node.engine.replicas.scrub import Digest
@@ -18,7 +19,7 @@ from stator_node.engine.storage.range_walks import RangeJob, Walked, Walker
 from stator_node.engine.storage.worker_walks import ATTEMPTS, BYTES_MIN, SCRATCH, WORKER_BYTES
 from stator_node.engine.tables.range_count import CountedRange
 from support.scripted_links import music
-from support.worker_jobs import applied_up_to, listing, walker_in
+from support.worker_jobs import applied_up_to, computing, listing, reading, walker_in
 
 ENTRIES = [(b"%04d" % number, b"old") for number in range(350)]
 
@@ -41,10 +42,16 @@ def is_written(pid_file):
     return pid_file.exists() and pid_file.read_text()
 
 
-def is_gone(pid_file):
-    with pytest.raises(ProcessLookupError):
-        os.kill(int(pid_file.read_text()), 0)
+def is_running(pid):
+    try:
+        os.kill(pid, 0)
+    except ProcessLookupError:
+        return False
     return True
+
+
+def is_gone(pid_file):
+    return not is_running(int(pid_file.read_text()))
 
 
 @pytest.mark.long
@@ -175,5 +182,69 @@ def test_a_walk_that_is_cancelled_leaves_no_process(tmp_path):
         walks[0].cancel()
         await asyncio.wait(walks)
         assert is_gone(pid_file)
+
+    with_walker(tmp_path, story)
+
+
+def read(walker, since, job_bytes=BYTES_MIN):
+    return walker.read(reading, since, job_bytes, WorkClass.JOBS)
+
+
+def compute(walker, job_bytes=BYTES_MIN):
+    return walker.compute(computing, job_bytes, WorkClass.JOBS, Clients(float))
+
+
+@pytest.mark.long
+def test_portions_share_a_worker_while_its_view_is_later_than_their_marks(tmp_path):
+    async def story(walker):
+        walker.idle_seconds = walker.view_seconds_max = 600
+        early = walker.mark()
+        first, entries = await read(walker, early)
+        assert first != os.getpid() and entries == ENTRIES
+        walker.store.write([("items", b"new", b"new")], sync=False)
+        assert await read(walker, early) == (first, ENTRIES)
+        assert await compute(walker) == first
+
+        second, entries = await read(walker, walker.mark())
+        assert entries == [*ENTRIES, (b"new", b"new")] and not is_running(first)
+        assert await read(walker, early) == (second, entries)
+
+        walker.view_seconds_max = walker.idle_seconds = 0
+        third, _ = await read(walker, early)
+        assert len({os.getpid(), first, second, third}) == 4
+        while is_running(third):  # noqa: ASYNC110
+            await asyncio.sleep(0.01)
+
+    with_walker(tmp_path, story)
+
+
+@pytest.mark.long
+def test_a_worker_that_is_killed_between_portions_is_replaced_and_ends_with_its_walker(tmp_path):
+    async def story(walker):
+        walker.idle_seconds = 600
+        first = await compute(walker)
+        assert first != os.getpid()
+        os.kill(first, signal.SIGKILL)
+        second = await compute(walker)
+        assert len({os.getpid(), first, second}) == 3
+
+        walker.close()
+        assert not is_running(first) and not is_running(second)
+        assert await compute(walker) == os.getpid()
+
+    with_walker(tmp_path, story)
+
+
+@pytest.mark.long
+def test_the_loop_does_the_portions_of_small_jobs_and_those_that_would_wait_for_a_walk(tmp_path):
+    async def story(walker):
+        assert await read(walker, walker.mark(), BYTES_MIN - 1) == (os.getpid(), ENTRIES)
+        assert await compute(walker, BYTES_MIN - 1) == os.getpid()
+
+        walk = walker.still(listing(signal.SIGSTOP), 1)
+        await asyncio.sleep(0)
+        assert await read(walker, walker.mark()) == (os.getpid(), ENTRIES)
+        walk.cancel()
+        await asyncio.wait([walk])
 
     with_walker(tmp_path, story)

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from stator_core.engine.partitions.state import place_key
+from stator_core.errors import ServiceUnavailable
 from stator_core.features.backups.archive import objects
 from stator_core.features.backups.archive.objects import Slice
 from stator_core.features.backups.archive.timelines import NotRestorable
@@ -24,6 +25,7 @@ from stator_node.features.backups.archive.partitions import (
     CoversByTimeline,
     Progress,
 )
+from stator_node.features.backups.archive.slices import Slices
 from stator_node.features.backups.archive.timeline_feed import TimelineFeed
 from stator_node.interfaces import Clock, Operation, StorageDamaged
 from stator_node.pending import wait
@@ -41,6 +43,7 @@ class LocalPartitions:
     streams: LocalStreams
     archivers: Archivers
     clock: Clock
+    slices: Slices
 
     def known_owner(self) -> str:
         return ""  # The record is in the tables' own store.
@@ -71,13 +74,16 @@ class LocalPartitions:
         assert table.archive_line is not None
         folder = objects.slices_of(table.archive_line, began)
         end = place_key(table.identifier, HASH_SPACE)
+        reopenings = self.commit.reopenings
         try:
-            items = self.commit.store.cursor("items", start, end)
-            stamp, _ = await self.checkpoint(table, began)  # What the cursor sees is durable now.
-            written = await copying.write_slice(self.archivers.archive, folder, items, start, end)
+            made, content = await self.slices.make(folder, start, end, reopenings)
         except (Damaged, StorageDamaged) as error:
             raise NotRestorable(f"{table.name} is damaged, see `stator verify`: {error}") from None
-        return written, stamp
+        stamp, _ = await self.checkpoint(table, began)  # What the slice has is durable now.
+        if self.commit.reopenings != reopenings:  # Or it is lost.
+            raise ServiceUnavailable("The disk has refused a write while the table was read.")
+        await self.archivers.archive.put(made.name, content)
+        return made, stamp
 
     async def progress(self, owner: str, requests: dict[str, CheckpointRequest]) -> list[Progress]:
         for table in self.catalog.tables.values():

@@ -30,6 +30,7 @@ from stator_node.engine.feeds.sources import HostedSource
 from stator_node.engine.object_store.bucket import Objects
 from stator_node.engine.replicas.host import PartitionHost
 from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.storage.range_walks import Walker
 from stator_node.engine.storage_node.node_requests import NodeRequests
 from stator_node.engine.storage_node.partition_requests import (
     OfBytes,
@@ -38,11 +39,11 @@ from stator_node.engine.storage_node.partition_requests import (
 )
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.server import Request
-from stator_node.features.backups.archive import copying
 from stator_node.features.backups.archive.archivers import Archivers
 from stator_node.features.backups.archive.partitions import CheckpointRequest
 from stator_node.features.backups.archive.problems import NoArchive
 from stator_node.features.backups.archive.remote import ARCHIVE, BUNDLES
+from stator_node.features.backups.archive.slices import Slices
 from stator_node.features.backups.archive.timeline_feed import LOOK_SECONDS, TimelineFeed
 from stator_node.interfaces import Operation, StorageDamaged, StorageFailed
 from stator_node.pending import when_cancelled
@@ -57,12 +58,17 @@ SLICING = "writing a slice of a base"
 
 class ArchiveRequests:
     def __init__(
-        self, host: PartitionHost, archive: Objects | None, free_bytes: Callable[[], int]
+        self,
+        host: PartitionHost,
+        archive: Objects | None,
+        free_bytes: Callable[[], int],
+        walker: Walker,
     ) -> None:
         self.archivers = Archivers(
             archive or NoArchive(), host.store, self._save, host.clock, free_bytes
         )
         self._host = host
+        self._slices = Slices(walker)
         self._has_archive = archive is not None
         self._owner = (host.store.get_from("meta", OWNER_KEY) or b"").decode()
 
@@ -151,16 +157,28 @@ class ArchiveRequests:
         if state is None or state.descriptor.range_epoch != epoch or state.archived is None:
             return None
         start, end = bytes.fromhex(first), state.item_bounds()[1]
+        if (version := self._version_of(hosted)) is None:
+            return None
         with archivers.problems.noted(SLICING):
             try:
-                items, stamp = host.store.cursor("items", start, end), hosted.log.newest_timestamp
-                written = await copying.write_slice(archivers.archive, folder, items, start, end)
+                made, content = await self._slices.make(folder, start, end, version)
             except (Damaged, StorageDamaged) as error:
                 logger.error("partition %d: %s", partition_id, error)
                 host.rebuild(hosted)
                 return None
-            return written.name, written.end.hex(), written.items, written.size, stamp
+            if self._version_of(hosted) != version:
+                return None
+            stamp = hosted.log.newest_timestamp
+            await archivers.archive.put(made.name, content)
+            return made.name, made.end.hex(), made.items, made.size, stamp
         return archivers.problems.present.get(SLICING)
+
+    def _version_of(self, hosted: HostedPartition) -> object:
+        """For `slices.py`. A replica has a new Raft after each snapshot. None: it is not whole."""
+        is_here = self._host.partitions.get(hosted.partition_id) is hosted and not hosted.stopped
+        if not is_here or hosted.rebuilding or hosted.state is None:
+            return None
+        return hosted.raft, hosted.state.descriptor.range_epoch
 
     def _progress(self, request: Request) -> None:
         owner, requests, *may_begin = orjson.loads(request.body)

@@ -46,6 +46,7 @@ class State:
         self.start, self.end = share_bounds(identifier_of(slices[0].start), *share)
         self._get = get
         self._slices = [each for each in slices if each.start < self.end and self.start < each.end]
+        self.base_bytes = sum(each.size for each in self._slices)  # about those of its items
         self._done = done
         self._undone = undone
 

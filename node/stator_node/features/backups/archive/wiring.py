@@ -12,6 +12,7 @@ from stator_node.engine.cluster.view import ClusterView
 from stator_node.engine.commit.group_commit import GroupCommit
 from stator_node.engine.local.streams import LocalStreams
 from stator_node.engine.object_store.bucket import Objects
+from stator_node.engine.storage.range_walks import Walker
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.features.backups.archive.archive_manager import ArchiveManager
 from stator_node.features.backups.archive.archivers import Archivers
@@ -21,6 +22,7 @@ from stator_node.features.backups.archive.record import ArchiveRecord
 from stator_node.features.backups.archive.remote import RemotePartitions
 from stator_node.features.backups.archive.removal import Claims
 from stator_node.features.backups.archive.retained_points import RetainedPoints
+from stator_node.features.backups.archive.slices import Slices
 from stator_node.features.backups.archive.timeline_maintenance import TimelineContext
 from stator_node.interfaces import Clock, ItemStore
 
@@ -32,11 +34,13 @@ def local_archive_manager(
     archive: Objects | None,
     clock: Clock,
     free_bytes: Callable[[], int] = lambda: sys.maxsize,
+    walker: Walker | None = None,
 ) -> ArchiveManager:
     archive = archive or NoArchive()
     record = ArchiveRecord(commit.store)
     archivers = Archivers(archive, commit.store, partial(save, commit), clock, free_bytes)
-    partitions = LocalPartitions(catalog, commit, streams, archivers, clock)
+    slices = Slices(walker or Walker(commit.store))
+    partitions = LocalPartitions(catalog, commit, streams, archivers, clock, slices)
     claims = Claims(record, archive, clock)
     points = RetainedPoints(record, archive, claims)
     shared = TimelineContext(record, catalog, partitions, archive, points, claims, clock)

@@ -7,16 +7,20 @@ so an export that is written again leaves nothing of its first try behind.
 from __future__ import annotations
 
 import hashlib
+import struct
 import zlib
 from base64 import b32encode, b64encode
 from collections.abc import Mapping
 from datetime import UTC, datetime
-from typing import Any
+from typing import Any, Final, NamedTuple
 
 import orjson
 
 from stator_core.model.values.item import Item
 from stator_node.item_files import ion_values
+
+_GZIP_HEAD: Final = bytes.fromhex("1f8b 08 00 00000000 00 03")  # RFC 1952: no name and no time
+_LAST_BLOCK: Final = b"\x03\x00"  # RFC 1951: an empty one
 
 
 def item_line(export_format: str, item: Item) -> bytes:
@@ -41,8 +45,8 @@ def _line(export_format: str, parts: dict[str, Item]) -> bytes:
     return orjson.dumps(written) + b"\n"
 
 
-def _ion_line(struct: Item) -> bytes:
-    return f"$ion_1_0 {ion_values.text_of(struct)}\n".encode()
+def _ion_line(members: Item) -> bytes:
+    return f"$ion_1_0 {ion_values.text_of(members)}\n".encode()
 
 
 def _as_maps(parts: dict[str, Item]) -> Item:
@@ -53,24 +57,54 @@ def _in_order(item: Item) -> bytes:
     return orjson.dumps(item, option=orjson.OPT_SORT_KEYS)
 
 
-class DataFile:
-    """`size` is that of its lines."""
+class Packed(NamedTuple):
+    """Lines as blocks of DEFLATE that others may follow. `checksum` covers the earlier ones too."""
 
-    def __init__(self) -> None:
-        self._packer = zlib.compressobj(3, wbits=31)
-        self._digest = hashlib.md5(usedforsecurity=False)
-        self._parts: list[bytes] = []
-        self.items = self.size = 0
+    blocks: bytes
+    checksum: int
+    items: int
+    size: int
+
+
+class Packer:
+    """Compresses some lines of a `DataFile`, maybe in another process. It takes its `checksum`."""
+
+    def __init__(self, checksum: int) -> None:
+        self._deflate = zlib.compressobj(3, wbits=-zlib.MAX_WBITS)
+        self._blocks: list[bytes] = []
+        self._checksum, self._items, self._size = checksum, 0, 0
 
     def add(self, line: bytes) -> None:
-        self._keep(self._packer.compress(line))
-        self.items, self.size = self.items + 1, self.size + len(line)
+        self._blocks.append(self._deflate.compress(line))
+        self._checksum = zlib.crc32(line, self._checksum)
+        self._items, self._size = self._items + 1, self._size + len(line)
+
+    def packed(self) -> Packed:
+        """Once, after the last line."""
+        ending = self._deflate.flush(zlib.Z_SYNC_FLUSH) if self._items else b""
+        return Packed(b"".join([*self._blocks, ending]), self._checksum, self._items, self._size)
+
+
+class DataFile:
+    """One member of gzip, since some readers stop after one. `size` is that of its lines."""
+
+    def __init__(self) -> None:
+        self._digest = hashlib.md5(usedforsecurity=False)
+        self._parts = [_GZIP_HEAD]
+        self.items = self.size = self.checksum = 0
+
+    def add(self, packed: Packed) -> None:
+        self._parts.append(packed.blocks)
+        self.checksum = packed.checksum
+        self.items, self.size = self.items + packed.items, self.size + packed.size
 
     def content(self) -> bytes:
-        """Once, after the last line."""
-        self._keep(self._packer.flush())
+        """Once, after the last line. It lets other threads run."""
         parts, self._parts = self._parts, []
-        return b"".join(parts)
+        ending = struct.pack("<II", self.checksum, self.size % 2**32)
+        content = b"".join([*parts, _LAST_BLOCK, ending])
+        self._digest.update(content)
+        return content
 
     def entry(self, name: str, etag: str) -> dict[str, Any]:
         """For the manifest. `etag` is the store's answer: with a KMS key it is no MD5."""
@@ -80,11 +114,6 @@ class DataFile:
             "etag": etag or self._digest.hexdigest(),
             "dataFileS3Key": name,
         }
-
-    def _keep(self, part: bytes) -> None:
-        if part:
-            self._parts.append(part)
-            self._digest.update(part)
 
 
 class ExportFiles:

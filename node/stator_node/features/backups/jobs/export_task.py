@@ -7,22 +7,18 @@ found      the file's entry in the manifest
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import AsyncGenerator
 from contextlib import aclosing
 from functools import partial
-from typing import Final
+from typing import Any, Final
 
-import orjson
-
-from stator_core.clock import milliseconds_of
 from stator_core.engine.scheduling import WorkClass
 from stator_core.features.backups.archive.timelines import Moment
-from stator_core.features.backups.transfers.export_table import PERIOD, Selection
-from stator_core.model.keys.keys import stored_key_attributes
-from stator_core.model.tables.table import from_json
-from stator_core.model.values.item import Item, item_size
+from stator_core.features.backups.transfers.export_table import PERIOD
 from stator_node.engine.object_store.bucket import Store
-from stator_node.features.backups.files.writing import DataFile, ExportFiles, change_line, item_line
+from stator_node.features.backups.files import export_lines
+from stator_node.features.backups.files.writing import DataFile, ExportFiles
 from stator_node.features.backups.jobs import transfers
 from stator_node.features.backups.jobs.jobs import Job, with_retries
 from stator_node.features.backups.jobs.tasks import Json, Step, TaskContext
@@ -30,14 +26,12 @@ from stator_node.scheduler import running_scheduler
 
 FILE_BYTES = 16 << 20  # before compression
 READ_BYTES_MAX = 16 * FILE_BYTES  # for one file, where a filter keeps little
+PORTION_BYTES = 1 << 20  # of stored items, which are made into lines at once
 BEGINNING: Final = {"files": 0, "items": 0, "size": 0, "position": "", "is_done": False}
-
-Lines = AsyncGenerator[tuple[bytes, bytes, int]]  # a stored key, its line or b"", its items' size
 
 
 async def steps(context: TaskContext, task: Job, progress: Json) -> AsyncGenerator[Step]:
     names, file, read = ExportFiles(task.facts["shown"]), DataFile(), 0
-    scheduler = running_scheduler()
 
     async def end_file(position: bytes, *, is_done: bool) -> Step:
         """A share has at least one file."""
@@ -45,7 +39,9 @@ async def steps(context: TaskContext, task: Job, progress: Json) -> AsyncGenerat
         number, entry = progress["files"], None
         if file.items or (is_done and not number):
             name = names.data(task.facts["share"][0], number)
-            upload = partial(put, context.store, task, name, file.content())
+            is_large = file.size > PORTION_BYTES
+            content = await asyncio.to_thread(file.content) if is_large else file.content()
+            upload = partial(put, context.store, task, name, content)
             entry = file.entry(name, await with_retries(task, upload))
         progress = {
             "files": number + bool(entry),
@@ -56,17 +52,21 @@ async def steps(context: TaskContext, task: Job, progress: Json) -> AsyncGenerat
         }
         return Step(progress, entry)
 
-    source, start = _Source(context, task), bytes.fromhex(progress["position"])
-    of_kind = source.changes if PERIOD in task.facts["shown"] else source.items
-    async with aclosing(of_kind(start)) as lines:
-        async for key, line, size in lines:
-            if line:
-                file.add(line)
-            read += size
+    source = _Source(context, task)
+    asked = export_lines.Asked(task.facts["shown"], task.facts["table"])
+    lines_of = export_lines.of_changes if PERIOD in asked.shown else export_lines.of_items
+    async with aclosing(source.portions(bytes.fromhex(progress["position"]))) as portions:
+        async for rows in portions:
+            portion = partial(lines_of, asked, rows, file.checksum)
+            job_bytes = max(source.base_bytes, progress["size"] + read)
+            lines = await context.walker.compute(
+                portion, job_bytes, WorkClass.JOBS, context.clients
+            )
+            file.add(lines.packed)
+            read += lines.read
             if file.size >= FILE_BYTES or read >= READ_BYTES_MAX:
-                yield await end_file(key + b"\x00", is_done=False)
+                yield await end_file(rows[-1][0] + b"\x00", is_done=False)
                 file, read = DataFile(), 0
-            await scheduler.give_way(WorkClass.JOBS)
     yield await end_file(b"", is_done=True)
 
 
@@ -79,46 +79,44 @@ async def put(store: Store, job: Job, name: str, content: bytes) -> str:
 
 
 class _Source:
+    """The task's items or changes, in the order of their stored keys, with which each begins."""
+
     def __init__(self, context: TaskContext, task: Job) -> None:
+        self.base_bytes = 0  # once it is known
         self._reader = context.reader
         self._task = task
         self._moment = Moment(*task.facts["moment"])
-        self._table = from_json(task.facts["table"])
-        self._shown = task.facts["shown"]
-        self._selection = Selection(self._shown, self._table)
 
-    async def items(self, start: bytes) -> Lines:
-        export_format, retried = self._shown["ExportFormat"], partial(with_retries, self._task)
+    async def portions(self, start: bytes) -> AsyncGenerator[list[Any]]:
+        """They depend only on the start, so a step that is repeated writes the same file."""
+        of_kind = self._changes if PERIOD in self._task.facts["shown"] else self._items
+        rows, held = list[Any](), 0
+        async with aclosing(of_kind(start)) as found:
+            async for row, size in found:
+                rows.append(row)
+                held += size
+                if held >= min(PORTION_BYTES, FILE_BYTES):
+                    yield rows
+                    rows, held = [], 0
+        if rows:
+            yield rows
+
+    async def _items(self, start: bytes) -> AsyncGenerator[tuple[Any, int]]:
+        scheduler, retried = running_scheduler(), partial(with_retries, self._task)
         async with (
             self._reader.state(self._moment, *self._task.facts["share"]) as state,
             aclosing(state.items(start, retried)) as found,
         ):
+            self.base_bytes = state.base_bytes
             async for batch in found:
-                for key, stored, known in batch:
-                    item, size = self._selected(key, stored, known)
-                    yield key, b"" if item is None else item_line(export_format, item), size
+                for item in batch:
+                    yield item, len(item[1])
+                await scheduler.give_way(WorkClass.JOBS, len(batch))
 
-    async def changes(self, start: bytes) -> Lines:
-        has_old = self._shown[PERIOD]["ExportViewType"] == "NEW_AND_OLD_IMAGES"
+    async def _changes(self, start: bytes) -> AsyncGenerator[tuple[Any, int]]:
+        scheduler = running_scheduler()
         async with self._reader.changes(self._task.facts["since"], self._moment) as changed:
-            for key, before, after, stamp in changed:
-                if key < start:
-                    yield key, b"", 0
-                    continue
-                (old, old_size), (new, size) = (self._selected(key, it) for it in (before, after))
-                line = b""
-                if old != new:
-                    line = change_line(
-                        self._shown["ExportFormat"],
-                        stored_key_attributes(self._table, None, key),
-                        milliseconds_of(stamp) * 1000,
-                        old if has_old else None,
-                        new,
-                    )
-                yield key, line, old_size + size
-
-    def _selected(self, key: bytes, stored: bytes, size: int = 0) -> tuple[Item | None, int]:
-        if not stored:
-            return None, 0
-        item = orjson.loads(stored)
-        return self._selection.of(key, item), size or item_size(item)
+            for change in changed:
+                if change.key >= start:
+                    yield tuple(change), len(change.key) + len(change.old) + len(change.new)
+                await scheduler.give_way(WorkClass.JOBS)

@@ -19,6 +19,7 @@ from stator_node.engine.cluster.view import ClusterView
 from stator_node.engine.commit.storage_errors import for_client
 from stator_node.engine.object_store.bucket import Store, StoreFailed
 from stator_node.engine.operations.streams import StreamOperation
+from stator_node.engine.storage.range_walks import Walker
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle
 from stator_node.features.backups.archive.interface import ArchiveInterface
@@ -71,6 +72,7 @@ class BackupService:
         *,
         view: ClusterView | None = None,
         consumed: Callable[[], float] = float,
+        walker: Walker | None = None,
     ) -> None:
         """Before `TableLifecycle.resume`. `records` holds the catalog. `store` None: no archive.
 
@@ -88,8 +90,8 @@ class BackupService:
         }
         if archive_manager is not None and store is not None:
             reader = reader_of(store, scratch, records)
-            clients = Clients(consumed)
-            own = TaskRunner(TaskContext(store, reader, sink, clients, clients), WORKS)
+            clients, walker = Clients(consumed), walker or Walker(records)
+            own = TaskRunner(TaskContext(store, reader, sink, walker, clients, clients), WORKS)
             workers = Workers(own, view)
             working = self.jobs, TableLoader(catalog, lifecycle, sink, workers), workers
             parts = catalog, lifecycle, archive_manager, store, reader, *working, clock

@@ -58,7 +58,7 @@ def _served(host: PartitionHost) -> float:
 def register(node: Node, store: Store, folder: Path | None) -> None:
     reader = reader_of(store, folder and folder / SCRATCH, node.host.store)
     clients = Clients(partial(_served, node.host)), Clients(node.host.meters.consumed)
-    context = TaskContext(store, reader, ClusterSink(node.partition_calls), *clients)
+    context = TaskContext(store, reader, ClusterSink(node.partition_calls), node.walker, *clients)
     runner, answering = TaskRunner(context, WORKS), Tasks()
 
     async def answer(request: Request) -> None:

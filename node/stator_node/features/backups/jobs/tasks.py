@@ -20,6 +20,7 @@ from typing import Any, NamedTuple
 
 from stator_core.engine.scheduling import Clients
 from stator_node.engine.object_store.bucket import Store
+from stator_node.engine.storage.range_walks import Walker
 from stator_node.features.backups.archive.reader import Reader
 from stator_node.features.backups.jobs.item_sinks import ItemSink
 from stator_node.features.backups.jobs.jobs import Job, with_retries
@@ -36,6 +37,7 @@ class TaskContext:
     store: Store
     reader: Reader
     sink: ItemSink
+    walker: Walker
     clients: Clients
     # For a task that writes to a table in use: it must not take its own writes for clients'.
     metered_clients: Clients

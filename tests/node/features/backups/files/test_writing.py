@@ -9,7 +9,13 @@ from hashlib import md5
 
 import pytest
 
-from stator_node.features.backups.files.writing import DataFile, ExportFiles, change_line, item_line
+from stator_node.features.backups.files.writing import (
+    DataFile,
+    ExportFiles,
+    Packer,
+    change_line,
+    item_line,
+)
 from support.file_rows import boat
 
 EXPORT = {
@@ -30,7 +36,10 @@ def written(files, **members):
     for share, lines in enumerate(files):
         file, name = DataFile(), names.data(share, 0)
         for line in lines:
-            file.add(line)
+            packer = Packer(file.checksum)
+            packer.add(line)
+            file.add(packer.packed())
+            file.add(Packer(file.checksum).packed())  # A filter has kept nothing of this portion.
         objects[name] = file.content()
         entries.append(file.entry(name, ""))
     return objects | dict(names.manifests(entries, 1796117541.627, 9))

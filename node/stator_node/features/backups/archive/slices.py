@@ -1,0 +1,90 @@
+"""Makes the slices of a base from a replica's items: in the worker process, if they are many.
+
+A base need not be of one moment (`reader.py`). So the slices of a range may come from one view that
+was opened after the base began, from several, or from the store itself. But the range must have
+been whole and this replica's own from the first of these moments until the slice is made: a split,
+a snapshot or a deletion may have taken items from it. The caller names the replica's `version`,
+which changes with each of those, and drops a slice if it has changed meanwhile.
+"""
+
+from __future__ import annotations
+
+import uuid
+from dataclasses import dataclass
+from functools import partial
+
+from stator_core.engine.scheduling import WorkClass
+from stator_core.features.backups.archive import objects
+from stator_core.features.backups.archive.objects import Entry, Slice
+from stator_core.features.backups.archive.schedule import OBJECT_BYTES
+from stator_core.model.formats import item_format
+from stator_core.model.keys.key_format import PREFIX_BYTES
+from stator_node.engine.storage.range_walks import Step, Steps, Walker
+from stator_node.interfaces import ItemStore
+
+STEP_ENTRIES = 16
+RANGES_MAX = 100  # that are remembered: nobody says when a base is given up
+
+
+@dataclass
+class _Range:
+    """One that a base is being read from."""
+
+    version: object
+    since: int  # the walker's mark
+    read_bytes: int = 0
+    left_bytes: int = 0  # as the last slice suggests
+
+
+class Slices:
+    def __init__(self, walker: Walker) -> None:
+        self._walker = walker
+        self._ranges: dict[tuple[str, bytes], _Range] = {}  # by folder and end
+
+    async def make(
+        self, folder: str, start: bytes, end: bytes, version: object
+    ) -> tuple[Slice, bytes]:
+        """The first of the items [start, end), and their object. Raises StorageFailed, Damaged.
+
+        The store must have all changes up to the beginning of the base, which `folder` names.
+        No name is used twice, so a try that arrives late replaces nothing.
+        """
+        known = self._ranges.pop((folder, end), None)
+        if known is None or known.version != version:
+            known = _Range(version, self._walker.mark())
+        portion = partial(first_slice, folder + uuid.uuid4().hex, start, end, OBJECT_BYTES)
+        whole_bytes = known.read_bytes + known.left_bytes
+        made, content = await self._walker.read(portion, known.since, whole_bytes, WorkClass.JOBS)
+        if made.end < end:
+            # Keys are in the order of their hashes, so a slice tells how large the rest is.
+            passed, left = _place(made.end) - _place(start), _place(end) - _place(made.end)
+            known.left_bytes = len(content) * left // passed if passed else 0
+            known.read_bytes += len(content)
+            self._ranges[folder, end] = known
+            if len(self._ranges) > RANGES_MAX:
+                del self._ranges[next(iter(self._ranges))]
+        return made, content
+
+
+def first_slice(
+    name: str, start: bytes, end: bytes, bytes_max: int, store: ItemStore
+) -> Steps[tuple[Slice, bytes]]:
+    yield Step(0, 0, ("items", start, end))
+    cursor, entries = store.cursor("items", start, end), list[Entry]()
+    size = held = 0
+    while found := cursor.take(STEP_ENTRIES):
+        before = held
+        for key, stored in found:
+            if held >= bytes_max:
+                made = Slice(name, start, entries[-1][0] + b"\x00", len(entries), size)
+                return made, objects.encode_slice(name, entries)
+            size += item_format.payload_and_size(key, stored)[1]
+            held += len(key) + len(stored)
+            entries.append((key, stored))
+        yield Step(len(found), held - before, ("items", found[-1][0] + b"\x00", end))
+    return Slice(name, start, end, len(entries), size), objects.encode_slice(name, entries)
+
+
+def _place(key: bytes) -> int:
+    """Its table and hash."""
+    return int.from_bytes(key[:PREFIX_BYTES].ljust(PREFIX_BYTES, b"\0"), "big")
