@@ -109,6 +109,7 @@ def test_one_process_drops_a_slice_that_may_have_a_write_which_was_lost(monkeypa
             view = MemoryItemStore()
             unsynced = process.store.cursor("items", b"", b"\xff")
             view.write([("items", *each) for each in unsynced], sync=False)
+            process.store.lose_power()
             process.store.sync_error = None
             await asyncio.sleep(3)
             assert process.commit.reopenings == 1
