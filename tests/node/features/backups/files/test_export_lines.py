@@ -14,6 +14,7 @@ from stator_core.model.values.item import item_size
 from stator_node.engine.storage.range_walks import steps_in_slices
 from stator_node.features.backups.files.export_lines import Asked, of_items
 from stator_node.features.backups.files.writing import DataFile
+from stator_node.memory import MemoryItemStore
 from support import virtual_time
 from support.scripted_links import music
 
@@ -30,7 +31,8 @@ def test_a_filter_may_keep_all_some_or_nothing_of_a_portion():
 
     for first in range(0, 40, 10):
         portion = pickle.dumps(partial(of_items, asked, rows[first : first + 10], file.checksum))
-        lines = virtual_time.run(steps_in_slices(pickle.loads(portion)(), WorkClass.JOBS))
+        steps = pickle.loads(portion)()
+        lines = virtual_time.run(steps_in_slices(MemoryItemStore(), steps, WorkClass.JOBS))
         file.add(lines.packed)
         read += lines.read
 
