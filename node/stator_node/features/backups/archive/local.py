@@ -17,8 +17,8 @@ from stator_node.engine.commit.group_commit import GroupCommit
 from stator_node.engine.local.feed_source import LocalSource
 from stator_node.engine.local.streams import LocalStreams
 from stator_node.engine.tables.catalog import Catalog
-from stator_node.features.backups.archive import copying
 from stator_node.features.backups.archive.archivers import Archivers
+from stator_node.features.backups.archive.checkpoints import take_checkpoint
 from stator_node.features.backups.archive.partitions import (
     Checkpoint,
     CheckpointRequest,
@@ -55,9 +55,7 @@ class LocalPartitions:
         self.catalog.withdraw(table.name)
 
     async def checkpoint(self, table: Table, above: int) -> Checkpoint:  # All share one commit.
-        return await wait(
-            copying.take_checkpoint(self.commit, self.commit.stamps, self.clock, above)
-        )
+        return await wait(take_checkpoint(self.commit, self.commit.stamps, self.clock, above))
 
     def all_bundle(self) -> bool:
         return True

@@ -9,7 +9,7 @@ from stator_core.engine.partitions.state import FeedConsumer, archive_consumer
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.feeds.portions import FeedReader
 from stator_node.engine.feeds.sources import Source
-from stator_node.features.backups.archive import copying
+from stator_node.features.backups.archive.checkpoints import take_checkpoint
 from stator_node.features.backups.archive.partitions import Checkpoint
 from stator_node.interfaces import Clock
 from stator_node.pending import wait
@@ -52,7 +52,7 @@ class TimelineFeed:
         if source.is_frozen():
             # No barrier passes, and none is needed. Its heir will advance the watermark.
             return Checkpoint(self.reader.last_stamp(self.cursor()), 0)
-        taken = copying.take_checkpoint(source.commit, source.stamps, self._clock, above)
+        taken = take_checkpoint(source.commit, source.stamps, self._clock, above)
         checkpoint = await wait(taken)
         if self.held() != held:  # A merge may have brought locks that the checkpoint has not seen.
             raise NotLeading
