@@ -43,6 +43,11 @@ def grpc_connections_max() -> int:
     return _limit() // 4
 
 
+def table_files_max() -> int:
+    """How many table files may be kept open a second time: a quarter of the reserve."""
+    return _limit() // 32
+
+
 def has_capacity() -> bool:
     """Whether a connection that has just been accepted may stay."""
     limit = _limit()

@@ -2,6 +2,11 @@
 
 A volume in a cloud answers many reads at once, each after a millisecond, so there are many threads.
 An executor would do the same with two futures and a wake-up of the loop for each read.
+
+Most of a read's cost is that its thread must take the interpreter from the loop, once when it is
+woken and once when the read has ended. So while many threads are reading, a new read waits for the
+first of them to end, which has the interpreter then anyway. It waits little longer than
+QUEUED_SECONDS, for those reads may hang.
 Invariant: `loaded` is called by the loop, once for each `begin` whose read has ended.
 """
 
@@ -9,6 +14,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import itertools
 import resource
 import threading
 import time
@@ -21,13 +27,16 @@ from stator_node.engine.disk_reads.misses import Miss
 
 THREADS_MAX: Final = 64
 CLOSE_SECONDS: Final = 2.0
+EAGER_THREADS: Final = 4  # While no more are reading, a new read gets a thread at once.
+QUEUED_FOR_EACH: Final = 2  # reads may be queued for each thread beyond those
+QUEUED_SECONDS: Final = 0.003
 OF_THREAD: Final[int] = getattr(resource, "RUSAGE_THREAD", resource.RUSAGE_SELF)
 
 Loaded = Callable[[Miss, float], None]  # is told how many seconds the thread took
 
 
 class ReaderThreads:
-    """A thread is started when all others are busy."""
+    """A thread is started when one must be woken and all are awake."""
 
     def __init__(
         self, loop: asyncio.AbstractEventLoop, loaded: Loaded, count_max: int = THREADS_MAX
@@ -35,10 +44,13 @@ class ReaderThreads:
         self._count_max = count_max
         self._loop = loop
         self._loaded = loaded
-        self._wanted: SimpleQueue[Miss | None] = SimpleQueue()  # None ends a thread
+        self._queued: deque[tuple[Miss, float]] = deque()  # each since when
+        self._wakes: SimpleQueue[bool] = SimpleQueue()  # False ends a thread
+        # An element for each thread that reads, or was woken to. Unlike `+=`, `pop` is atomic.
+        self._awake: list[None] = []
+        self._timer: asyncio.TimerHandle | None = None
         self._ended: deque[tuple[Miss, float]] = deque()
         self._is_woken = False  # whether the loop will look at `_ended`
-        self._under_way = 0
         self._blocks_read = 0
         self.ended_count = 0  # of reads, also of those that the loop has not been told
         self._threads: list[threading.Thread] = []
@@ -51,44 +63,79 @@ class ReaderThreads:
         return _own_blocks_read() + self._blocks_read
 
     def begin(self, miss: Miss) -> None:
-        self._under_way += 1
-        if len(self._threads) < min(self._under_way, self._count_max):
+        self._queued.append((miss, time.monotonic()))
+        awake = len(self._awake)
+        may_wait = len(self._queued) <= (awake - EAGER_THREADS) * QUEUED_FOR_EACH
+        if may_wait or awake >= self._count_max:
+            self._look_later()
+        else:
+            self._wake_one()
+
+    def close(self) -> None:
+        """Wait a little for the reads under way: they keep the database open."""
+        if self._timer is not None:
+            self._timer.cancel()
+        self._queued.clear()
+        threads, self._threads = self._threads, []
+        for _ in threads:
+            self._wakes.put(False)
+        deadline = time.monotonic() + CLOSE_SECONDS
+        for thread in threads:
+            thread.join(max(0.0, deadline - time.monotonic()))
+
+    def _wake_one(self) -> None:
+        self._awake.append(None)
+        if len(self._threads) < len(self._awake):
             # A daemon, so that a read that hangs does not keep the process from ending.
             thread = threading.Thread(target=self._run, name="reader", daemon=True)
             with contextlib.suppress(RuntimeError):  # At a limit of threads, the others do it.
                 thread.start()
                 self._threads.append(thread)
-        self._wanted.put(miss)
+        self._wakes.put(True)
 
-    def close(self) -> None:
-        """Wait a little for the reads under way: they keep the database open."""
-        threads, self._threads = self._threads, []
-        for _ in threads:
-            self._wanted.put(None)
-        deadline = time.monotonic() + CLOSE_SECONDS
-        for thread in threads:
-            thread.join(max(0.0, deadline - time.monotonic()))
+    def _look_later(self) -> None:
+        if self._timer is None and self._queued:
+            self._timer = self._loop.call_later(QUEUED_SECONDS, self._wake_for_old_reads)
+
+    def _wake_for_old_reads(self) -> None:
+        self._timer, long_ago = None, time.monotonic() - QUEUED_SECONDS
+        asleep = self._count_max - len(self._awake)
+        # A copy, because threads take from the queue meanwhile.
+        for _, since in list(itertools.islice(self._queued, asleep)):
+            if since <= long_ago:
+                self._wake_one()
+        self._look_later()
 
     def _run(self) -> None:
         blocks_before = _own_blocks_read()
-        while (miss := self._wanted.get()) is not None:
-            began = time.monotonic()
-            with contextlib.suppress(Exception):  # The request's own read meets it, and tells.
-                miss.load(*miss.arguments)
-            blocks = _own_blocks_read()
-            self._blocks_read += blocks - blocks_before
-            blocks_before = blocks
-            self.ended_count += 1
-            self._ended.append((miss, time.monotonic() - began))
-            if not self._is_woken:
-                self._is_woken = True
-                with contextlib.suppress(RuntimeError):  # The loop is closed: nobody waits.
-                    self._loop.call_soon_threadsafe(self._tell)
+        while self._wakes.get():
+            while (miss := self._next()) is not None:
+                began = time.monotonic()
+                with contextlib.suppress(Exception):  # The request's own read meets it, and tells.
+                    miss.load(*miss.arguments)
+                blocks = _own_blocks_read()
+                self._blocks_read += blocks - blocks_before
+                blocks_before = blocks
+                self._end(miss, time.monotonic() - began)
+            self._awake.pop()
+
+    def _next(self) -> Miss | None:
+        try:
+            return self._queued.popleft()[0]
+        except IndexError:
+            return None
+
+    def _end(self, miss: Miss, seconds: float) -> None:
+        self.ended_count += 1
+        self._ended.append((miss, seconds))
+        if not self._is_woken:
+            self._is_woken = True
+            with contextlib.suppress(RuntimeError):  # The loop is closed: nobody waits.
+                self._loop.call_soon_threadsafe(self._tell)
 
     def _tell(self) -> None:
         self._is_woken = False  # First: what ends from here on wakes the loop again.
         for _ in range(len(self._ended)):
-            self._under_way -= 1
             self._loaded(*self._ended.popleft())
 
 

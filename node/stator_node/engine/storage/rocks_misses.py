@@ -12,12 +12,14 @@ import os
 import time
 from bisect import bisect_left
 from collections import defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
+from functools import partial
 from threading import Thread
 from typing import Final
 
 from stator_node.engine.disk_reads.misses import Miss, PointRead, Walk
+from stator_node.engine.storage.open_table_files import OpenTableFile, OpenTableFiles
 from stator_node.engine.storage.rocksdb import COLUMN_OF, LiveFile, RocksItemStore
 from stator_node.engine.storage.table_files import Extent, TableIndex, read_index
 from stator_node.interfaces import StorageFailed
@@ -26,9 +28,10 @@ NO_WAIT: Final[int] = getattr(os, "RWF_NOWAIT", 0)  # Only Linux has it.
 # Listing the files holds the interpreter, for longer the more there are.
 LISTING_SHARE: Final = 0.01
 LISTING_SECONDS_MIN: Final = 0.1
+CHECKED_BYTES_MAX: Final = 32 * 1024
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True, slots=True, eq=False)
 class _File:
     path: str
     first_key: bytes
@@ -62,6 +65,7 @@ class RocksMisses:
         self._indexes: dict[str, TableIndex | None] = {}  # by file; None: it cannot be used
         self._version: object = None  # of the files that were listed
         self._list_at = 0.0
+        self._open_files = OpenTableFiles()
         self.lister: Thread | None = None
         self._list_if_changed()
 
@@ -75,11 +79,36 @@ class RocksMisses:
             return []
         self._list_if_changed()
         files = (run.first_of(walk) for run in self._runs.get(COLUMN_OF[walk.family], ()))
-        return [
-            Miss(_load, (file.path, file.index, walk))
-            for file in files
-            if file is not None and not _is_cached(file, walk)
-        ]
+        return [miss for file in files if file and (miss := self._miss_in(file, walk))]
+
+    def _miss_in(self, file: _File, walk: Walk) -> Miss | None:
+        """Mostly the index is cached. The thread then makes one call, and computes nothing."""
+
+        def read(partition: Extent) -> bytes:
+            if (found := _read_if_cached(opened, partition)) is None:
+                raise BlockingIOError
+            return bytes(found)
+
+        try:
+            opened = self._open_files.get(file.path)
+            extent = _extent(file, walk, walk.size, read)
+            if _is_cached(opened, extent):
+                return None
+            if not walk.ahead:
+                return Miss(self._read, (file.path, extent))
+        except BlockingIOError:
+            pass
+        except (OSError, ValueError):  # It is gone or damaged, or the file system cannot tell.
+            return None
+        return Miss(self._load, (file, walk))
+
+    def _load(self, file: _File, walk: Walk) -> None:
+        read = partial(self._read, file.path)
+        read(_extent(file, walk, walk.size + walk.ahead, read))
+
+    def _read(self, path: str, extent: Extent) -> bytes:
+        opened = self._open_files.get(path)
+        return os.pread(opened.descriptor, extent.size, extent.offset)
 
     def _list_if_changed(self) -> None:
         began = time.monotonic()
@@ -111,42 +140,22 @@ class RocksMisses:
         self._runs = by_family
 
 
-@contextlib.contextmanager
-def _opened(path: str) -> Iterator[int]:
-    """Files are not kept open: one that a compaction deletes must give its room back."""
-    descriptor = os.open(path, os.O_RDONLY)
+def _read_if_cached(file: OpenTableFile, extent: Extent) -> bytearray | None:
+    found = bytearray(extent.size)
     try:
-        yield descriptor
-    finally:
-        os.close(descriptor)
-
-
-def _is_cached(file: _File, walk: Walk) -> bool:
-    """Whether the page cache has the index partition, and both ends of what the walk reads."""
-
-    def read(extent: Extent) -> bytes:
-        found = bytearray(extent.size)
-        if os.preadv(descriptor, (found,), extent.offset, NO_WAIT) < extent.size:
-            raise BlockingIOError
-        return bytes(found)
-
-    try:
-        with _opened(file.path) as descriptor:
-            offset, size = file.index.extent(walk.start, walk.end, walk.reverse, walk.size, read)
-            read(Extent(offset, 1))
-            read(Extent(offset + size - 1, 1))
+        is_whole = os.preadv(file.descriptor, (found,), extent.offset, NO_WAIT) == extent.size
     except BlockingIOError:
-        return False
-    except (OSError, ValueError):  # It is gone or damaged, or the file system cannot tell.
-        return True
-    return True
+        return None
+    return found if is_whole else None
 
 
-def _load(path: str, index: TableIndex, walk: Walk) -> None:
-    def read(extent: Extent) -> bytes:
-        return os.pread(descriptor, extent.size, extent.offset)
+def _is_cached(file: OpenTableFile, extent: Extent) -> bool:
+    """Of a long extent only the two ends are looked at."""
+    if extent.size <= CHECKED_BYTES_MAX:
+        return _read_if_cached(file, extent) is not None
+    ends = Extent(sum(extent) - 1, 1), Extent(extent.offset, 1)
+    return all(_read_if_cached(file, each) for each in ends)
 
-    with _opened(path) as descriptor:
-        # Otherwise the kernel reads on, beyond what is asked for.
-        os.posix_fadvise(descriptor, 0, 0, os.POSIX_FADV_RANDOM)
-        read(index.extent(walk.start, walk.end, walk.reverse, walk.size + walk.ahead, read))
+
+def _extent(file: _File, walk: Walk, size: int, read: Callable[[Extent], bytes]) -> Extent:
+    return file.index.extent(walk.start, walk.end, walk.reverse, size, read)

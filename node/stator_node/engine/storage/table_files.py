@@ -46,6 +46,7 @@ PROPERTIES = "rocksdb.properties"
 FILTER_TOP = "partitionedfilter.rocksdb.BuiltinBloomFilter"
 FAMILY_NAME = "rocksdb.column.family.name"
 TAIL_BYTES = 16 * 1024  # hold the footer, the metaindex and the properties, and mostly the index
+NEAR_ENTRIES = 5
 _OFFSET = Struct("<I")
 _LAST_BYTE_FACTOR = 0x6B9083D9
 _U32 = 0xFFFFFFFF
@@ -76,13 +77,23 @@ class IndexBlock:
         """The entry whose block would hold a key; the last one for a key above all."""
         return bisect_left(range(self.count - 1), key, key=lambda at: self._key(at)[0])
 
+    def place_near(self, key: bytes, near: int) -> int:
+        """The same for a key that is likely in that entry's block, or a few behind it."""
+        if near == 0 or self._key(near - 1)[0] < key:
+            for at in range(near, min(near + NEAR_ENTRIES, self.count)):
+                if at == self.count - 1 or self._key(at)[0] >= key:
+                    return at
+        return self.place_of(key)
+
     def block(self, place: int) -> Extent:
         return _extent(self._content, self._key(place)[1])
 
     def _key(self, place: int) -> tuple[bytes, int]:
         """An entry's key, and where its value begins."""
         (entry_at,) = _OFFSET.unpack_from(self._content, self._offsets_at + 4 * place)
-        size, at = _varint(self._content, entry_at + 1)
+        size, at = self._content[entry_at + 1], entry_at + 2
+        if size >= 0x80:
+            size, at = _varint(self._content, entry_at + 1)
         return self._content[at : at + size], at + size
 
 
@@ -104,15 +115,16 @@ class TableIndex:
         """
         near_key, far_key = (end, start) if reverse else (start, end)
         try:
-            near_at, far_at = self.top.place_of(near_key), self.top.place_of(far_key)
+            near_at = self.top.place_of(near_key)
+            far_at = self.top.place_near(far_key, near_at)
             partition = self._partition(near_at, read)
-            near = partition.block(partition.place_of(near_key))
+            near = partition.block(place := partition.place_of(near_key))
             if abs(far_at - near_at) > 1:  # A partition lists a megabyte of blocks or so.
                 far = Extent(0 if reverse else self.data_bytes - TRAILER_BYTES, 0)
             else:
                 if far_at != near_at:
-                    partition = self._partition(far_at, read)
-                far = partition.block(partition.place_of(far_key))
+                    partition, place = self._partition(far_at, read), 0
+                far = partition.block(partition.place_near(far_key, place))
         except IndexError:
             raise ValueError("the index is damaged") from None
         if reverse:

@@ -14,9 +14,9 @@ async def loaded_all(misses):
     threads = ReaderThreads(asyncio.get_running_loop(), lambda miss, _: told.put_nowait(miss))
     for miss in misses:
         threads.begin(miss)
-    started = [each for each in threading.enumerate() if each.name == "reader"]
     async with asyncio.timeout(60):
         found = [await told.get() for _ in misses]
+    started = [each for each in threading.enumerate() if each.name == "reader"]
     threads.close()
     assert told.empty()
     return found, started
@@ -39,3 +39,19 @@ def test_a_read_that_fails_is_told_like_any_other():
     found, _ = asyncio.run(loaded_all(misses))
 
     assert sorted(each.arguments for each in found) == sorted(each.arguments for each in misses)
+
+
+def test_a_read_that_is_queued_behind_reads_that_hang_gets_a_thread_of_its_own():
+    async def main():
+        told, free = asyncio.Queue(), threading.Event()
+        threads = ReaderThreads(asyncio.get_running_loop(), lambda miss, _: told.put_nowait(miss))
+        for _ in range(20):
+            threads.begin(Miss(free.wait, ()))
+        threads.begin(quick := Miss(int, ()))
+        try:
+            assert await asyncio.wait_for(told.get(), 60) == quick
+        finally:
+            free.set()
+            threads.close()
+
+    asyncio.run(main())
