@@ -18,6 +18,7 @@ from simulation import cluster_run, commands
 from simulation.world import SimulationFailed
 from stator_core.model.feeds import expiry
 from stator_node.engine.commit.raft_commit import RaftCommit
+from stator_node.engine.disk_reads.loads import Loads
 from stator_node.engine.feeds import cluster_expiries
 from stator_node.engine.replicas import proposing
 from stator_node.engine.routing.streams import ClusterStreams
@@ -79,6 +80,23 @@ def test_runs_are_rich_enough_to_prove_something(clean_run) -> None:
             break
 
     assert not rare, totals
+
+
+@pytest.mark.thorough
+@pytest.mark.long
+def test_reads_of_clients_and_of_background_work_wait_for_the_disk(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    waited, honest = set(), Loads._begin
+
+    def begin(self: Loads, misses: Any, size: int | None) -> Any:
+        waited.add("work" if size is None else "request")
+        return honest(self, misses, size)
+
+    monkeypatch.setattr(Loads, "_begin", begin)
+    cluster_run.run(3)
+
+    assert waited == {"work", "request"}
 
 
 def test_an_answer_before_the_quorum_has_it_is_found_out(monkeypatch: pytest.MonkeyPatch) -> None:

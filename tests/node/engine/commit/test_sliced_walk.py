@@ -8,6 +8,7 @@ from stator_core.engine.scheduling import WorkClass
 from stator_node.engine.commit.group_commit import GroupCommit
 from stator_node.engine.commit.sliced_walk import SlicedWalk
 from stator_node.memory import ManualClock, MemoryItemStore
+from support.slow_reads import SlowReads
 from support.virtual_time import run
 
 KEYS = [b"%03d" % number for number in range(300)]
@@ -67,5 +68,16 @@ def test_an_entry_at_which_the_caller_breaks_off_comes_again():
         assert next(walk.entries(*ALL))[0] == KEYS[0]
         assert [key for key, _ in walk.entries(*ALL)] == KEYS[:1]  # It is in no slice.
         assert next(walk.entries(*ALL))[0] == KEYS[1]
+
+    run(main())
+
+
+def test_bounds_that_go_while_the_entries_are_loaded_are_kept():
+    async def main():
+        sweep, disk = Sweep(), SlowReads(asyncio.get_running_loop())
+        disk.disk_reads.serve(sweep.store)
+
+        assert not await sweep.batch(100, lambda: None if disk.loaded else ALL)
+        assert (disk.begun, sweep.left()) == (1, KEYS)
 
     run(main())

@@ -4,8 +4,11 @@ from __future__ import annotations
 
 import asyncio
 
+import pytest
+
 from stator_node.engine.disk_reads import loads
 from stator_node.engine.disk_reads.background import (
+    AHEAD_BYTES,
     COLD_SECONDS,
     WARM_CHECKS_MAX,
     load,
@@ -13,9 +16,12 @@ from stator_node.engine.disk_reads.background import (
     loading,
 )
 from stator_node.engine.disk_reads.misses import NotInMemory
+from stator_node.engine.replicas.scrub import Digest
+from stator_node.engine.storage.range_walks import RangeJob, Walker
 from stator_node.memory import MemoryItemStore
 from support import virtual_hosts
 from support.slow_reads import SlowReads
+from support.watched_disk import WatchedDisk
 
 A, B = ("items", b"a"), ("log", b"b")
 
@@ -87,5 +93,21 @@ def test_no_work_goes_on_once_the_store_is_being_closed():
 
         assert not loaded.done
         assert loading(store, [B]) is None
+
+    virtual_hosts.run(run())
+
+
+@pytest.mark.parametrize("entry_bytes, count", [(1_000, 4_000), (8_000, 1_000)])
+def test_a_long_walk_stays_behind_what_is_loaded_and_seldom_waits(entry_bytes, count):
+    async def run():
+        store = MemoryItemStore()
+        entries = [("items", b"%05d" % number, bytes(entry_bytes)) for number in range(count)]
+        store.write(entries, sync=True)
+        disk = WatchedDisk(asyncio.get_running_loop(), store)
+        disk.disk_reads.serve(store)
+
+        await Walker(store).recent(RangeJob(Digest, [("items", b"", b"z")], 0))
+        assert not disk.waits
+        assert 3 <= disk.begun <= 2 * entry_bytes * count // AHEAD_BYTES
 
     virtual_hosts.run(run())

@@ -105,3 +105,16 @@ def test_no_request_goes_on_once_the_store_is_about_to_close():
         assert (loaded.done, disk.is_checking) == (False, False)
 
     run(main())
+
+
+def test_requests_of_background_work_have_bounds_of_their_own(monkeypatch):
+    async def main():
+        slow, disk = slow_reads()
+        missing = NotInMemory(slow.of_keys([("items", b"a")]))
+        first, second = (disk.load(missing, is_background=True) for _ in range(2))
+
+        assert (first.done, second.done, load(slow, b"b").done) == (False, True, False)
+        assert samples(disk)["stator_disk_reads_refused_total"] == [1, 0]
+
+    monkeypatch.setattr(loads, "REQUESTS_MAX", 1)
+    run(main())

@@ -49,7 +49,8 @@ PLACES_THAT_MAY = {
     "raft/log.py:take_committed",
     "engine/storage_node/partition_load.py:_take_up",
     FIRST_DESCRIPTION := "engine/tables/statistics.py:_sample",
-    # A new leader's locks.
+    # A new leader's locks, and a lock that a request meets.
+    "engine/commit/open_records.py:check",
     "engine/commit/open_records.py:take_up",
     # The stamp of one record at an end of a feed, for reports and for trimming.
     "engine/feeds/feed_reading.py:_stamp",
@@ -209,6 +210,20 @@ async def test_requests_to_a_table_with_indexes(server):
     await send_requests(server)
 
 
+@on(True)
+async def test_a_transaction_whose_items_leave_memory_while_they_are_locked(server):
+    await server.make_music()
+    await server.call("CreateTable", **table_body("Other", **INDEXED))
+    await server.active("Other")
+    cluster = server.process
+    written = asyncio.create_task(server.call("TransactWriteItems", TransactItems=OF_BOTH))
+    await TwoTables.stop_before(cluster, OperationCode.DECIDE, written)
+    await server.forget()
+    cluster.go_on()
+    await written
+    assert await server.call("GetItem", TableName="Other", Key=KEY, ConsistentRead=True)
+
+
 @on_both
 async def test_a_write_that_is_answered_once_and_the_sweep_of_its_memo(server):
     await server.make_music()
@@ -318,6 +333,21 @@ async def test_vectors_are_loaded_and_searched(server):
         )
         assert found.count(b'"Score"') == 8
         await server.forget()
+
+
+@on_both
+async def test_a_backup_and_its_restore(server):
+    await server.make_music(**INDEXED)
+    music = bulk_putting.BulkPutting(server.process)
+    await music.set_recovery(True)
+    made = await server.call("CreateBackup", **MUSIC, BackupName="winter")
+    points = server.process.archive_manager.retained_points
+    await music.until(lambda: all(each.whole_at for each in points.values()))
+    await server.forget()
+
+    arn = made["BackupDetails"]["BackupArn"]
+    await server.call("RestoreTableFromBackup", TargetTableName="Copy", BackupArn=arn)
+    await server.active("Copy")
 
 
 @on_both

@@ -12,12 +12,15 @@ from stator_core.errors import (
     ResourceNotFoundException,
     ServiceUnavailable,
 )
+from stator_node.engine.local.table_work import LocalTableWork
 from stator_node.pending import as_pending, wait
 from support import virtual_hosts
 from support.metered import Cluster, OneProcess
 from support.one_node import CALLER, item
 from support.slow_reads import SlowReads
+from support.small_cluster import FAST, SmallCluster
 from support.table_bodies import attributes, ranged_body
+from support.virtual_regions import Region, linked, until
 
 KEY, OTHER = item("a"), item("b")
 MUSIC = {"TableName": "Music"}
@@ -184,5 +187,52 @@ def test_the_second_try_reads_the_request_as_it_was_sent(kind):
             )
 
             assert answer == {"Responses": {"Years": []}, "UnprocessedKeys": {}}
+
+    virtual_hosts.run(run())
+
+
+def test_a_batch_of_another_region_leaves_nothing_of_a_table_that_is_deleted_amid_its_read():
+    async def run():
+        world = {}
+        west, east = (Region(name, world).start() for name in ("west", "east"))
+        await linked(west, east)
+        disk = SlowReads(asyncio.get_running_loop())
+        disk.disk_reads.serve(east.node.store)
+        disk.hanging = hanging = []
+        await west.put("b")
+        await until(lambda: any(each.arguments[0][0] == "items" for each in hanging))
+        disk.hanging = None
+
+        await LocalTableWork(east.node.catalog, east.node.replica, east.node.counter).delete(
+            east.table
+        )
+        for miss in hanging:
+            disk.end(miss)
+        await asyncio.sleep(1)
+        assert list(east.node.store.cursor("items", b"", b"\xff")) == []
+
+    virtual_hosts.run(run())
+
+
+def test_a_follower_gets_old_entries_as_soon_as_they_are_loaded():
+    """It does not wait for a heartbeat for each message."""
+
+    async def run():
+        settings = replace(FAST, tail_bytes_max=0, append_bytes_max=1)
+        async with SmallCluster(settings=settings) as cluster:
+            await cluster.create_table()
+            leader = cluster.leader()
+            away = next(pod for pod in cluster.pods if pod is not leader)
+            await away.kill()
+            for number in range(60):
+                await cluster.execute("PutItem", **MUSIC, Item={"pk": {"S": str(number)}})
+            disk = SlowReads(asyncio.get_running_loop(), lambda: FAST.heartbeat_interval / 4_000)
+            disk.disk_reads.serve(leader.store)
+            await away.start()
+            await cluster.until(lambda: any(each[0] == "log" for each in disk.loaded))
+
+            await asyncio.sleep(35 * FAST.heartbeat_interval / 1_000)
+            assert away.partitions[1].log.last_index() == leader.partitions[1].log.last_index()
+            assert disk.begun >= 60
 
     virtual_hosts.run(run())

@@ -26,8 +26,9 @@ from stator_node.engine.feeds.expiry_sweep import (
 )
 from stator_node.interfaces import StorageDamaged, StorageFailed
 from stator_node.scheduler import scheduler_of
-from support.expiring_table import NAME, ending, entries, expected_entries, expiring, names
+from support.expiring_table import NAME, enable, ending, entries, expected_entries, expiring, names
 from support.one_node import Node, key, table_body
+from support.slow_reads import SlowReads
 from support.table_bodies import index
 from support.virtual_time import run
 
@@ -397,5 +398,25 @@ def test_rounds_take_turns_and_can_be_woken() -> None:
         await asyncio.sleep(ROUND_SECONDS)
         assert len(made) == 3
         task.cancel()
+
+    run(main())
+
+
+@pytest.mark.parametrize("meanwhile", ["more time", "switched off"])
+def test_an_item_stays_that_is_no_longer_due_when_it_has_been_loaded(meanwhile: str) -> None:
+    async def main() -> None:
+        node = Node()
+        await expiring(node)
+        await ending(node, "a", 10)
+        node.clock.advance(2 * 3_600)
+        disk = SlowReads(asyncio.get_running_loop(), lambda: 60.0)
+        disk.disk_reads.serve(node.store)
+
+        sweep = asyncio.create_task(node.expiries._sweeping.round())
+        await asyncio.sleep(90)  # The entries are loaded, and their items are being.
+        assert (disk.begun, sweep.done()) == (2, False)
+        await (ending(node, "a", 100) if meanwhile == "more time" else enable(node, on=False))
+        await sweep
+        assert names(node) == {"a"}
 
     run(main())

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import asyncio
+
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
@@ -30,7 +32,9 @@ from stator_node.engine.storage.log_store import (
 )
 from stator_node.interfaces import Operation
 from stator_node.memory import MemoryItemStore
+from support.slow_reads import SlowReads
 from support.table_bodies import create_body
+from support.virtual_time import run
 
 PARTITION = 7
 VOTERS = Configuration(frozenset((1, 2, 3)))
@@ -396,3 +400,28 @@ def test_a_commit_index_is_stored_only_with_a_vote_or_a_change_of_members() -> N
     disk.begin([Entry(5, 2, EntryKind.MEMBERSHIP, b"")])
     disk.end()
     assert disk.reopened().hard_state() == HardState(2, 1, 3)
+
+
+def test_old_entries_are_at_hand_once_they_are_loaded_even_if_the_disk_says_otherwise() -> None:
+    async def main() -> None:
+        disk, slow, told = Disk(), SlowReads(asyncio.get_running_loop()), []
+        disk.write(entries(2, 9))
+        slow.disk_reads.serve(disk.store)
+        disk.log.on_loaded = lambda: told.append("loaded")
+
+        assert [disk.log.is_at_hand(low, 10, ENOUGH) for low in (1, 4, 4)] == [True, False, False]
+        await asyncio.sleep(1)
+        slow.loaded.clear()
+        assert (told, slow.begun) == (["loaded"], 1)
+        assert [disk.log.is_at_hand(4, 10, ENOUGH) for _ in range(2)] == [True, False]
+
+    run(main())
+
+
+def test_the_terms_of_entries_written_since_the_start_are_known_without_a_read() -> None:
+    disk = Disk()
+    disk.write([*entries(2, 4), *entries(5, 7, term=3), *entries(8, 9, term=4)])
+    disk.write(entries(7, 8, term=5))
+    disk.store.write([("log", entry_key(PARTITION, at), None) for at in range(2, 9)], sync=True)
+
+    assert [disk.log.term(index) for index in range(2, 9)] == [2, 2, 2, 3, 3, 5, 5]

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import bisect
+import itertools
+import struct
 from pathlib import Path
 
 import pytest
 
 from stator_node.engine.storage.rocksdb import RocksItemStore
-from stator_node.engine.storage.table_files import FOOTER, damage_of, read_index
+from stator_node.engine.storage.table_files import FOOTER, IndexBlock, damage_of, read_index
 from support.damaged_files import flip
 
 
@@ -76,3 +79,14 @@ def first_found(path: Path) -> int:
 def test_a_file_cut_short_is_found(table_file: Path, size: int) -> None:
     table_file.write_bytes(table_file.read_bytes()[:size])
     assert damage_of(table_file) is not None
+
+
+def test_a_search_from_any_place_finds_what_the_whole_search_does():
+    keys = [b"%03d" % number + b"x" * (number % 3 * 70) for number in range(0, 40, 2)]
+    entries = [b"\0" + bytes([len(key)] if len(key) < 128 else [len(key), 1]) + key for key in keys]
+    offsets = itertools.accumulate(map(len, entries[:-1]), initial=0)
+    block = IndexBlock(b"".join(entries) + struct.pack("<21I", *offsets, 20))
+
+    for key in (*keys, *(b"%03d" % number for number in range(42))):
+        place = min(bisect.bisect_left(keys, key), 19)
+        assert {block.place_of(key), *(block.place_near(key, at) for at in range(20))} == {place}
