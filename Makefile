@@ -154,7 +154,7 @@ bench-headline: setup $(DYNOXIDE) etcd ## many partitions, every feature on, pee
 bench-headline-quick: setup $(DYNOXIDE) etcd ## the same, shorter and printed only
 	$(BIN)/python benchmarks/headline.py --quick
 
-bench-disk: setup ## data larger than memory, and background work: hours, 40 GB of disk, a C compiler (ITEMS=4000000)
+bench-disk: setup ## data larger than memory, and background work: hours, 40 GB of disk, a C compiler (ITEMS=4000000; OPTIONS="--large --page")
 	$(BIN)/python benchmarks/disk.py $(if $(ITEMS),--items $(ITEMS)) $(OPTIONS)
 
 bench-disk-quick: setup ## the same in a quarter of an hour, printed only (OPTIONS="--cases gets --zones 1")

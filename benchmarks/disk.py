@@ -1,17 +1,21 @@
 """`make bench-disk`: data larger than memory on a slow volume, and clients beside background work.
 
-    python benchmarks/disk.py [--quick] [--cases NAME ...] [--zones 1|3] [--items N] [--keep FOLDER]
-                              [--commit COMMIT | --tree PATH] [--picture FILE]
+    python benchmarks/disk.py [--quick | --large] [--page] [--cases NAME ...] [--zones 1|3]
+                              [--items N] [--keep FOLDER] [--commit COMMIT | --tree PATH]
+                              [--picture FILE]
 
 Prints as it goes. A run of all cases on both kinds of server with this tree's code also writes
-docs/performance.md and its picture, unless it is --quick without --page. A case that fails is
-reported, the others go on, and the exit code is 1.
+docs/performance.md and its picture, unless it is --quick without --page. With --page, a run of
+some cases or one kind of server writes a section of its own, which is named by its items. --large
+is such a run: the cases that only read, on ten million items, which take 15 GB of disk. A case that
+fails is reported, the others go on, and the exit code is 1.
 """
 
 from __future__ import annotations
 
 import argparse
 import contextlib
+import shlex
 import sys
 import tempfile
 import time
@@ -25,9 +29,10 @@ import disk_cases as cases
 from clusters import ZONES
 from commits import tree_of
 from comparison import Line
+from disk_files import Files
 from disk_picture import picture
-from disk_run import OTHERS_RATE, QUICK, WHOLE, DiskRun, Point
-from disk_table import PARTITIONS
+from disk_run import LARGE, OTHERS_RATE, QUICK, WHOLE, DiskRun, Point
+from disk_table import PARTITIONS, Table
 from disk_volume import Volume
 from performance_page import PAGE, Section, row, table
 
@@ -55,13 +60,13 @@ CASES: dict[str, Callable[[DiskRun], Iterator[Line]]] = {
     "encryption": background.encryption,
     "scrub": background.scrub,
 }
-NOT_QUICK = {"scrub"}  # It waits for half an hour.
-QUICK_ITEMS, WHOLE_ITEMS = 80_000, 4_000_000
+LARGE_CASES = ("restart", "gets", "bytes")
+QUICK_ITEMS, WHOLE_ITEMS, LARGE_ITEMS = 300_000, 4_000_000, 10_000_000
 QUICK_LIMITS = (
-    "This is the quick run. Its small nodes have write buffers of a few MB, so they compact",
-    "all the time, and a p99 of a few seconds can differ tenfold from one run to the next.",
+    "This is the quick run: a p99 of a few seconds can differ tenfold from one run to the next.",
     "",
 )
+TITLE = "Data larger than memory"
 SERVERS = {ZONES: "three zones", 1: "one process"}
 COLUMNS = ("case", "ratio", "aim", "measured", "beside")
 PICTURE = PAGE.with_name("latency-over-load.svg")
@@ -96,37 +101,56 @@ class Found:
 
 def main() -> None:
     options = parse()
-    more = f" ITEMS={options.items}" if options.items else ""
-    command = "make bench-disk-quick OPTIONS=--page" if options.quick else "make bench-disk"
-    section = Section("Data larger than memory", command + more)
+    lengths, items = (QUICK, QUICK_ITEMS) if options.quick else (WHOLE, WHOLE_ITEMS)
+    if options.large:
+        lengths, items = LARGE, LARGE_ITEMS
+        options.cases = options.cases or LARGE_CASES
+    items, is_partial = options.items or items, bool(options.cases or options.zones)
+    section = section_of(options, items, is_partial)
     tree = options.tree.resolve() if options.tree else tree_of(options.commit)
-    chosen = options.cases or CASES.keys() - (NOT_QUICK if options.quick else set())
+    chosen = options.cases or CASES
     results = {}
-    for zones in [options.zones] if options.zones else SERVERS:
-        with tempfile.TemporaryDirectory(prefix="stator-bench-", dir=options.keep) as made:
-            scratch, lengths = Path(made), QUICK if options.quick else WHOLE
-            loaded = (options.keep or scratch) / f"zones-{zones}"
-            run = DiskRun(zones, lengths, tree, Volume(scratch), scratch, loaded)
-            try:
-                items = options.items or (QUICK_ITEMS if options.quick else WHOLE_ITEMS)
-                results[SERVERS[zones]] = measure(run, items, [it for it in CASES if it in chosen])
-            finally:
-                run.stop()
-    is_partial = options.cases or options.zones or options.commit or options.tree
-    is_partial = is_partial or (options.quick and not options.page)
+    with tempfile.TemporaryDirectory(prefix="stator-bench-", dir=options.keep) as made:
+        files = Files(Table.of(items), Path(made))
+        for zones in [options.zones] if options.zones else SERVERS:
+            with tempfile.TemporaryDirectory(dir=made) as own:
+                scratch = Path(own)
+                loaded = (options.keep or scratch) / f"zones-{zones}"
+                run = DiskRun(zones, lengths, tree, Volume(scratch), scratch, loaded)
+                try:
+                    names = [each for each in CASES if each in chosen]
+                    results[SERVERS[zones]] = measure(run, files, names)
+                finally:
+                    run.stop()
+    is_asked_for = options.page or not (is_partial or options.quick)
+    writes = is_asked_for and not (options.commit or options.tree)
     panels = {name: found.points for name, found in results.items() if found.points}
-    if panels and (target := options.picture or (None if is_partial else PICTURE)):
+    target = options.picture or (PICTURE if writes and not is_partial else None)
+    if panels and target:
         target.write_text(picture(panels), encoding="utf-8")
-    if not is_partial:
-        lines = page(results, has_picture=bool(panels) and not options.picture)
+    if writes:
+        lines = (
+            part_of_page(results)
+            if is_partial
+            else page(results, target == PICTURE and bool(panels))
+        )
         section.write([*QUICK_LIMITS, *lines] if options.quick else lines)
     sys.exit(any(found.failed for found in results.values()))
 
 
+def section_of(options: argparse.Namespace, items: int, is_partial: bool) -> Section:
+    if is_partial:
+        return Section(f"{TITLE}: {items:,} items", shlex.join(["python", *sys.argv]))
+    command = "make bench-disk-quick OPTIONS=--page" if options.quick else "make bench-disk"
+    return Section(TITLE, command + (f" ITEMS={options.items}" if options.items else ""))
+
+
 def parse() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description="Data larger than memory, and background work")
-    parser.add_argument("--quick", action="store_true", help="few items, short, printed only")
-    parser.add_argument("--page", action="store_true", help="write the page also with --quick")
+    size = parser.add_mutually_exclusive_group()
+    size.add_argument("--quick", action="store_true", help="few items, short, printed only")
+    size.add_argument("--large", action="store_true", help=f"{LARGE_ITEMS:,} items, few cases")
+    parser.add_argument("--page", action="store_true", help="write the page after any run")
     parser.add_argument("--cases", nargs="+", choices=CASES, metavar="NAME", help=", ".join(CASES))
     parser.add_argument("--zones", type=int, choices=SERVERS, help="both unless said")
     parser.add_argument("--items", type=int, help=f"{WHOLE_ITEMS:,}, or quick {QUICK_ITEMS:,}")
@@ -146,11 +170,11 @@ def parse() -> argparse.Namespace:
     return options
 
 
-def measure(run: DiskRun, items: int, names: Sequence[str]) -> Found:
+def measure(run: DiskRun, files: Files, names: Sequence[str]) -> Found:
     found = Found(points=run.points)
     print(f"\n{SERVERS[run.zones]}", flush=True)
     with found.attempt("loading", run):
-        run.load(items)
+        run.load(files)
         found.data = (
             f"{run.table.items:,} items, which are {run.data_over_cache():.1f} times a node's "
             f"block cache. It has {run.stored_bytes / run.zones / 1e6:,.0f} MB of table files."
@@ -178,12 +202,22 @@ def page(results: dict[str, Found], has_picture: bool) -> list[str]:
         "evenly, and YCSB's are zipfian. Latencies are of an open loop, and count from when a",
         f"request was due. *Others* are {OTHERS_RATE} cold strong gets a second.",
         "",
+        "The items are ingested as table files, in levels as compactions leave them, and some are",
+        "then written again by requests. Whatever its cache, a node has the usual write buffers.",
+        "",
     ]
     if has_picture:
         lines += [f"![Latency over load, warm and cold]({PICTURE.name})", ""]
     for name, found in results.items():
         lines += [f"### {name.capitalize()} on a slow volume", "", found.data]
         lines += table(COLUMNS, found.rows)
+    return lines
+
+
+def part_of_page(results: dict[str, Found]) -> list[str]:
+    lines = ["Items of 1 KB, loaded and measured as [above](#data-larger-than-memory).", ""]
+    for name, found in results.items():
+        lines += [f"{name.capitalize()}: {found.data}", *table(COLUMNS, found.rows)]
     return lines
 
 

@@ -19,16 +19,21 @@ from backups import call
 from cluster_events import TABLE
 from comparison import Line
 from disk_cases import of_latencies
-from disk_run import OTHERS_RATE, DiskRun, together
+from disk_run import OTHERS_RATE, DiskRun, together, wait
 from disk_table import BATCH_KEYS, DIMENSIONS, VECTOR, key, switch_stream
 from load import Outcome
 from servers import Server, free_port
 
-LOOK_SECONDS = 0.1
 STRETCH_SECONDS = 0.5  # of gets, between two looks at whether the work has ended
 WATCHED_MAX = 1.5  # times `Lengths.latencies`
-FIRST_SCRUB_SECONDS_MAX = 40 * 60.0  # The supervisor begins after half an hour.
-SCRUB_BYTES_MIN = 100_000
+LONG_WORK_TIMES = (
+    20  # `Lengths.patience`, for work on the whole table that a case cannot do without
+)
+SCRUB_SECONDS = 130
+SCRUBBING_OFTEN = f"""
+from stator_node.engine.supervisor import maintenance
+maintenance.SCRUB_SECONDS = {SCRUB_SECONDS}
+"""
 INDEX = "filled"
 
 IsDone = Callable[[], bool]
@@ -99,7 +104,9 @@ def _begin_backup(server: Server) -> IsDone:
 
 def export(run: DiskRun) -> Iterator[Line]:
     server = run.server
-    _wait("the backup before an export", _begin_backup(server), run.lengths.patience)
+    wait(
+        "the backup before an export", _begin_backup(server), LONG_WORK_TIMES * run.lengths.patience
+    )
     without = _without(run)
     backups.bucket_folder(server).mkdir(parents=True, exist_ok=True)
     table = call(server, "DescribeTable", TableName=TABLE)["Table"]["TableArn"]
@@ -128,7 +135,7 @@ def expiry(run: DiskRun) -> Iterator[Line]:
     advance = b'{"advance_seconds": %d}' % (run.table.expires_at + 60 - time.time())
     urllib.request.urlopen(f"http://127.0.0.1:{server.port}/_stator/clock", advance).close()
     with run.volume.cold():
-        _wait("the sweep to begin", lambda: left() < len(keys), run.lengths.patience)
+        wait("the sweep to begin", lambda: left() < len(keys), run.lengths.patience)
     yield _beside(run, "an expiry sweep", without, lambda: not left())
     run.stop()
 
@@ -154,33 +161,26 @@ def encryption(run: DiskRun) -> Iterator[Line]:
     add_key()
     run.restart(f"--encryption-key={key_file}", f"--metrics-port={port}")
     yield _beside(run, "the encryption of plain data", without, is_encrypted)
-    if run.lengths.waits_long:
-        _wait("the encryption", is_encrypted, run.lengths.patience)
-        run.wait_for_rest()
-        without, old = _without(run), {*samples("key_version")}
-        add_key()
-        yield _beside(run, "a key rotation", without, lambda: not old & {*samples("key_version")})
+    wait("the encryption", is_encrypted, LONG_WORK_TIMES * run.lengths.patience)
+    run.wait_for_rest()
+    without, old = _without(run), {*samples("key_version")}
+    add_key()
+    yield _beside(run, "a key rotation", without, lambda: not old & {*samples("key_version")})
     run.stop()
 
 
 def scrub(run: DiskRun) -> Iterator[Line]:
-    """Nobody can ask for one, so this waits until a server at rest begins to read by itself."""
+    """Nobody can ask for one. So the supervisor is made to scrub all far more often than hourly.
+
+    It begins after half that time, so after the first minute, in which no node scrubs.
+    """
     if run.zones == 1:  # One process has no replicas to compare.
         return
-    run.stop()
+    server, began = run.restart(first=SCRUBBING_OFTEN), time.monotonic()
+    run.prepare(server)
     without = _without(run)
-    run.wait_for_rest()
-    at_rest = run.volume.bytes_read
-    with run.volume.cold():
-        has_begun = lambda: run.volume.bytes_read > at_rest + SCRUB_BYTES_MIN
-        _wait("a scrub", has_begun, FIRST_SCRUB_SECONDS_MAX)
-
-    def is_done() -> bool:
-        before = run.volume.bytes_read
-        time.sleep(2 * LOOK_SECONDS)
-        return run.volume.bytes_read == before
-
-    yield _beside(run, "a scrub", without, is_done)
+    time.sleep(max(0, began + SCRUB_SECONDS / 2 - time.monotonic()))
+    yield _beside(run, "a scrub", without, lambda: False)
     run.stop()
 
 
@@ -213,7 +213,7 @@ def _gets(run: DiskRun, seconds: float, is_done: IsDone) -> Gets:
 def _finish(run: DiskRun, is_done: IsDone) -> None:
     """Leave the next case a server at rest: this one if its work ends in time, else a new one."""
     try:
-        _wait("the work to end", is_done, run.lengths.patience)
+        wait("the work to end", is_done, run.lengths.patience)
     except TimeoutError:
         run.stop()
 
@@ -222,11 +222,3 @@ def _has_reached(description: dict[str, Any], member: str, state: str) -> bool:
     if description[member] == "FAILED":
         raise RuntimeError(f"it has failed: {description}")
     return bool(description[member] == state)
-
-
-def _wait(what: str, has_come: IsDone, seconds: float) -> None:
-    deadline = time.monotonic() + seconds
-    while not has_come():
-        if time.monotonic() > deadline:
-            raise TimeoutError(f"waited {seconds:g} s for {what}")
-        time.sleep(LOOK_SECONDS)

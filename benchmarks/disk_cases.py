@@ -142,6 +142,7 @@ def ycsb_workloads(run: DiskRun) -> Iterator[Line]:
         for percent, aim in ((50, "at most 2"), (99, "at most 10")):
             case = f"YCSB {name}, cold, at half its greatest rate ({rate:,.0f}/s): p{percent}"
             yield line(f"{case} over one client's p50", aim, half.percentile_ms(percent), alone)
+    run.stop()  # Its write buffers hold many items by now, which no later read would find cold.
 
 
 def _ycsb_request(
@@ -153,6 +154,7 @@ def _ycsb_request(
 def bytes_read(run: DiskRun) -> Iterator[Line]:
     """No cache is under 8 MiB, so 400 times the cache takes 3.3 million items."""
     usual, large = run.data_over_cache(), run.data_over_cache(LARGE_DATA_OVER_CACHE)
+    run.prepare(run.restart())  # A server that has run for some minutes may count its items.
     few = _kilobytes_of_a_get(run)
     case = "bytes read for a cold get"
     if large < 2 * DATA_OVER_CACHE:
@@ -179,10 +181,10 @@ def restart(run: DiskRun) -> Iterator[Line]:
     """Warm, so that a slow volume does not hide how much a node wants to read."""
     run.stop()
     before, seconds = run.volume.bytes_read, run.lengths.restart
-    server = run.restart()
-    time.sleep(seconds)
+    ends_at, server = time.monotonic() + seconds, run.restart()
+    time.sleep(max(0, ends_at - time.monotonic()))
     read = run.volume.bytes_read - before
-    case = f"read at a restart and in the {seconds:.0f} s after it, of all that is stored"
+    case = f"read in the first {seconds:.0f} s of a restart, of all that is stored"
     yield line(case, "at most 0.01", read / 1e6, run.stored_bytes / 1e6, "{:,.1f} MB")
     run.prepare(server)
 

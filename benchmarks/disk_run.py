@@ -18,6 +18,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import NamedTuple
 
+import disk_files
 import disk_table
 from cluster_events import Zones
 from clusters import NO_HOT_SPLITS, stator_single, stator_zones
@@ -41,6 +42,23 @@ MEMORY_MIB_MAX = 1 << 20
 REST_LOOK_SECONDS = 0.3
 ACCEPT_SECONDS = 0.0003  # for each new connection, so that no latency includes its acceptance
 HEAD_START_SECONDS = 0.15
+LOOK_SECONDS = 0.1
+COUNT_SECONDS_MAX = 3_600.0
+COUNTED_SECONDS = 7.0  # of rest, after which a node has begun all counts, and stored their results
+
+# Python runs these at the start of each of the server's processes. No flag sets such things.
+# `--memory` makes a cache small, but also the write buffers, which are then flushed all the time.
+USUAL_WRITE_BUFFERS = """
+from stator_node.engine.storage.memory_budget import DEFAULT_BYTES, MemoryBudget
+of, usual = MemoryBudget.of, MemoryBudget.of(DEFAULT_BYTES).write_buffers_bytes
+MemoryBudget.of = lambda it: MemoryBudget(of(it).cache_bytes, usual)
+"""
+COUNTING_AT_ONCE = """
+from stator_node.engine.storage import worker_walks
+from stator_node.engine.tables import quiet_start
+quiet_start.QUIET_SECONDS = 0
+quiet_start.FIRST_WALKS_BYTES_PER_SECOND = worker_walks.BYTES_MIN = float("inf")
+"""
 
 Maker = Callable[[random.Random], Request]
 
@@ -53,11 +71,11 @@ class Lengths(NamedTuple):
     latencies: float  # of an open loop
     restart: float  # in which reads are counted after a restart
     patience: float  # with work that a case must wait for
-    waits_long: bool  # for a whole table to be rewritten
 
 
-QUICK = Lengths(rounds=3, turn=0.6, latencies=4.0, restart=10.0, patience=15.0, waits_long=False)
-WHOLE = Lengths(rounds=5, turn=3.0, latencies=20.0, restart=60.0, patience=3_600.0, waits_long=True)
+QUICK = Lengths(rounds=3, turn=0.6, latencies=4.0, restart=15.0, patience=15.0)
+LARGE = Lengths(rounds=3, turn=1.5, latencies=8.0, restart=60.0, patience=120.0)
+WHOLE = Lengths(rounds=5, turn=3.0, latencies=20.0, restart=60.0, patience=3_600.0)
 
 
 class Point(NamedTuple):
@@ -85,24 +103,35 @@ class DiskRun:
     get_rates: dict[bool, float] = field(default_factory=dict)  # greatest, by whether it is cold
     _server: Server | None = None
 
-    def load(self, items: int) -> None:
+    def load(self, files: disk_files.Files) -> None:
         """Load the folder, unless it is kept from an earlier run. That takes the usual memory."""
         if (table := disk_table.kept(self.loaded)) is None:
-            server = self._start([], None)
-            table = disk_table.load(server, self.zones, items)
+            table, server = files.table, self._start([], None)
+            disk_table.create(server, self.zones)
+            partitions = self._partitions_of(server)
             server.end()
-            # A start writes what only the log holds into table files, where reads can be cold.
             assert server.folder is not None
             written = (server.folder / "data").rename(self.scratch / "written")
             self.stop()
-            server = self._start([], written)
+            files.put_into(written, partitions)
+            server = self._start([], written, COUNTING_AT_ONCE)
             shutil.rmtree(written)
-            self.wait_for_rest()
+            if self.zones > 1:  # Else leaders would move under the writes.
+                split_evenly(Zones(server), disk_table.PARTITIONS)
+            # A node that has run for a while knows its sizes, and need not count after a restart.
+            wait("the count", lambda: self.wait_for_rest(COUNTED_SECONDS), COUNT_SECONDS_MAX)
+            disk_table.write_some(server, table)
             server.end()
             assert server.folder is not None
             disk_table.keep(table, server.folder / "data", self.loaded)
             self.stop()
         self.table = table
+
+    def _partitions_of(self, server: Server) -> disk_files.Partitions:
+        if self.zones == 1:
+            return [(0, disk_files.IDENTIFIER)]
+        partitions = Zones(server).partitions()
+        return sorted((int(each["range"][0], 16), each["partition_id"]) for each in partitions)
 
     @property
     def stored_bytes(self) -> int:
@@ -122,11 +151,14 @@ class DiskRun:
         assert self._server is not None
         return self._server
 
-    def restart(self, *flags: str, data_over_cache: float = DATA_OVER_CACHE) -> Server:
-        """Start on a new copy of the loaded folder."""
+    def restart(
+        self, *flags: str, data_over_cache: float = DATA_OVER_CACHE, first: str = ""
+    ) -> Server:
+        """Start on a new copy of the loaded folder. Each process runs the code `first`."""
         self.stop()
         memory = self._memory_for(self.table.size_bytes / data_over_cache)
-        return self._start([f"--memory={memory * self.zones}Mi", *flags], self.loaded / "data")
+        all_flags = [f"--memory={memory * self.zones}Mi", *flags]
+        return self._start(all_flags, self.loaded / "data", USUAL_WRITE_BUFFERS + first)
 
     def prepare(self, server: Server) -> None:
         """Bring one that has just started to rest, with its leaders evenly spread."""
@@ -147,13 +179,13 @@ class DiskRun:
             return None
         return len(Zones(self._server).partitions())
 
-    def wait_for_rest(self) -> bool:
-        """Wait until no table file is read, and return whether that came in time."""
+    def wait_for_rest(self, seconds: float = REST_LOOK_SECONDS) -> bool:
+        """Wait until no table file is read for so long, and return whether that came in time."""
         deadline, before = time.monotonic() + self.lengths.patience, -1
         while before != (before := self.volume.bytes_read):
             if time.monotonic() > deadline:
                 return False
-            time.sleep(REST_LOOK_SECONDS)
+            time.sleep(seconds)
         return True
 
     def traffic(self, maker: Maker) -> Traffic:
@@ -195,11 +227,14 @@ class DiskRun:
     def note_get_rates(self, warm: list[float], cold: list[float]) -> None:
         self.get_rates = {False: statistics.median(warm), True: statistics.median(cold)}
 
-    def _start(self, flags: list[str], data: Path | None) -> Server:
+    def _start(self, flags: list[str], data: Path | None, first: str = "") -> Server:
         plain = stator_single() if self.zones == 1 else stator_zones()
         flags = [*flags, "--test-clock", *([NO_HOT_SPLITS] if self.zones > 1 else [])]
         server = of_tree(replace(plain, words=[*plain.words, *flags]), plain.name, self.tree)
-        server.words = ["env", *self.volume.variables, *server.words]
+        (site := self.scratch / "site").mkdir(exist_ok=True)
+        (site / "sitecustomize.py").write_text(first)
+        words = (f"{it}:{site}" if it.startswith("PYTHONPATH=") else it for it in server.words)
+        server.words = ["env", *self.volume.variables, *words]
         self._server = server
         server.start(self.scratch, data)
         if data is not None and self.zones > 1:
@@ -280,6 +315,14 @@ def meanwhile(send: Callable[[], Outcome]) -> Iterator[list[Outcome]]:
         process.kill()
         process.join()
         receiver.close()
+
+
+def wait(what: str, has_come: Callable[[], bool], seconds: float) -> None:
+    deadline = time.monotonic() + seconds
+    while not has_come():
+        if time.monotonic() > deadline:
+            raise TimeoutError(f"waited {seconds:g} s for {what}")
+        time.sleep(LOOK_SECONDS)
 
 
 def together(outcomes: Sequence[Outcome]) -> Outcome:

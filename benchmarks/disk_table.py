@@ -10,12 +10,10 @@ is switched off before anything is measured.
 
 from __future__ import annotations
 
-import itertools
 import json
 import random
 import shutil
 import time
-from collections.abc import Iterator
 from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Any
@@ -23,7 +21,7 @@ from typing import Any
 import ycsb
 from backups import call, until
 from cluster_events import TABLE, Zones
-from partitions import by_partition, split_evenly
+from partitions import split_evenly
 from servers import SIGNER, Server
 from workloads import SEED, Request, create_table, fill, key_of
 
@@ -31,6 +29,7 @@ PARTITIONS = 64
 COLLECTION = 10
 ITEM_BYTES = 1_090
 BATCH_KEYS = 100
+WRITTEN_MAX = 20_000
 VECTOR, DIMENSIONS = "embedding", 16
 EXPIRY, LIFE_SECONDS = "ends", 365 * 86_400
 DESCRIPTION = "loaded.json"  # written last, so a folder that has it is whole
@@ -44,6 +43,10 @@ class Table:
 
     items: int  # a multiple of COLLECTION; those that expire are not counted
     expires_at: int
+
+    @classmethod
+    def of(cls, items: int) -> Table:
+        return cls(items - items % COLLECTION, int(time.time()) + LIFE_SECONDS)
 
     @property
     def expiring(self) -> range:
@@ -59,7 +62,7 @@ class Table:
         if number >= self.items:
             made[EXPIRY] = {"N": str(self.expires_at)}
         elif number % COLLECTION == 0:
-            elements = (chance.randint(1, 999) for _ in range(DIMENSIONS))
+            elements = chance.choices(range(1, 1000), k=DIMENSIONS)
             made[VECTOR] = {"L": [{"N": str(each)} for each in elements]}
         return made
 
@@ -109,35 +112,27 @@ def strong_get_of(number: int) -> Request:
     return "GetItem", {"TableName": TABLE, "Key": key(number), "ConsistentRead": True}
 
 
-def load(server: Server, zones: int, items: int) -> Table:
-    """Make and fill the table of an empty server."""
-    table = Table(items - items % COLLECTION, int(time.time()) + LIFE_SECONDS)
+def create(server: Server, zones: int) -> None:
+    """Make the table of an empty server. `disk_files.py` fills it."""
     create_table(server.port, SIGNER, TABLE, "at")
     expiry = {"Enabled": True, "AttributeName": EXPIRY}
     call(server, "UpdateTimeToLive", TableName=TABLE, TimeToLiveSpecification=expiry)
     if zones > 1:
         split_evenly(Zones(server), PARTITIONS)
-    fill(server.port, SIGNER, TABLE, _items(table))
-    if zones > 1:
         switch_stream(server, on=True)
-    return table
+
+
+def write_some(server: Server, table: Table) -> None:
+    """Replace some items by requests, so that Raft's logs and the first level are not empty."""
+    chance = random.Random(SEED)
+    numbers = chance.sample(range(table.items), min(table.items // 100, WRITTEN_MAX))
+    fill(server.port, SIGNER, TABLE, (table.item(each, chance) for each in numbers))
 
 
 def switch_stream(server: Server, *, on: bool) -> None:
     stream = {"StreamEnabled": on} | ({"StreamViewType": "KEYS_ONLY"} if on else {})
     call(server, "UpdateTable", TableName=TABLE, StreamSpecification=stream)
     until(lambda: call(server, "DescribeTable", TableName=TABLE)["Table"], "TableStatus", "ACTIVE")
-
-
-def _items(table: Table) -> Iterator[Json]:
-    """Partition by partition, so that a batch is one entry of one log."""
-    chance, groups = (
-        random.Random(SEED),
-        by_partition(table.expiring.stop // COLLECTION, PARTITIONS),
-    )
-    for collection in itertools.chain.from_iterable(groups):
-        for number in range(collection * COLLECTION, (collection + 1) * COLLECTION):
-            yield table.item(number, chance)
 
 
 def keep(table: Table, data: Path, folder: Path) -> None:

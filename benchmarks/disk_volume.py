@@ -104,11 +104,14 @@ class Volume:
             time.sleep(max(DROP_SECONDS, (time.monotonic() - began) / DROP_SHARE_OF_A_CORE))
 
     def _table_files(self) -> Iterator[int]:
-        """Each is open while it is yielded."""
+        """Each is open while it is yielded. One with several names comes once."""
+        seen = set[int]()
         for folder, _, names in os.walk(self._folder):
             for name in (each for each in names if each.endswith(".sst")):
                 with contextlib.suppress(FileNotFoundError), Path(folder, name).open("rb") as file:
-                    yield file.fileno()
+                    if (inode := os.fstat(file.fileno()).st_ino) not in seen:
+                        seen.add(inode)
+                        yield file.fileno()
 
 
 def _cached_pages(descriptor: int) -> NDArray[np.bool_]:

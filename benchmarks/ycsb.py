@@ -30,6 +30,9 @@ FIELDS, FIELD_CHARACTERS = 10, 100
 ZIPFIAN_CONSTANT = 0.99
 REQUESTS = 60_000  # signed in advance and sent round and round
 OPEN_CONNECTIONS = 256
+_PARTS = [
+    (f"field{n}", slice(n * FIELD_CHARACTERS, (n + 1) * FIELD_CHARACTERS)) for n in range(FIELDS)
+]
 
 
 def workloads(run: Run) -> Iterator[list[str]]:
@@ -64,11 +67,16 @@ def zipfian(items: int) -> Callable[[random.Random], int]:
 
 
 def record(number: int, chance: random.Random) -> dict[str, Any]:
-    return {"id": key_of(number)} | {f"field{n}": _value(chance) for n in range(FIELDS)}
+    text = _characters(chance, FIELDS * FIELD_CHARACTERS)
+    return {"id": key_of(number)} | {name: {"S": text[part]} for name, part in _PARTS}
 
 
 def _value(chance: random.Random) -> dict[str, str]:
-    return {"S": base64.b64encode(chance.randbytes(FIELD_CHARACTERS * 3 // 4)).decode()}
+    return {"S": _characters(chance, FIELD_CHARACTERS)}
+
+
+def _characters(chance: random.Random, count: int) -> str:
+    return base64.b64encode(chance.randbytes(count * 3 // 4)).decode()
 
 
 def request(key: dict[str, Any], updates: float, chance: random.Random) -> Request:
