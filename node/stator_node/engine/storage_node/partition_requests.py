@@ -31,8 +31,10 @@ from stator_core.engine.transactions.evaluation import ONGOING
 from stator_core.errors import (
     DynamoDBError,
     InternalServerError,
+    ResourceNotFoundException,
     ServiceUnavailable,
     TransactionConflictException,
+    ValidationException,
 )
 from stator_core.model.feeds.index_entries import BatchRefused
 from stator_core.model.formats.item_format import Damaged
@@ -330,6 +332,11 @@ class PartitionRequests:
                 # Single requests fail before they begin anything, batches maybe in the middle.
                 begun = any(request.operation in kinds.in_steps for kinds in self._registered)
                 request.answer(Status.UNKNOWN if begun else Status.UNAVAILABLE, b"")
+            case ValidationException() | ResourceNotFoundException() if (
+                request.flags & EVENTUAL and not hosted.raft.leads
+            ):
+                # A follower's description may be older than the one that DescribeTable has shown.
+                request.answer(Status.UNAVAILABLE, refusal(error))
             case DynamoDBError():
                 request.answer(Status.REFUSED, refusal(error))
             case _:

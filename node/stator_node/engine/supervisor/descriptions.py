@@ -56,7 +56,9 @@ class Descriptions:
         """
         self._coming[table.identifier] = table
         # A partition that is between two leaders has not been told.
-        return await self._describe_as(table) and self._every_partition(table, lambda _: True)
+        return await self._describe_as(table) and all(
+            map(self._every_partition, self._served(table))
+        )
 
     def saved(self, table: Table) -> None:
         """What was described is on record by now."""
@@ -66,7 +68,7 @@ class Descriptions:
         """Whether every partition of a table says that a new index has what was there before."""
         name = partition_state.index_consumer(index.identifier)
         return self._every_partition(
-            table,
+            table.identifier,
             lambda replica: any(
                 each["name"] == name and each["filled"] is None for each in replica["followers"]
             ),
@@ -92,10 +94,22 @@ class Descriptions:
                     await self._actions.describe(replica.descriptor, table, epoch)
         return everywhere and table.identifier in self._ready
 
-    def _every_partition(self, table: Table, holds: Callable[[dict[str, Any]], bool]) -> bool:
-        """Whether leaders report all partitions of a table, and this holds of each report."""
+    def _served(self, table: Table) -> list[int]:
+        """The identifiers that clients read by this description: the table's and active indexes'.
+
+        An index that was deleted since it was made is left out, because its partitions go.
+        """
+        recorded = self._catalog.tables.get(table.name)
+        kept = identifiers_of(recorded) if recorded and recorded.status != "DELETING" else ()
+        active = (each.identifier for each in table.global_indexes if each.status == "ACTIVE")
+        return [table.identifier, *(each for each in active if each in kept)]
+
+    def _every_partition(
+        self, identifier: int, holds: Callable[[dict[str, Any]], bool] = lambda _: True
+    ) -> bool:
+        """Whether leaders report all partitions of a table or index, and this holds of each."""
         place = 0
-        for replica in self._view.leaders_of(table.identifier):
+        for replica in self._view.leaders_of(identifier):
             if replica.descriptor.range.start != place or not holds(replica.said):
                 return False
             place = replica.descriptor.range.end
@@ -103,4 +117,4 @@ class Descriptions:
 
     def _has_no_shards(self, table: Table) -> bool:
         """Whether every partition of a table says that all shards are trimmed."""
-        return self._every_partition(table, lambda replica: not replica["shards"])
+        return self._every_partition(table.identifier, lambda replica: not replica["shards"])

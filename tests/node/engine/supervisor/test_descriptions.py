@@ -29,6 +29,25 @@ def test_a_table_is_changed_by_a_supervisor_that_did_not_make_it() -> None:
     virtual_hosts.run(run())
 
 
+def test_a_description_has_not_arrived_while_a_partition_of_an_index_has_no_leader(monkeypatch):
+    async def run():
+        async with SmallCluster() as cluster:
+            await cluster.create_table(GlobalSecondaryIndexes=[index("by-pk", "pk")])
+            table, descriptions = cluster.catalog.tables["Music"], cluster.supervisor.descriptions
+            assert await descriptions.describe(table)
+
+            def leaders_of(identifier, known=cluster.view.leaders_of):
+                return known(identifier) if identifier == table.identifier else []
+
+            monkeypatch.setattr(cluster.view, "leaders_of", leaders_of)
+            assert not await descriptions.describe(table)
+
+            cluster.catalog.save(table.changed(global_indexes=()))
+            assert await descriptions.describe(table)
+
+    virtual_hosts.run(run())
+
+
 def test_a_description_compares_as_a_report_carries_it() -> None:
     request = create_table.parse(
         {
