@@ -157,7 +157,7 @@ bench-headline-quick: setup $(DYNOXIDE) etcd ## the same, shorter and printed on
 bench-disk: setup ## data larger than memory, and background work: hours, 40 GB of disk, a C compiler (ITEMS=4000000; OPTIONS="--large --page")
 	$(BIN)/python benchmarks/disk.py $(if $(ITEMS),--items $(ITEMS)) $(OPTIONS)
 
-bench-disk-quick: setup ## the same in a quarter of an hour, printed only (OPTIONS="--cases gets --zones 1")
+bench-disk-quick: setup ## the same in under half an hour, printed only (OPTIONS="--cases gets --zones 1")
 	$(BIN)/python benchmarks/disk.py --quick $(if $(ITEMS),--items $(ITEMS)) $(OPTIONS)
 
 bench-against: setup ## a request's processor time over that in COMMIT=..., in four minutes, printed only
