@@ -13,9 +13,11 @@ the scheduler's slices. Reading raises NotLeading and StorageFailed, or fails as
 from __future__ import annotations
 
 import asyncio
+import itertools
 import math
 from abc import ABC, abstractmethod
-from collections.abc import Awaitable, Iterator
+from collections.abc import Awaitable, Callable, Iterator
+from contextlib import suppress
 from typing import Final, NamedTuple
 
 from stator_core.engine.partitions.feed_position import Pace
@@ -31,6 +33,7 @@ from stator_node.interfaces import Family
 from stator_node.scheduler import running_scheduler
 
 TURN_ENTRIES: Final = 128
+RUN_ENTRIES: Final = 16
 ENTRY_BYTES: Final = 2 << 10  # In a turn, a larger entry counts as several.
 FILL_SECONDS_MAX: Final = 0.5  # for one portion of items, because changes wait meanwhile
 
@@ -79,11 +82,11 @@ class FeedReader:
         store, partition_id = self.source.commit.store, self.source.partition_id
         return last_stamp(store, partition_id, after, until + 1) or after
 
-    def is_turn_used_up(self, size: int) -> bool:
-        """Count an entry that is read outside a slice, over all portions of this turn."""
+    def is_turn_used_up(self, size: int, entries: int) -> bool:
+        """Count entries of this size that are read outside slices, over this turn's portions."""
         if not self._in_this_turn:
             asyncio.get_running_loop().call_soon(self._begin_turn)
-        self._in_this_turn += 1 + size // ENTRY_BYTES
+        self._in_this_turn += entries * (1 + size // ENTRY_BYTES)
         return self._in_this_turn > self._turn_entries
 
     def _begin_turn(self) -> None:
@@ -128,7 +131,28 @@ class Portion(ABC):
         del self.entries
         return _Iteration(self, entries)
 
-    async def _next(self, entries: Iterator[FeedEntry]) -> FeedEntry:
+    async def take_all(self, size_of: Callable[[bytes, bytes], int]) -> tuple[list[FeedEntry], int]:
+        """The entries, and the sum of their `size_of`.
+
+        That is faster than iterating, because it may wait only between runs of entries.
+        """
+        entries, taken, total, steps = self.__aiter__().entries, [], 0, 1
+        with suppress(StopAsyncIteration):
+            while True:
+                taken.append(await self._next(entries, steps))
+                count, size = self._count, self._size
+                count_max = min(self._limit.entries, count + RUN_ENTRIES)
+                size_max = min(self._limit.size, size + RUN_ENTRIES * ENTRY_BYTES)
+                while count < count_max and size < size_max and (entry := next(entries, None)):
+                    taken.append(entry)
+                    count, size = count + 1, size + len(entry[0]) + len(entry[1])
+                steps = 1 + count - self._count
+                total += sum(itertools.starmap(size_of, taken[-steps:]))
+                self._given, self._count, self._size = taken[-1][0], count, size
+        return taken, total
+
+    async def _next(self, entries: Iterator[FeedEntry], steps: int = 1) -> FeedEntry:
+        """`steps`: how many entries were given since the last call."""
         if not self._count:
             await until_durable(self._reader.source.commit)
         self._taken = self._given
@@ -143,8 +167,8 @@ class Portion(ABC):
             self._load_at = self._size + STEP_BYTES // 2
             await load_range(self._reader.source.commit.store, self._family, key, self._end)
         if not self._is_due(key):
-            await running_scheduler().give_way(WorkClass.FEEDS)
-        elif self._reader.is_turn_used_up(size):
+            await running_scheduler().give_way(WorkClass.FEEDS, steps)
+        elif self._reader.is_turn_used_up(size, steps):
             await asyncio.sleep(0)
         self._given, self._count, self._size = key, self._count + 1, self._size + size
         return entry

@@ -171,7 +171,7 @@ def test_a_fill_that_waits_long_for_its_slices_throttles_no_write_and_misses_no_
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     class BusyScheduler:
-        async def give_way(self, _: object) -> None:
+        async def give_way(self, *_: object) -> None:
             await asyncio.sleep(0.3)
 
     monkeypatch.setattr(portions, "running_scheduler", BusyScheduler)

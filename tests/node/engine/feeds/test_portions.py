@@ -42,8 +42,8 @@ def cold(source):
 def steps_in_slices():
     steps, scheduler = [], running_scheduler()
 
-    async def give_way(work_class):
-        steps.append(work_class)
+    async def give_way(work_class, count):
+        steps.extend([work_class] * count)
 
     scheduler.give_way = give_way
     return steps
@@ -63,6 +63,21 @@ async def test_it_ends_at_its_limit_and_says_how_far_it_has_come(source, reader)
         taken = [each async for each in changes]
         assert (len(taken), changes.is_all) == reached
         assert changes.until == stamp_at(1000 * len(taken))
+
+
+@with_a_feed
+async def test_taking_all_gives_what_iterating_does_and_a_backlog_waits_too(source, reader):
+    source.write(*range(1, 101), value=b"x" * 84)
+    limits = [Limit(each) for each in (1, 16, 17, 18, 99, 100)]
+    for limit in (*limits, Limit(size=1), Limit(size=5_000), Limit()):
+        iterated, at_once = await reader.changes(0, limit), await reader.changes(0, limit)
+        entries = [each async for each in iterated]
+        assert await at_once.take_all(lambda _, value: len(value)) == (entries, 84 * len(entries))
+        assert (at_once.until, at_once.is_all) == (iterated.until, iterated.is_all)
+
+    steps = steps_in_slices()
+    await (await reader.changes(0, Limit())).take_all(lambda *_: 0)
+    assert len(steps) == 85
 
 
 @with_a_feed

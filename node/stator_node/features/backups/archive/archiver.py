@@ -178,10 +178,7 @@ class Archiver:
         changes = await feed.reader.changes(after, limit, until)
         if feed.cursor() != cursor:  # It has waited for the disk, and the feed may be trimmed now.
             raise NotLeading
-        records, size = [], 0
-        async for key, value in changes:
-            size += change_format.checked_size(key, value)
-            records.append((key, value))
+        records, size = await changes.take_all(change_format.checked_size)
         return records, size, changes.is_all
 
     async def _catch_up(self, join: Join) -> None:
