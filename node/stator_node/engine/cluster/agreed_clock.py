@@ -29,6 +29,7 @@ LOOK_SECONDS: Final = 0.5
 ROUND_TRIP_SECONDS_MAX: Final = 1.0  # A slower answer says too little about the other clock.
 READING_SECONDS_MAX: Final = 0.000_1  # for reading both clocks; longer means an interruption
 READINGS_MAX: Final = 5
+_DOUBTED: Final = Certainty.DOUBTED  # An enumeration's members cost a lookup by name each time.
 
 
 class AgreedClock:
@@ -52,8 +53,10 @@ class AgreedClock:
 
     def is_doubted(self) -> bool:
         """Whether the time may have fallen behind while the process stood still."""
-        self.now()  # It may find the reason for doubt.
-        return self._time.certainty is Certainty.DOUBTED
+        time = self._time
+        if self.monotonic() > time.check_at:
+            time.check(*self._read_machine())
+        return time.certainty is _DOUBTED
 
     def told(self) -> bytes:
         """What a storage node appends to a PONG."""

@@ -1,7 +1,8 @@
 """Sets requests aside while what they read is loaded. The package's docstring has the promise.
 
-Whoever dispatches a request calls `begin` before its operation and clears `is_checking` after it.
-It catches `NotInMemory`, and tries again when `load` is resolved. The second try is not checked.
+Whoever dispatches a request calls `begin` before its operation, if `is_watching`, and clears
+`is_checking` after it. It catches `NotInMemory`, and tries again when `load` is resolved.
+The second try is not checked.
 """
 
 from __future__ import annotations
@@ -27,6 +28,7 @@ _ATTRIBUTE: Final = "disk_reads"
 class DiskReads:
     """What requests see of a store's disk. This class itself is for a store that has none."""
 
+    is_watching = False  # False: `begin` would check nothing, so a busy process spares the call
     is_checking = False  # whether the present operation should call `need`
 
     def begin(self) -> None:
@@ -69,7 +71,7 @@ class ThreadedReads(DiskReads):
         misses: Misses,
         threads: type[ReaderThreads] = ReaderThreads,
     ) -> None:
-        self.is_checking = False
+        self.is_watching, self.is_checking = True, False
         self._loop = loop
         self._misses = misses
         self._loads = Loads(loop, threads, THREADS_MAX)
@@ -95,6 +97,9 @@ class ThreadedReads(DiskReads):
         if now < self._look_at:
             self._begun += 1
             self.is_checking = self._checks_all
+            if self._begun == QUIET_REQUESTS_MAX and not self._checks_all:
+                self.is_watching = False
+                self._loop.call_at(self._look_at, setattr, self, "is_watching", True)
         elif not self._loads.is_closed:
             device = self._loads.threads.blocks_read()
             if self._has_hanging_read(now) or device != self._device_was:

@@ -53,27 +53,12 @@ class Router:
         }
         self.operations = frozenset(self._items) | frozenset(self._others)
 
-    def execute(self, operation: str, body: dict[str, Any], caller: Caller) -> Answer:
+    def execute(
+        self, operation: str, body: dict[str, Any], caller: Caller, is_watched: bool = False
+    ) -> Answer:
         """Answer one operation. Raises, or fails with, DynamoDBError."""
-        disk = self._replica.disk_reads
-        disk.begin()
-        if not disk.is_checking:
-            return self._execute(operation, body, caller)
-        try:
-            # Parsing makes numbers canonical in place, and a second try needs them as they came.
-            sent = marshal.dumps({**body})
-        except ValueError:  # It is no plain JSON, so it reads on the loop.
-            sent, disk.is_checking = b"", False
-        try:
-            return self._execute(operation, body, caller)
-        except NotInMemory as missing:
-            as_sent = type(body)(marshal.loads(sent))
-            again = partial(self._execute, operation, as_sent, caller)
-            return after(disk.load(missing), again)
-        finally:
-            disk.is_checking = False
-
-    def _execute(self, operation: str, body: dict[str, Any], caller: Caller) -> Answer:
+        if self._replica.disk_reads.is_watching and not is_watched:
+            return self._execute_watched(operation, body, caller)
         handler = self._items.get(operation)
         if handler is not None:
             if caller.invocation and operation in SINGLE_WRITES:
@@ -87,3 +72,21 @@ class Router:
             return other(body, caller)
         except STORAGE_ERRORS as error:
             raise for_client(error, ()) from None
+
+    def _execute_watched(self, operation: str, body: dict[str, Any], caller: Caller) -> Answer:
+        """The same, after threads have loaded what it reads, if that is checked and lacks."""
+        disk = self._replica.disk_reads
+        disk.begin()
+        try:
+            # Parsing makes numbers canonical in place, and a second try needs them as they came.
+            sent = marshal.dumps({**body}) if disk.is_checking else b""
+        except ValueError:  # It is no plain JSON, so it reads on the loop.
+            sent, disk.is_checking = b"", False
+        try:
+            return self.execute(operation, body, caller, is_watched=True)
+        except NotInMemory as missing:
+            as_sent = type(body)(marshal.loads(sent))
+            again = partial(self.execute, operation, as_sent, caller, is_watched=True)
+            return after(disk.load(missing), again)
+        finally:
+            disk.is_checking = False

@@ -253,7 +253,7 @@ class PartitionRequests:
             disk.is_checking = False
         elif request.operation in OF_BACKGROUND:
             disk.begin_background()
-        else:
+        elif disk.is_watching:
             disk.begin()
         try:
             _, operations, fence, _ = self._of(hosted)

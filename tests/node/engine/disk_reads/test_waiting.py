@@ -75,3 +75,18 @@ def test_a_read_that_hangs_has_all_requests_checked_though_no_block_has_come():
         assert await checked_of_100(disk) == 100
 
     run(main())
+
+
+def test_a_busy_and_warm_process_need_not_be_told_of_most_requests():
+    async def main():
+        _, disk = slow_reads()
+        told = checked = 0
+        for number in range(2_000):
+            await asyncio.sleep(LOOK_SECONDS / 100 * 1.001)
+            if disk.is_watching:
+                disk.begin()
+                told += number >= 1_000
+                checked += number >= 1_000 and disk.is_checking
+        assert (told, checked) == (90, 10)
+
+    run(main())
