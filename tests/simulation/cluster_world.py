@@ -53,6 +53,7 @@ from support.slow_reads import RandomReads
 
 CLUSTER_ID = "simulated"
 PORT = 7000
+SLOW_READS_EVERY = 4  # One in so many seeds has more data than memory.
 CONSOLE = "console"
 TTL_ROUND_SECONDS = 0.4  # sooner than in real clusters, likewise
 RESTART_SECONDS = 0.3  # until a keeper starts a process that has ended itself
@@ -187,7 +188,7 @@ class ClusterWorld:
         store = ObservedDisk(node.disk, self.observer)
         hello = self._hello(node, self.identities[node.name], "node")
         settings, node.time = self.shape.settings, AgreedClock(node.clock, hello.sender_id)
-        if self.world.seed % 4 == 3:  # These seeds have more data than memory.
+        if (self.world.seed + 1) % SLOW_READS_EVERY == 0:
             chance = random.Random(f"reads {self.world.seed} {node.name} {node.lives}")
             RandomReads(node.loop, chance).disk_reads.serve(store)
         product = storage_node.build(

@@ -24,6 +24,7 @@ from simulation import (
     archive_run,
     cache_run,
     cluster_run,
+    cluster_world,
     control_run,
     hanging_disk_run,
     link_run,
@@ -49,11 +50,13 @@ SAY_SECONDS = 10.0
 REASON_CHARACTERS = 400
 
 
-def outcome(runs: list[str], seed: int) -> tuple[int, str]:
+def outcome(runs: list[str], slow_reads: bool, seed: int) -> tuple[int, str]:
     """The seed, and why it failed, empty if it did not."""
     # Coroutines of nodes that died in the simulation are never awaited, and that is right.
     warnings.simplefilter("ignore", RuntimeWarning)
     logging.disable(logging.NOTSET)
+    if slow_reads:
+        cluster_world.SLOW_READS_EVERY = 1
     try:
         for name in runs:
             RUNS[name](seed)
@@ -70,17 +73,22 @@ def main() -> int:
     parser.add_argument("--workers", type=int, default=os.cpu_count() or 1)
     parser.add_argument("--seconds", type=float, default=float("inf"))
     parser.add_argument("--runs", nargs="+", choices=RUNS, default=list(RUNS), help="of each seed")
+    parser.add_argument("--slow-reads", action="store_true", help="in all seeds, not every fourth")
     options = parser.parse_args()
+    again = "pytest tests/simulation --seed"
+    if options.slow_reads:
+        again = f"{sys.argv[0]} --slow-reads --runs {' '.join(options.runs)} --seeds 1 --first"
     begin = said = time.monotonic()
     done, failed = 0, []
     with multiprocessing.Pool(options.workers, maxtasksperchild=200) as pool:
         seeds = range(options.first, options.first + options.seeds)
-        for seed, reason in pool.imap_unordered(partial(outcome, options.runs), seeds, chunksize=4):
+        run = partial(outcome, options.runs, options.slow_reads)
+        for seed, reason in pool.imap_unordered(run, seeds, chunksize=4):
             done += 1
             if reason:
                 failed.append(seed)
                 print(f"seed {seed} failed: {reason}", flush=True)
-                print(f"  again: pytest tests/simulation --seed {seed}", flush=True)
+                print(f"  again: {again} {seed}", flush=True)
             now = time.monotonic()
             if now - said >= SAY_SECONDS:
                 said = now
