@@ -50,11 +50,9 @@ class Files:
 
     def put_into(self, data: Path, partitions: Partitions) -> None:
         """`data` is the folder of one process or of three zones, on the same disk."""
-        levels, expiries = self._item_files, self._folder / "expiries.sst"
-        expiries.unlink(missing_ok=True)  # Another folder may have a link to it.
-        _write(expiries, sorted(_expiries(self.table, partitions)))
+        levels, expiries = self._item_files, sorted(_expiries(self.table, partitions))
         for database in [*data.glob(DATABASE), *data.glob(f"node-*/{DATABASE}")]:
-            _ingest(database, [*(("items", files) for files in levels), ("expiries", [expiries])])
+            _ingest(database, levels, expiries)
 
     @cached_property
     def _item_files(self) -> list[list[Path]]:
@@ -120,17 +118,25 @@ def _write(path: Path, entries: Iterable[tuple[bytes, bytes]]) -> None:
     writer.finish()
 
 
-def _ingest(path: Path, levels: Iterable[tuple[str, list[Path]]]) -> None:
-    """RocksDB puts files into the last level that has none of their range."""
+def _ingest(path: Path, levels: list[list[Path]], expiries: list[tuple[bytes, bytes]]) -> None:
+    """RocksDB puts files into the last level that has none of their range.
+
+    The expiries are written as usual, because a node takes every ingested file for one of items.
+    """
     own = rocksdb.database_options(create=False, strict_log=True, buffered_log=False)
     families = {str(name): _options(path) for name in rocksdb.COLUMNS}
     database, moving = Rdict(str(path), own, families), IngestExternalFileOptions()
     moving.set_move_files(True)
     try:
-        for family, files in levels:
+        for files in levels:
             links = [each.with_suffix(".link") for each in files]
             for file, link in zip(files, links, strict=True):
                 os.link(file, link)
-            database.get_column_family(family).ingest_external_file([*map(str, links)], moving)
+            database.get_column_family("items").ingest_external_file([*map(str, links)], moving)
+        family = database.get_column_family("expiries")
+        for at, value in expiries:
+            family[at] = value
+        family.flush()
+        del family  # It would keep the database open.
     finally:
         database.close()

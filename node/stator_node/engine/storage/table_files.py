@@ -164,7 +164,8 @@ def read_index(path: str) -> TableIndex | None:
             properties = dict(_entries(read(blocks[PROPERTIES])))
             data_bytes, _ = _varint(properties["rocksdb.data.size"], 0)
             top = IndexBlock(read(blocks[INDEX]))
-            return TableIndex(properties[FAMILY_NAME].decode(), top, data_bytes, file_bytes)
+            family = properties.get(FAMILY_NAME) or b"items"  # An ingested file names none.
+            return TableIndex(family.decode(), top, data_bytes, file_bytes)
     except (OSError, ValueError, LookupError, struct.error):
         return None
 
