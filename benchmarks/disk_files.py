@@ -119,10 +119,7 @@ def _write(path: Path, entries: Iterable[tuple[bytes, bytes]]) -> None:
 
 
 def _ingest(path: Path, levels: list[list[Path]], expiries: list[tuple[bytes, bytes]]) -> None:
-    """RocksDB puts files into the last level that has none of their range.
-
-    The expiries are written as usual, because a node takes every ingested file for one of items.
-    """
+    """RocksDB puts files into the last level that has none of their range."""
     own = rocksdb.database_options(create=False, strict_log=True, buffered_log=False)
     families = {str(name): _options(path) for name in rocksdb.COLUMNS}
     database, moving = Rdict(str(path), own, families), IngestExternalFileOptions()

@@ -55,6 +55,7 @@ def walker_in(path, key_source=None, allowed_bytes=1 << 30):
     import asyncio
 
     from stator_node.engine.storage.folder import DataFolder
+    from stator_node.engine.storage.folder_staging import FolderStaging
     from stator_node.engine.storage.memory_budget import MemoryBudget
     from stator_node.engine.storage.overwritten import WatchedItemStore
     from stator_node.engine.storage.queued_store import QueuedStore
@@ -65,12 +66,14 @@ def walker_in(path, key_source=None, allowed_bytes=1 << 30):
     with DataFolder(path, create=True, now=0) as folder:
         encryption, budget = Encryption(folder, key_source), MemoryBudget.of(allowed_bytes)
         rocks = RocksItemStore(folder.database_path, buffered_log=True, budget=budget)
-        store = WatchedItemStore(encryption.over(QueuedStore(rocks)))
+        store = WatchedItemStore(encryption.over(queued := QueuedStore(rocks)))
         walker = WorkerWalker(store, rocks, budget, encryption.for_worker)
+        walker.staging = FolderStaging(store, queued, encryption.for_staging())
         try:
             walker.written = partial(asyncio.to_thread, store.sync)
             walker.bytes_below_limit = lambda: allowed_bytes
             yield walker
         finally:
             walker.close()
+            walker.staging.close()
             store.close()

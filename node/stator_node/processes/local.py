@@ -23,6 +23,7 @@ from stator_node.engine.local.streams import LocalStreams
 from stator_node.engine.local.table_work import LocalTableWork
 from stator_node.engine.operations.streams import StreamOperation, StreamOperations
 from stator_node.engine.storage.folder import DataFolder, FolderRefused
+from stator_node.engine.storage.folder_staging import FolderStaging
 from stator_node.engine.storage.memory_budget import MemoryBudget, allowance
 from stator_node.engine.storage.range_walks import Walker
 from stator_node.engine.storage.rocks_misses import RocksMisses
@@ -72,6 +73,7 @@ async def _serve(settings: LocalSettings) -> int:
     disk_reads = ThreadedReads(asyncio.get_running_loop(), misses)
     disk_reads.serve(store)
     walker = WorkerWalker(store, below, budget, encryption.for_worker)
+    walker.staging = staging = FolderStaging(store, below, encryption.for_staging())
     try:
         try:
             control, data = local_control(settings, features, store, walker)
@@ -92,6 +94,7 @@ async def _serve(settings: LocalSettings) -> int:
         return 0
     finally:
         walker.close()
+        staging.close()
         disk_reads.close()
         store.close()
         folder.close()

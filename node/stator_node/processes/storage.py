@@ -31,6 +31,7 @@ from stator_node.engine.object_store.bucket import Store
 from stator_node.engine.object_store.store import open_store
 from stator_node.engine.storage import node_identity
 from stator_node.engine.storage.folder import DataFolder, FolderRefused
+from stator_node.engine.storage.folder_staging import FolderStaging
 from stator_node.engine.storage.memory_budget import node_budget
 from stator_node.engine.storage.node_identity import NodeIdentity
 from stator_node.engine.storage.overwritten import WatchedItemStore
@@ -150,6 +151,7 @@ async def _serve_folder(
     disk_reads.serve(store)
     disk_reads.serve(unwatched)  # The encryption of plain data has only this one.
     walker = WorkerWalker(store, rocks, budget, encryption.for_worker)
+    walker.staging = staging = FolderStaging(store, queued, encryption.for_staging())
     try:
         objects, agreed = open_store(settings.store), AgreedClock(SystemClock(), folder.folder_id)
         clock: Clock = MovableClock(agreed) if settings.test_clock else agreed
@@ -187,6 +189,7 @@ async def _serve_folder(
         raise CannotStart(f"cannot listen on {where}: {error}") from error
     finally:
         walker.close()
+        staging.close()
         disk_reads.close()
         store.close()
         folder.close()

@@ -6,6 +6,9 @@ sequence number (u64) and the count of its operations (u32): where they do not f
 there is a hole. A sync covers the older logs first, so nothing behind a hole was acknowledged, and
 the logs behind it are set aside. Called by `rocksdb.py` once `log_files.py` has found no damage.
 
+An ingested table file may take a sequence number too, which is in no log. MANIFEST then names that
+as its last one. `rocksdb.py` writes a batch before each ingestion, so such a gap is one number.
+
 Invariant: what is opened is all writes up to some moment, and none after it.
 """
 
@@ -40,7 +43,8 @@ def behind_hole(database: Path) -> list[Path]:
     logs = {int(path.stem): path for path in database.glob("*.log") if path.stem.isdecimal()}
     if len(logs) < 2 or not (database / "CURRENT").exists():
         return []
-    known = _greatest_numbers(database)
+    numbers = _numbers(database)
+    known = {tag: max(each, default=0) for tag, each in numbers.items()}
     # Logs before these are in table files, and were being deleted, in any order.
     live = sorted(number for number in logs if number >= known[KEPT_FROM])
     expected = known[LAST_SEQUENCE] + 1  # should the first log have lost everything
@@ -48,7 +52,7 @@ def behind_hole(database: Path) -> list[Path]:
         for sequence, count in _batches(logs[older]):
             expected = sequence + count
         first, _ = next(_batches(logs[newer]), (expected, 0))
-        if first <= expected:
+        if first <= expected or (first == expected + 1 and _is_in_table(expected, numbers)):
             continue
         if known[FLUSHED_BELOW] >= newer:  # A flush syncs the logs before it.
             raise StorageDamaged(
@@ -71,15 +75,21 @@ def _batches(log: Path) -> Iterator[tuple[int, int]]:
     return (BATCH.unpack(head) for head in record_heads(log, BATCH.size) if len(head) == BATCH.size)
 
 
-def _greatest_numbers(database: Path) -> dict[int, int]:
+def _is_in_table(sequence: int, numbers: dict[int, set[int]]) -> bool:
+    """A MANIFEST that was written anew since does not tell, and gets the benefit of the doubt."""
+    named = numbers[LAST_SEQUENCE]
+    return sequence in named or sequence < min(named, default=0)
+
+
+def _numbers(database: Path) -> dict[int, set[int]]:
     """By tag, over all records of MANIFEST."""
     manifest = database / (database / "CURRENT").read_text(encoding="ascii").strip()
-    greatest = dict.fromkeys(NUMBER_TAGS, 0)
+    found: dict[int, set[int]] = {tag: set() for tag in NUMBER_TAGS}
     for head in record_heads(manifest, NUMBERS_BYTES_MAX):
         numbers = _varints(head)
-        while (tag := next(numbers, 0)) in greatest:
-            greatest[tag] = max(greatest[tag], next(numbers, 0))
-    return greatest
+        while (tag := next(numbers, 0)) in found:
+            found[tag].add(next(numbers, 0))
+    return found
 
 
 def _varints(content: bytes) -> Iterator[int]:

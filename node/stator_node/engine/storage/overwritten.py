@@ -44,6 +44,11 @@ class Overwritten:
     def give_up(self) -> None:
         self.is_given_up, self._bounds, self._values = True, {}, {}
 
+    def give_up_within(self, family: Family, start: bytes, end: bytes) -> None:
+        """Any key of this range may have changed."""
+        if any(low < end and start < high for low, high in self._bounds.get(family, ())):
+            self.give_up()
+
     def before_write(self, operations: Sequence[Operation]) -> None:
         try:
             for family, key, _ in operations:

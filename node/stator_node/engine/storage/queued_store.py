@@ -73,6 +73,14 @@ class QueuedStore:
         """Whether writes wait for the disk. Who is not paced by syncs must wait too."""
         return bool(self._queue)
 
+    def has_queued(self, family: Family, start: bytes, end: bytes) -> bool:
+        """Whether a write to [start, end) may not have reached the database yet."""
+        overlay = self._overlays[family]
+        return bool(self._queue) and (
+            any(start <= key < end for key in overlay.values)
+            or any(low < end and start < high for low, high in overlay.deleted)
+        )
+
     def _get(self, key: bytes) -> bytes | None:
         if self._queue and (overlay := self._overlays["items"]).hides(key):
             return overlay.values.get(key)

@@ -22,7 +22,7 @@ from stator_node.engine.disk_reads.misses import Miss, PointRead, Walk
 from stator_node.engine.storage.open_table_files import OpenTableFile, OpenTableFiles
 from stator_node.engine.storage.rocksdb import COLUMN_OF, LiveFile, RocksItemStore
 from stator_node.engine.storage.table_files import Extent, TableIndex, read_index
-from stator_node.interfaces import StorageFailed
+from stator_node.interfaces import Family, StorageFailed
 
 NO_WAIT: Final[int] = getattr(os, "RWF_NOWAIT", 0)  # Only Linux has it.
 # Listing the files holds the interpreter, for longer the more there are.
@@ -118,12 +118,14 @@ class RocksMisses:
             if (version := self._store.files_version()) != self._version:
                 self._version, files = version, self._store.live_files()
                 if files or self._runs:
-                    self.lister = Thread(target=self._list, args=(files,), daemon=True)
+                    # Later than the files, so that one which it lacks is of items, or gone.
+                    columns = self._store.columns_of_files()
+                    self.lister = Thread(target=self._list, args=(files, columns), daemon=True)
                     self.lister.start()
         took = time.monotonic() - began
         self._list_at = began + max(took / LISTING_SHARE, LISTING_SECONDS_MIN)
 
-    def _list(self, files: list[LiveFile]) -> None:
+    def _list(self, files: list[LiveFile], columns: dict[str, Family]) -> None:
         """In a thread, because it reads the top of each new file's index."""
         known, self._indexes = self._indexes, {}
         runs = defaultdict[tuple[str, int, str], _Run](lambda: _Run([], []))
@@ -131,7 +133,8 @@ class RocksMisses:
             path = str(self._store.path / each.name)
             index = self._indexes[path] = known[path] if path in known else read_index(path)
             if index is not None:
-                run = runs[index.family, each.level, "" if each.level else each.name]
+                column = columns.get(each.name, "items")
+                run = runs[column, each.level, "" if each.level else each.name]
                 run.last_keys.append(each.last_key)
                 run.files.append(_File(path, each.first_key, index))
         by_family = defaultdict[str, list[_Run]](list)

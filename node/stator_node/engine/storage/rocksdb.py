@@ -15,8 +15,10 @@ from __future__ import annotations
 import gc
 import logging
 import os
+import re
 import shutil
 from collections.abc import Callable, Iterator, Sequence
+from enum import Enum, auto
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -27,6 +29,7 @@ from rocksdict import (
     CompactOptions,
     DBCompressionType,
     DBRecoveryMode,
+    IngestExternalFileOptions,
     Options,
     Rdict,
     RdictIter,
@@ -61,6 +64,7 @@ WALK_ENTRIES = 100  # that an iteration one by one fetches at a time
 # Opening writes what the logs hold into table files, and a new log, before it deletes the old ones.
 REOPEN_BYTES_FREE_MIN = 8 * 1024 * 1024
 STALLED = "Result incomplete"  # how RocksDB's refusal to wait begins
+OVERLAPS = "External file requires flush"  # in its refusal to flush for an ingestion
 CLOSED = "the database is closed"
 # Transactions share a column family, under keys of their own: a release that does not know one of
 # a folder's column families cannot open it.
@@ -75,6 +79,12 @@ class LiveFile(NamedTuple):
     level: int
     first_key: bytes
     last_key: bytes
+
+
+class Ingestion(Enum):
+    DONE = auto()
+    NOT_NOW = auto()  # Flushes or compactions are behind.
+    NEEDS_FLUSH = auto()  # The write buffer has a key in the file's range.
 
 
 def table_file_bytes(path: Path) -> int:
@@ -364,6 +374,22 @@ class RocksItemStore:
         """The same as an offer, and not synced."""
         return self._write(self._deletion(family, start, end), self._at_once[False])
 
+    def ingest(self, family: Family, path: Path) -> Ingestion:
+        """Move a table file into the database, durably. Raises StorageFailed."""
+        # An empty batch between any two ingestions, for `log_holes.py`.
+        if not self.offer((), sync=False):
+            return Ingestion.NOT_NOW
+        options = IngestExternalFileOptions()
+        options.set_move_files(True)
+        options.set_allow_blocking_flush(False)
+        try:
+            self._families[family].ingest_external_file([str(path)], options)
+        except Exception as error:
+            if OVERLAPS in str(error):
+                return Ingestion.NEEDS_FLUSH
+            raise StorageFailed(str(error)) from error
+        return Ingestion.DONE
+
     def _is_flushing(self) -> bool:
         if self._database is None:
             return False
@@ -447,6 +473,22 @@ class RocksItemStore:
             LiveFile(each["name"].lstrip("/"), each["level"], each["start_key"], each["end_key"])
             for each in self._database.live_files()
         ]
+
+    def columns_of_files(self) -> dict[str, Family]:
+        """By name, for the table files that are not of items. Raises StorageFailed.
+
+        RocksDB is asked, because an ingested file does not say.
+        """
+        if self._database is None:
+            raise StorageFailed(CLOSED)
+        return {
+            f"{number:0>6}.sst": column
+            for column in COLUMNS
+            if column != "items"
+            for number in re.findall(
+                r"(?m)^ (\d+):", self._families[column].property_value("rocksdb.sstables")
+            )
+        }
 
     def files_version(self) -> object:
         """It changes when a table file comes or goes. Raises StorageFailed."""

@@ -44,7 +44,6 @@ FOOTER_CHECKSUM_AT = 5
 INDEX = "rocksdb.index"
 PROPERTIES = "rocksdb.properties"
 FILTER_TOP = "partitionedfilter.rocksdb.BuiltinBloomFilter"
-FAMILY_NAME = "rocksdb.column.family.name"
 TAIL_BYTES = 16 * 1024  # hold the footer, the metaindex and the properties, and mostly the index
 NEAR_ENTRIES = 5
 _OFFSET = Struct("<I")
@@ -99,9 +98,8 @@ class IndexBlock:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class TableIndex:
-    """The column family of a table file, and the top of its index."""
+    """The top of a table file's index."""
 
-    family: str
     top: IndexBlock
     data_bytes: int  # at the start of the file
     file_bytes: int
@@ -164,8 +162,7 @@ def read_index(path: str) -> TableIndex | None:
             properties = dict(_entries(read(blocks[PROPERTIES])))
             data_bytes, _ = _varint(properties["rocksdb.data.size"], 0)
             top = IndexBlock(read(blocks[INDEX]))
-            family = properties.get(FAMILY_NAME) or b"items"  # An ingested file names none.
-            return TableIndex(family.decode(), top, data_bytes, file_bytes)
+            return TableIndex(top, data_bytes, file_bytes)
     except (OSError, ValueError, LookupError, struct.error):
         return None
 

@@ -184,6 +184,9 @@ class WorkerWalker(Walker):
         task.add_done_callback(lambda _: watching.close())  # It may be cancelled before it begins.
         return task
 
+    def has_worker(self, job_bytes: int) -> bool:
+        return self._suits(job_bytes)
+
     def mark(self) -> int:
         return self._views
 

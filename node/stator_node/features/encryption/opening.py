@@ -15,6 +15,7 @@ from stator_node.roles.settings import LocalSettings
 
 if TYPE_CHECKING:
     from stator_node.engine.disk_reads.misses import Misses
+    from stator_node.engine.storage.folder_staging import Sealing
     from stator_node.engine.storage.queued_store import QueuedStore
     from stator_node.engine.storage.rocksdb import RocksItemStore
     from stator_node.features.encryption.encrypted_folder import EncryptedFolder
@@ -101,6 +102,14 @@ class Encryption:
         sealed, self.key_manager = self._sealing.serve(store)
         self._sealed = sealed
         return sealed
+
+    def for_staging(self) -> Sealing | None:
+        """What encrypts the table files of the store that `over` has given; None: nothing."""
+        if self._sealed is None:
+            return None
+        from stator_node.features.encryption.table_seal import FolderSealing
+
+        return FolderSealing(self._sealed.key_sets)
 
     def misses_over(self, below: Misses) -> Misses:
         """The `Misses` of the store that `over` has given."""

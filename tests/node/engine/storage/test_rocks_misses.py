@@ -14,7 +14,6 @@ from stator_node.engine.storage import rocks_misses
 from stator_node.engine.storage.memory_budget import DEFAULT_BYTES, MemoryBudget
 from stator_node.engine.storage.rocks_misses import RocksMisses
 from stator_node.engine.storage.rocksdb import RocksItemStore, family_options
-from stator_node.engine.storage.table_files import read_index
 
 COUNT = 3_000
 on_linux = pytest.mark.skipif(sys.platform != "linux", reason="only Linux tells what it has cached")
@@ -163,11 +162,17 @@ def test_a_damaged_index_is_left_to_the_read_itself(store):
             assert len(misses.of_walk(Walk("items", key(start), key(start + 9), False, 99))) <= 2
 
 
-def test_an_ingested_file_is_taken_for_one_of_items(tmp_path):
+@on_linux
+def test_an_ingested_file_is_known_by_its_family(store, tmp_path):
     budget, path = MemoryBudget.of(DEFAULT_BYTES), str(tmp_path / "made.sst")
     writer = SstFileWriter(family_options(Cache(budget.cache_bytes), budget, 1 << 26))
     writer.open(path)
     writer[key(0)] = value(0)
     writer.finish()
 
-    assert read_index(path).family == "items"
+    store.ingest("expiries", path)
+    (name,) = (name for name, of in store.columns_of_files().items() if of == "expiries")
+    runs = listed(store)._runs
+
+    assert [file.path for run in runs["expiries"] for file in run.files] == [str(store.path / name)]
+    assert not any(file.path.endswith(name) for run in runs["items"] for file in run.files)

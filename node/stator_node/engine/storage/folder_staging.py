@@ -1,0 +1,193 @@
+"""The `staging.Staging` of a data folder: RocksDB's table files, which it takes by moving them.
+
+    FOLDER/staging/N/   the files of one job; all of `staging` is deleted at each start
+
+Ingesting holds the interpreter for a few syncs. It would hold it for a whole flush if the write
+buffer had a key in the file's range, so RocksDB is told to refuse then, and a thread flushes first.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import itertools
+import os
+import shutil
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, field
+from functools import partial
+from pathlib import Path
+from typing import IO, Final, Protocol
+
+from rocksdict import Cache, SstFileWriter
+
+from stator_node.engine.storage.memory_budget import DEFAULT_BYTES, MemoryBudget
+from stator_node.engine.storage.overwritten import WatchedItemStore
+from stator_node.engine.storage.queued_store import QueuedStore
+from stator_node.engine.storage.range_walks import Entries
+from stator_node.engine.storage.rocksdb import (
+    COLUMN_OF,
+    Ingestion,
+    RocksItemStore,
+    family_options,
+    table_file_bytes,
+)
+from stator_node.engine.storage.staging import Mode, Place, TableFile, TableWriter
+from stator_node.interfaces import Family, ItemStore, KeyRange, StorageFailed
+
+STAGING: Final = "staging"
+RETRY_SECONDS: Final = 0.01
+
+
+class Sealer(Protocol):
+    """Encrypts the entries of one file. It returns them in the order of their stored keys."""
+
+    def add(self, entries: Entries) -> Entries: ...
+
+    def rest(self) -> Entries: ...
+
+
+class TableSeal(Protocol):
+    """What encrypts the entries of one table in one folder. It is pickled with its secret."""
+
+    def sealer(self, family: Family) -> Sealer: ...
+
+    def stored_range(self, family: Family, first: bytes, last: bytes) -> KeyRange:
+        """Where the keys from `first` to `last` are stored."""
+
+
+class Sealing(Protocol):
+    """The keys of an encrypted folder."""
+
+    def seal_of(self, table_identifier: int) -> TableSeal:
+        """Raises StorageFailed."""
+
+    def opens(self, seal: TableSeal) -> bool:
+        """Whether the folder still has these keys."""
+
+
+@dataclass(frozen=True)
+class FolderPlace:
+    path: Path
+    seal: TableSeal | None = field(repr=False)
+
+    @property
+    def is_sealed(self) -> bool:
+        return self.seal is not None
+
+    def table_writer(self, name: str, family: Family) -> TableWriter:
+        sealer = None if self.seal is None else self.seal.sealer(family)
+        return _Writer(self.path / name, family, sealer)
+
+    def open(self, name: str, mode: Mode) -> IO[bytes]:
+        return (self.path / name).open(mode)
+
+
+class _Writer:
+    def __init__(self, path: Path, family: Family, sealer: Sealer | None) -> None:
+        self._path, self._family, self._sealer = path, family, sealer
+        self._file = SstFileWriter(family_options(Cache(0), MemoryBudget.of(DEFAULT_BYTES)))
+        self._keys: tuple[bytes, bytes] | None = None  # the first and the last
+
+    def add(self, entries: Entries) -> None:
+        if not entries:
+            return
+        stored = entries if self._sealer is None else self._sealer.add(entries)
+        try:
+            if self._keys is None:
+                self._file.open(str(self._path))
+            self._put(stored)
+        except Exception as error:  # rocksdict raises bare Exception with RocksDB's text.
+            raise StorageFailed(str(error)) from error
+        self._keys = (self._keys or entries[0])[0], entries[-1][0]
+
+    def finish(self) -> TableFile | None:
+        if self._keys is None:
+            return None
+        try:
+            self._put([] if self._sealer is None else self._sealer.rest())
+            self._file.finish()
+            return TableFile(self._path.name, self._family, *self._keys, self._path.stat().st_size)
+        except Exception as error:
+            raise StorageFailed(str(error)) from error
+
+    def _put(self, stored: Entries) -> None:
+        file = self._file
+        for key, value in stored:
+            file[key] = value
+
+
+class FolderStaging:
+    """See the module."""
+
+    def __init__(
+        self, store: ItemStore, below: RocksItemStore | QueuedStore, sealing: Sealing | None
+    ) -> None:
+        """`store` is the one that everybody uses, and `below` the one under the encryption."""
+        self._watchers = store.watchers if isinstance(store, WatchedItemStore) else []
+        self._queued = below if isinstance(below, QueuedStore) else None
+        self._database = below.database if isinstance(below, QueuedStore) else below
+        self._sealing = sealing
+        self._path = self._database.path.with_name(STAGING)
+        self._numbers = itertools.count(1)
+        self._thread = ThreadPoolExecutor(1, "staging")  # Deleting a large file takes a while.
+        self.is_sealed = sealing is not None
+        self.file_bytes = table_file_bytes(self._database.path)
+        shutil.rmtree(self._path, ignore_errors=True)
+
+    async def new_place(self, table_identifier: int) -> Place:
+        seal = None if self._sealing is None else self._sealing.seal_of(table_identifier)
+        place = FolderPlace(self._path / str(next(self._numbers)), seal)
+        try:
+            await asyncio.wrap_future(self._thread.submit(os.makedirs, place.path))
+        except OSError as error:
+            raise StorageFailed(str(error)) from error
+        except asyncio.CancelledError:
+            self.clear(place)
+            raise
+        return place
+
+    def remove(self, place: Place, name: str) -> None:
+        assert isinstance(place, FolderPlace)
+        self._thread.submit((place.path / name).unlink, missing_ok=True)
+
+    def clear(self, place: Place) -> None:
+        assert isinstance(place, FolderPlace)
+        self._thread.submit(_delete, place.path)
+
+    async def ingest(
+        self, place: Place, file: TableFile, is_wanted: Callable[[], bool] = lambda: True
+    ) -> bool:
+        assert isinstance(place, FolderPlace)
+        while is_wanted():
+            outcome = self._offer(place, file)
+            if outcome is Ingestion.DONE:
+                for each in self._watchers:
+                    each.give_up_within(file.family, file.first_key, file.last_key + b"\0")
+                return True
+            if outcome is Ingestion.NEEDS_FLUSH:
+                await asyncio.to_thread(partial(self._database.flush, [COLUMN_OF[file.family]]))
+            else:
+                await asyncio.sleep(RETRY_SECONDS)
+        return False
+
+    def close(self) -> None:
+        """After the worker has ended."""
+        self._thread.submit(_delete, self._path).result()
+
+    def _offer(self, place: FolderPlace, file: TableFile) -> Ingestion:
+        stored: KeyRange = file.family, file.first_key, file.last_key + b"\0"
+        if place.seal is not None:
+            # A database with entries whose key set is gone does not open.
+            if self._sealing is None or not self._sealing.opens(place.seal):
+                raise StorageFailed("the data keys of the file's table have been deleted")
+            stored = place.seal.stored_range(file.family, file.first_key, file.last_key)
+        if self._queued is not None and self._queued.has_queued(*stored):
+            return Ingestion.NOT_NOW  # They are older, and would be taken for newer.
+        return self._database.ingest(file.family, place.path / file.name)
+
+
+def _delete(path: Path) -> None:
+    """Twice, because a worker that is being killed may make a file meanwhile."""
+    for _ in range(2):
+        shutil.rmtree(path, ignore_errors=True)

@@ -1,0 +1,167 @@
+"""Files on their way into a store: written in a *place*, and then ingested as a whole.
+
+    place = await staging.new_place(table_identifier)
+    try:
+        file = await walker.compute(partial(write_table_file, place, "1", "items", entries), ...)
+        await staging.ingest(place, file, is_wanted)
+    finally:
+        staging.clear(place)
+
+A place is pickled for the worker process. Nothing in it outlives the process that made it.
+`folder_staging.py` has the product's form of these interfaces, and `MemoryStaging` is its twin.
+"""
+
+from __future__ import annotations
+
+import errno
+import io
+from collections.abc import Callable
+from typing import IO, Literal, NamedTuple, Protocol, cast
+
+from stator_core.model.formats.entry_format import StoredWrite, decode_writes, encode_writes
+from stator_node.interfaces import Family, ItemStore, StorageFailed
+
+Mode = Literal["rb", "wb"]
+
+
+class TableFile(NamedTuple):
+    """A finished file of a place. The keys are those of the store's callers, never sealed ones."""
+
+    name: str
+    family: Family
+    first_key: bytes
+    last_key: bytes
+    size_bytes: int
+
+
+class TableWriter(Protocol):
+    """It waits for the disk, and raises StorageFailed."""
+
+    def add(self, entries: list[tuple[bytes, bytes]]) -> None:
+        """The next ones, in key order and each key once."""
+
+    def finish(self) -> TableFile | None:
+        """None: there were no entries, and there is no file."""
+
+
+class Place(Protocol):
+    """The files of one job, which are all of one table or global index."""
+
+    @property
+    def is_sealed(self) -> bool:
+        """Whether its table files are encrypted. Then no other file may hold a plain value."""
+
+    def table_writer(self, name: str, family: Family) -> TableWriter:
+        """A file of that name is replaced."""
+
+    def open(self, name: str, mode: Mode) -> IO[bytes]:
+        """It waits for the disk. Raises OSError."""
+
+
+class Staging(Protocol):
+    """For the event loop."""
+
+    is_sealed: bool
+    file_bytes: int  # the size of the store's own table files
+
+    async def new_place(self, table_identifier: int) -> Place:
+        """Raises StorageFailed."""
+
+    def remove(self, place: Place, name: str) -> None:
+        """Have a file deleted soon, if it is there. Its name must not be used again."""
+
+    def clear(self, place: Place) -> None:
+        """Have a place deleted soon, with its files. Who still writes there fails."""
+
+    async def ingest(
+        self, place: Place, file: TableFile, is_wanted: Callable[[], bool] = lambda: True
+    ) -> bool:
+        """Move a file into the store, where its entries are newer than all writes before.
+
+        `is_wanted` is asked last, and nothing is awaited from then until the return. False: it said
+        no. The file is durable on return, perhaps before earlier writes are. A folder that is being
+        encrypted must have no plain entry under one of its keys. Raises StorageFailed.
+        """
+
+
+class MemoryStaging:
+    """The `Staging` of a store in memory."""
+
+    def __init__(self, store: ItemStore, file_bytes: int = 1 << 20) -> None:
+        self._store = store
+        self.is_sealed = False
+        self.file_bytes = file_bytes
+        self.places: list[MemoryPlace] = []
+        self.fail_with: str | None = None  # No file can be made, as on a full disk.
+
+    async def new_place(self, table_identifier: int) -> Place:
+        self.places.append(place := MemoryPlace(self))
+        return place
+
+    def remove(self, place: Place, name: str) -> None:
+        assert isinstance(place, MemoryPlace)
+        place.files.pop(name, None)
+
+    def clear(self, place: Place) -> None:
+        assert isinstance(place, MemoryPlace)
+        place.files.clear()
+        self.places = [each for each in self.places if each is not place]
+
+    async def ingest(
+        self, place: Place, file: TableFile, is_wanted: Callable[[], bool] = lambda: True
+    ) -> bool:
+        assert isinstance(place, MemoryPlace)
+        if not is_wanted():
+            return False
+        if file.name not in place.files:
+            raise StorageFailed(f"there is no file {file.name}")
+        self._store.write(decode_writes(place.files.pop(file.name).getvalue()), sync=True)
+        return True
+
+
+class MemoryPlace:
+    def __init__(self, staging: MemoryStaging) -> None:
+        self._staging = staging
+        self.is_sealed = staging.is_sealed
+        self.files: dict[str, io.BytesIO] = {}
+
+    def table_writer(self, name: str, family: Family) -> TableWriter:
+        return _MemoryWriter(self, name, family)
+
+    def open(self, name: str, mode: Mode) -> IO[bytes]:
+        if self not in self._staging.places or (mode == "rb" and name not in self.files):
+            raise FileNotFoundError(errno.ENOENT, "No such file", name)
+        if mode == "rb":
+            return io.BytesIO(self.files[name].getvalue())
+        if self._staging.fail_with is not None:
+            raise OSError(errno.ENOSPC, self._staging.fail_with)
+        self.files[name] = _KeptBytes()
+        return self.files[name]
+
+
+class _KeptBytes(io.BytesIO):
+    def close(self) -> None:
+        """Its content stays."""
+
+
+class _MemoryWriter:
+    def __init__(self, place: MemoryPlace, name: str, family: Family) -> None:
+        self._place, self._name, self._family = place, name, family
+        self._entries: list[tuple[bytes, bytes]] = []
+
+    def add(self, entries: list[tuple[bytes, bytes]]) -> None:
+        self._entries += entries
+
+    def finish(self) -> TableFile | None:
+        keys = [key for key, _ in self._entries]
+        if not keys:
+            return None
+        if keys != sorted(set(keys)):
+            raise StorageFailed("Keys must be added in strict ascending order")
+        writes = [(self._family, *each) for each in self._entries]
+        content = encode_writes(0, cast(list[StoredWrite], writes))
+        try:
+            self._place.open(self._name, "wb").write(content)
+        except OSError as error:
+            raise StorageFailed(str(error)) from error
+        return TableFile(self._name, self._family, keys[0], keys[-1], len(content))
