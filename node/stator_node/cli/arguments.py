@@ -184,6 +184,13 @@ def add_node(parser: argparse.ArgumentParser) -> None:
     )
     options.add_memory(parser)
     options.add_memory_request(parser)
+    group(parser, topics.CLUSTER).add_argument(
+        "--move-bytes-per-second",
+        type=lambda text: options.size_of(text, 1 << 20, "a second's bytes"),
+        metavar="SIZE",
+        help="the most that this pod sends and receives, together, for replicas that are moved or "
+        "rebuilt, such as 50Mi (no limit)",
+    )
     options.add_disk_reserve(parser)
     options.add_seeds(parser, required=False)
     group(parser, topics.CLUSTER).add_argument(

@@ -168,6 +168,7 @@ async def _serve_folder(
             walker=walker,
         )
         walker.written = partial(_synced, node)
+        node.host.snapshots.limit.bytes_per_second = settings.move_bytes_per_second
         keep_time(node, agreed)
         node.requests.reported[RESOURCES] = ResourceUse(folder.path, clock).report
         rocks.failures.on_damage = _damage_watch(node, folder.path).met

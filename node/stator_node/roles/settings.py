@@ -120,6 +120,7 @@ class NodeSettings:
     fence_file: Path | None = None  # None: nobody can keep it out
     memory: int | None = None  # bytes; None: by the container's limit
     memory_request: int | None = None  # bytes that its pod requests; None: nobody has said
+    move_bytes_per_second: int | None = None  # None: no limit
     disk_reserve: int | None = None  # bytes; None: by the sizes of the volume and of the data
     store: StoreSettings | None = None  # None: there is no archive
     regions: RegionSettings | None = None

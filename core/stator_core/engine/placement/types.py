@@ -63,6 +63,19 @@ class Node:
 
 
 @dataclass(frozen=True, slots=True)
+class Receiving:
+    """The snapshot that a replica is getting. `expected_bytes` is an estimate, and no less.
+
+    `sender` is a node's id, or empty where a node of a release sends.
+    """
+
+    bytes: int
+    expected_bytes: int
+    bytes_per_second: int
+    sender: str
+
+
+@dataclass(frozen=True, slots=True)
 class ReplicaReport:
     """What a node says of one replica of its own; see `PartitionReport`.
 
@@ -86,6 +99,7 @@ class ReplicaReport:
     byte_median: int | None = None
     traffic_median: int | None = None
     range_since: float = 0.0
+    receiving: Receiving | None = None
 
 
 @dataclass(frozen=True, slots=True)

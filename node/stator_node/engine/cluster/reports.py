@@ -16,7 +16,7 @@ from stator_core.engine.partitions import descriptor as partition_descriptor
 from stator_core.engine.partitions import state as partition_state
 from stator_core.engine.partitions.descriptor import PartitionDescriptor
 from stator_core.engine.partitions.merge_steps import ReplicaSeen
-from stator_core.engine.placement.types import ReplicaReport
+from stator_core.engine.placement.types import Receiving, ReplicaReport
 from stator_core.model.feeds import stream_shards
 from stator_core.model.feeds.stream_shards import Shards
 from stator_core.model.tables import table
@@ -61,6 +61,7 @@ class ReportedReplica:
             byte_median=_place(said["byte_median"]),
             traffic_median=_place(said["traffic_median"]),
             range_since=0.0 if since is None else self.started_at + since / 1000,
+            receiving=Receiving(**said["receiving"]) if "receiving" in said else None,
         )
 
     @cached_property

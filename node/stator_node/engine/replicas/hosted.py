@@ -40,6 +40,7 @@ from stator_core.raft.state import LONG_AGO
 from stator_node.engine.commit.committed import Batch
 from stator_node.engine.commit.raft_commit import RaftCommit
 from stator_node.engine.replicas.applying import Applying
+from stator_node.engine.replicas.arrival import Arrival
 from stator_node.engine.replicas.context import ReplicaContext
 from stator_node.engine.replicas.proposing import Proposing
 from stator_node.engine.replicas.reading import PendingReads
@@ -87,6 +88,7 @@ class HostedPartition:
         # What is to be taken over: state, index and newest timestamp.
         self._arrived: tuple[PartitionState, SnapshotMetadata, int] | None = None
         self.next_chunk: tuple[str, int] | None = None  # of a snapshot: transfer and sequence
+        self.arrival: Arrival | None = None  # of the snapshot that it gets, or got last
         self._reading = PendingReads()
         self._proposing: Proposing[HostedPartition] = Proposing(self, replica_context)
         self.applying: Applying[HostedPartition] = Applying(self, replica_context, self._proposing)
@@ -317,7 +319,7 @@ class HostedPartition:
         self.applying.clear()
         self.needs_snapshot, self.rebuilding = max(until, self.needs_snapshot or 0), True
         self.state = self.state or coming
-        self._arrived = None
+        self._arrived = self.arrival = None
         return [self.record()]
 
     def take_over(self, state: PartitionState, snapshot: SnapshotMetadata, timestamp: int) -> None:

@@ -9,7 +9,8 @@ that breaks off leaves a replica that is `rebuilding`, never one with half a sta
 
     chunk    JSON length u32 | JSON | writes in the form of `entry_format.py`
     JSON     transfer (text), sequence (from 0), until (the index), timestamp (the newest in the log
-             up to there), state, and in the last chunk message
+             up to there), state, and in the last chunk message; sender and size_bytes (an
+             estimate of all), which releases leave out
 """
 
 from __future__ import annotations
@@ -39,6 +40,7 @@ from stator_core.raft.messages import InstallSnapshot
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.commit.sliced_walk import one_by_one
 from stator_node.engine.disk_reads.background import ReadAhead
+from stator_node.engine.transport.byte_limit import ByteLimit
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.links import Links
 from stator_node.interfaces import ItemStore, KeyRange, StorageFailed
@@ -68,6 +70,8 @@ class Chunk:
     writes: list[StoredWrite]
     state: PartitionState
     message: InstallSnapshot | None
+    sender: str = ""
+    size_bytes: int = 0
 
 
 def encode_chunk(members: dict[str, Any], writes: list[StoredWrite]) -> bytes:
@@ -91,6 +95,8 @@ def decode_chunk(body: bytes) -> Chunk:
             decode_writes(writes),
             partition_state.from_json(members["state"].encode()),
             _message_of(members["message"]),
+            str(members.get("sender", "")),
+            int(members.get("size_bytes", 0)),
         )
     except ChunkRefused:
         raise
@@ -140,6 +146,8 @@ async def send_snapshot(
     message: InstallSnapshot,
     chunk_bytes: int = 0,
     store: ItemStore | None = None,
+    limit: ByteLimit | None = None,
+    size_bytes: int = 0,
 ) -> bool:
     """Send a snapshot chunk by chunk. False: it did not arrive, or nobody knows whether it did.
 
@@ -147,8 +155,11 @@ async def send_snapshot(
     loaded before.
     """
     chunks = _Chunks(state, timestamp, content, message, chunk_bytes, store)
+    chunks.members |= {"sender": links.hello.sender_id, "size_bytes": size_bytes}
     try:
         while (chunk := await chunks.next()) is not None:
+            if limit is not None:
+                await limit.take(len(chunk))
             answer = await wait(
                 links.request(
                     node_id,
@@ -186,7 +197,7 @@ class _Chunks:
         chunk_bytes: int,
         store: ItemStore | None,
     ) -> None:
-        self._members: dict[str, Any] = {
+        self.members: dict[str, Any] = {
             "transfer": uuid.uuid4().hex,
             "until": message.snapshot.index,
             "timestamp": timestamp,
@@ -203,7 +214,7 @@ class _Chunks:
 
     async def next(self) -> bytes | None:
         """None after the last. Raises StorageFailed."""
-        members = self._members
+        members = self.members
         if members["message"] is not None:
             return None
         members["sequence"] += 1

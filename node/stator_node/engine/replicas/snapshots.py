@@ -16,6 +16,7 @@ from stator_core.raft.messages import (
     InstallSnapshot,
 )
 from stator_core.raft.settings import Settings
+from stator_node.engine.replicas.arrival import Arrival
 from stator_node.engine.replicas.hosted import HostedPartition
 from stator_node.engine.replicas.lifecycle import ReplicaLifecycle
 from stator_node.engine.replicas.owned_data import share_data
@@ -26,6 +27,7 @@ from stator_node.engine.replicas.snapshot_transfer import (
     send_snapshot,
 )
 from stator_node.engine.storage.log_store import ended_record, replica_operation
+from stator_node.engine.transport.byte_limit import ByteLimit
 from stator_node.engine.transport.links import Links
 from stator_node.interfaces import ItemStore, Operation
 
@@ -59,6 +61,8 @@ class Snapshots:
         self._host = host
         self._lifecycle = lives
         self._senders: dict[tuple[int, int], asyncio.Task[None]] = {}
+        self.limit = ByteLimit(host.loop.time)
+        self.size_of: Callable[[HostedPartition], int] = lambda _: 0  # an estimate, in bytes
 
     def stop(self) -> None:
         """Send no further."""
@@ -89,6 +93,8 @@ class Snapshots:
                 message,
                 chunk_bytes,
                 self._host.store,
+                self.limit,
+                self.size_of(partition),
             )
             if not arrived:
                 await asyncio.sleep(1.0)  # The receiver may be busy or gone; do not hurry it.
@@ -112,11 +118,15 @@ class Snapshots:
             return False
         if chunk.sequence == 0:
             self._begin_receiving(hosted, chunk)
+            hosted.arrival = Arrival(self._host.now(), chunk.sender, chunk.size_bytes)
         elif hosted.next_chunk != (chunk.transfer, chunk.sequence):
             raise ChunkRefused("this is not the chunk that comes next")
         hosted.next_chunk = chunk.transfer, chunk.sequence + 1
         operations: list[Operation] = [*chunk.writes]
         self._host.store.write(operations, sync=False)
+        if hosted.arrival is not None:
+            size = sum([len(key) + len(value or b"") for _, key, value in operations])
+            hosted.arrival.add(self._host.now(), size)
         if chunk.message is not None:
             hosted.next_chunk = None
             snapshot = chunk.message.snapshot

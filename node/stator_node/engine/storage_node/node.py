@@ -173,6 +173,7 @@ def build(
     host.on_storage_failed = disk_failed
     walker = walker or Walker(store)
     loads = PartitionLoads(walker, clock, folder)
+    host.snapshots.size_of = loads.size_bytes
     host.register(EntryKind.SCRUB, Scrubbing(walker, loads, host.rebuild).apply)
     view = ClusterView(links, clock, hello.zone, host.problems)
     partition_calls = PartitionCalls(view, clock, chance.random)

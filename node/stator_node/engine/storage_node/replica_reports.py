@@ -182,7 +182,7 @@ class ReplicaReports:
     def _figures(self, hosted: HostedPartition) -> tuple[Any, ...] | None:
         """By what the rest of a quiet replica's description is recognised; None: it is awake."""
         raft, state = hosted.raft, hosted.state
-        if not raft.quiesced or state is None:
+        if not raft.quiesced or state is None or hosted.rebuilding:
             return None
         followed = state.followers or state.shards
         return (
@@ -220,6 +220,8 @@ class ReplicaReports:
         }
         if hosted.rebuilding:
             members["rebuilding"] = True
+            if hosted.arrival is not None:
+                members["receiving"] = asdict(hosted.arrival.report(self._host.now()))
         if raft.leads:
             members |= self._led(hosted)
         return members

@@ -6,6 +6,7 @@ In: requests of the supervisor and of peers, through `node_requests.py`. Out: wo
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from functools import partial
 
 import orjson
@@ -16,12 +17,18 @@ from stator_core.engine.partitions import state as partition_state
 from stator_core.model.formats.entry_format import EntryKind
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.replicas.host import PartitionHost
-from stator_node.engine.replicas.snapshot_transfer import ALL_HERE, ChunkRefused, decode_chunk
+from stator_node.engine.replicas.snapshot_transfer import (
+    ALL_HERE,
+    CHUNK_SECONDS_MAX,
+    ChunkRefused,
+    decode_chunk,
+)
 from stator_node.engine.storage_node.control_requests import OK, Handler, led
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.server import Request
 
 UNSYNCED_CHUNK_BYTES_MAX = 4 * 1024 * 1024
+ANSWER_SECONDS_MAX = CHUNK_SECONDS_MAX / 2  # for which the limit on bytes holds an answer back
 
 
 def handlers(host: PartitionHost) -> dict[int, Handler]:
@@ -88,7 +95,10 @@ class _Chunks:
         if host.space is Space.EXHAUSTED and chunk.sequence > 0:
             raise ChunkRefused("this node's disk is full")
         wanted = host.snapshots.chunk_received(request.partition_id, chunk)
+        answer: Callable[[], object]
         answer = partial(request.answer, Status.RESULT, OK if wanted else ALL_HERE)
+        if seconds := min(host.snapshots.limit.charge(len(request.body)), ANSWER_SECONDS_MAX):
+            answer = partial(host.loop.call_at, host.loop.time() + seconds, answer)
         self._unsynced_chunk_bytes += len(request.body)
         if self._unsynced_chunk_bytes <= UNSYNCED_CHUNK_BYTES_MAX:
             answer()
