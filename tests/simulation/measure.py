@@ -13,6 +13,7 @@ from concurrent.futures import ProcessPoolExecutor
 from pathlib import Path
 
 from performance_page import Section, table
+from simulation import refill
 from simulation.large_pool import LargePool, Size
 
 PODS = (10, 100)
@@ -47,17 +48,42 @@ def measure(size: Size, rest_seconds: float) -> dict[str, str]:
     }
 
 
+def measure_refill(pods: int) -> dict[str, str]:
+    """By the planner alone (`refill.py`). A zone has a tenth of the partitions, to end sooner."""
+    gc.disable()
+    of_pod = refill.refill(refill.pool(pods, 200 * pods), ["n2"])
+    world = refill.pool(pods, 200 * pods)
+    refill.replace_pods(world, refill.last_zone(world))
+    _, plan_seconds = refill.timed_plan(world)
+    speeds = []
+    for is_shared in (False, True):
+        world = refill.pool(pods, 20 * pods)
+        done = refill.refill(world, refill.last_zone(world), is_shared=is_shared)
+        speeds.append(f"{done.times_four_moves:.1f}")
+    return {
+        "pods that send a lost pod's replicas at once": f"{of_pod.senders}",
+        "a lost pod's copies, times as fast as by four moves": f"{of_pod.times_four_moves:.1f}",
+        "a lost zone's (25)": speeds[0],
+        "the same if one move alone takes all that a pod can send or receive": speeds[1],
+        "seconds of processor for a plan while a zone is refilled": f"{plan_seconds:.2f}",
+    }
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description="A large pool, by simulation")
     parser.add_argument("--pods", type=int, action="append", help="printed only; may be repeated")
     parser.add_argument("--gateways", type=int, help="0.3 for each pod")
     parser.add_argument("--seconds", type=float, default=REST_SECONDS, help="of rest")
+    parser.add_argument("--refill", action="store_true", help="only that, and printed only")
     options, section = parser.parse_args(), Section("A large pool", "make bench-large-pool")
     found = []
     for pods in options.pods or PODS:
         size = Size(pods, options.gateways or round(0.3 * pods), 25 * pods)
-        with ProcessPoolExecutor(1) as process:  # Its memory goes with it.
-            found.append(process.submit(measure, size, options.seconds).result())
+        parts = [] if options.refill else [(measure, size, options.seconds)]
+        found.append({} if parts else {"storage pods": f"{pods}"})
+        for part in (*parts, (measure_refill, pods)):
+            with ProcessPoolExecutor(1) as process:  # Its memory goes with it.
+                found[-1] |= process.submit(*part).result()
     first, *rows = ([name, *(each[name] for each in found)] for name in found[0])
     lines = [
         "Simulated: every process plays its whole role over empty tables, and takes as long as it",
@@ -65,7 +91,7 @@ def main() -> None:
         *table(first, rows),
     ]
     print("\n".join(lines))
-    if not (options.pods or options.gateways):
+    if not (options.pods or options.gateways or options.refill):
         section.write(lines)
 
 

@@ -129,8 +129,32 @@ def check_plan(world: World, actions: tuple[Action, ...]) -> None:
     )
     new_tables = {a.table_identifier for a in actions if isinstance(a, Disruptive)}
     assert all(disrupted[key] == 1 for key in new_tables), "one disruptive action per table"
+    check_moves_per_node(world, fresh, actions)
     for action in actions:
         check_action(world, action)
+
+
+def check_moves_per_node(world: World, fresh: list[Action], actions: tuple[Action, ...]) -> None:
+    """No move begins at a node that would then send or receive more than it may."""
+    copying = {
+        (key, learner.node_id)
+        for key, group in world.groups.items()
+        for learner in group.descriptor.learners
+        if not world.is_good(group, learner)
+    }
+    copying |= {
+        (each.partition_id, each.node_id)
+        for each in fresh
+        if isinstance(each, AddLearner) and each.partition_id in world.groups
+        if world.groups[each.partition_id].descriptor.epochs == each.epochs
+    }
+    new = {(each.partition_id, each.node_id) for each in actions if isinstance(each, AddLearner)}
+    led = [(key, to) for key, to in copying | new if world.groups[key].leader is not None]
+    sending = Counter(leader_node(world.groups[key]) for key, _ in led)
+    receiving = Counter(node_id for _, node_id in led)
+    for key, node_id in new:
+        assert sending[leader_node(world.groups[key])] <= world.configuration.moves_per_node_max
+        assert receiving[node_id] <= world.configuration.moves_per_node_max
 
 
 def check_world(world: World) -> None:

@@ -78,6 +78,7 @@ class Group:
     write_units: float = 0.0
     hot_key_share: float = 0.0
     range_since: float = 0.0
+    rebuilding: set[int] = field(default_factory=set)  # replica ids
 
     @property
     def quorums(self) -> list[frozenset[int]]:
@@ -208,6 +209,7 @@ class World:
             middle if middle > range_.start else None,
             middle if middle > range_.start else None,
             group.range_since,
+            is_rebuilding=replica_id in group.rebuilding,
         )
 
     # ------------------------------------------------------------------------------------- living

@@ -3,9 +3,10 @@
 In: the view of the cluster (`view.py`), then each action that a rule decides on. Out:
 answers to "may this start now?", and at the end the decision. The rules ask before they decide.
 
-Invariants: one action per partition; one disruptive action per table, and none that begins while
-another partition of the table is half way through a move; moves within the cluster's budget; all
-counted together with what is in flight.
+Invariants, all counted together with what is in flight: one action per partition; one disruptive
+action per table; no move begins from a node that sends its most, or to one that receives its most.
+Moves of one table do not wait for each other: a learner holds up no client, and a large table would
+else be repaired one partition after the other.
 """
 
 from __future__ import annotations
@@ -22,7 +23,6 @@ from stator_core.engine.placement.types import (
     Disruptive,
     MarkTableActive,
     MarkTableDeleted,
-    MembershipChange,
     Node,
     NodeState,
     Reason,
@@ -32,6 +32,8 @@ from stator_core.engine.placement.types import (
     partitions_of,
 )
 from stator_core.engine.placement.view import ClusterView, Partition
+
+ONE_AT_A_TIME = "its splits, merges and changes of leader are made one at a time"
 
 
 class Ledger:
@@ -46,8 +48,12 @@ class Ledger:
         self.marked: set[int] = set()  # tables about to be marked ACTIVE or deleted
         self.leaving: set[str] = set()  # nodes about to be removed
         self.transfers = 0
-        self.moving = {p.partition_id for p in view.led.values() if p.is_moving}
+        # The replicas that are being copied, by node. A partition's leader is taken to send them.
+        self.sending: Counter[str] = Counter()
+        self.receiving: Counter[str] = Counter()
+        self.waiting: set[int] = set()  # partitions whose move waits for these to become fewer
         self.replica_count: Counter[str] = Counter()
+        self.halves_count = view.halves.voters.copy()  # likewise of halves, by table and node
         self.leader_count: Counter[str] = Counter()
         self.reserved_bytes: Counter[str] = Counter()
         # Who goes when the move under way is done, as far as one can tell; by partition.
@@ -57,6 +63,12 @@ class Ledger:
             self._note(flight.action)
 
     def decision(self) -> Decision:
+        if count := len(self.waiting):
+            most = self.view.configuration.moves_per_node_max
+            text = (
+                f"{count} wait for others to end; a node sends {most} and receives {most} at a time"
+            )
+            self.skip("moves", text)
         return Decision(tuple(self.actions), tuple(sorted(set(self.reasons))))
 
     def decide(self, action: Action) -> None:
@@ -70,46 +82,50 @@ class Ledger:
     # ------------------------------------------------------------------------------- may it start?
 
     def may_touch(self, partition: Partition) -> bool:
-        """Whether an action of this partition's own move may come now."""
-        if partition.partition_id in self.touched:
-            return False
-        return partition.descriptor.table_identifier not in self.disrupted
+        """Whether the partition has no action in flight or planned."""
+        return partition.partition_id not in self.touched
 
-    def may_disturb(self, partition: Partition) -> bool:
+    def may_begin(self, partition: Partition) -> bool:
         """Whether something new may begin with this partition; says why not."""
         if not self.may_touch(partition):
-            self.skip(partition.subject, "waits: one change of a table at a time")
+            self.skip(partition.subject, "waits: one change of a partition at a time")
             return False
         if partition.is_moving:
             self.skip(partition.subject, "waits for its own change of members")
             return False
-        for other in sorted(self.moving):
-            moving = self.view.led.get(other)
-            if moving is not None and self._is_same_table(moving, partition):
-                self.skip(partition.subject, f"waits for the move of partition {other}")
-                return False
         return True
 
-    def may_move(self, partition: Partition, of_choice: bool) -> bool:
-        """Whether the budget of moves has room for one more; says why not."""
-        budget = self.view.configuration
-        most = budget.moves_of_choice_max if of_choice else budget.concurrent_moves_max
-        if len(self.moving) >= most:
-            self.skip(
-                partition.subject, f"waits: {len(self.moving)} moves under way, {most} may be"
-            )
-            return False
-        return True
+    def may_disturb(self, partition: Partition) -> bool:
+        """Whether a disruptive action may begin with this partition; says why not."""
+        return self._is_turn_of_table(partition) and self.may_begin(partition)
 
     def may_transfer(self, partition: Partition) -> bool:
+        if not self._is_turn_of_table(partition):
+            return False
         if self.transfers >= self.view.configuration.leader_transfers_max:
             self.skip(partition.subject, f"waits: {self.transfers} leader transfers under way")
             return False
         return True
 
-    @staticmethod
-    def _is_same_table(one: Partition, other: Partition) -> bool:
-        return one.descriptor.table_identifier == other.descriptor.table_identifier
+    def _is_turn_of_table(self, partition: Partition) -> bool:
+        if partition.descriptor.table_identifier in self.disrupted:
+            self.skip(f"table {partition.descriptor.table_name}", ONE_AT_A_TIME)
+            return False
+        return True
+
+    def may_send(self, partition: Partition, *, of_choice: bool) -> bool:
+        """Whether the partition's leader has room for one more move."""
+        assert partition.leader is not None
+        return self.sending[partition.leader.node_id] < self._moves_max(of_choice)
+
+    def may_receive(self, node: Node, *, of_choice: bool) -> bool:
+        """Whether the node has room for one more move."""
+        return self.receiving[node.node_id] < self._moves_max(of_choice)
+
+    def _moves_max(self, of_choice: bool) -> int:
+        """Moves of choice leave half of a node's moves free, so that a repair begins at once."""
+        most = self.view.configuration.moves_per_node_max
+        return max(1, most // 2) if of_choice else most
 
     # ---------------------------------------------------------------------------------------- room
 
@@ -134,7 +150,31 @@ class Ledger:
         for partition in self.view.led.values():
             for learner in partition.descriptor.learners:
                 self._reserve(partition, learner)
+                self._count_half(partition, learner.node_id, 1)
                 self._expect_departure(partition, learner.node_id)
+                if not self.view.is_caught_up(partition, learner):
+                    self._count_copying(partition, learner.node_id)
+            for report in partition.members.values():
+                # Raft sends snapshots to voters without asking the planner. They take room too.
+                if report.is_rebuilding:
+                    if (
+                        partition.descriptor.replica(report.replica_id)
+                        in partition.descriptor.voters
+                    ):
+                        self._count_copying(partition, report.node_id)
+
+    def _count_copying(self, partition: Partition, receiver: str) -> None:
+        self.receiving[receiver] += 1
+        if partition.leader is not None:
+            self.sending[partition.leader.node_id] += 1
+
+    def _count_half(self, partition: Partition, node_id: str, change: int) -> None:
+        if partition.partition_id in self.view.halves.ids:
+            self.halves_count[partition.descriptor.table_identifier, node_id] += change
+
+    def _count_replica(self, partition: Partition, node_id: str, change: int) -> None:
+        self.replica_count[node_id] += change
+        self._count_half(partition, node_id, change)
 
     def _reserve(self, partition: Partition, learner: Replica) -> None:
         report = partition.members.get(learner.replica_id)
@@ -160,14 +200,12 @@ class Ledger:
         departing = max(voters, key=likelihood)
         if partition.partition_id not in self.departing:
             self.departing[partition.partition_id] = departing
-            self.replica_count[departing.node_id] -= 1
+            self._count_replica(partition, departing.node_id, -1)
 
     def _note(self, action: Action) -> None:
         self.touched.update(partitions_of(action))
         if isinstance(action, Disruptive):
             self.disrupted.add(action.table_identifier)
-        if isinstance(action, MembershipChange):
-            self.moving.add(action.partition_id)
         match action:
             case AddLearner():
                 self._note_arrival(action)
@@ -201,16 +239,17 @@ class Ledger:
         partition = self.view.partitions.get(action.partition_id)
         if partition is None or partition.descriptor.replica_on(action.node_id) is not None:
             return  # The report already shows it.
-        self.replica_count[action.node_id] += 1
+        self._count_replica(partition, action.node_id, 1)
+        self._count_copying(partition, action.node_id)
         self.reserved_bytes[action.node_id] += partition.size_bytes
         self._expect_departure(partition, action.node_id)
 
     def _note_removal(self, action: RemoveReplica) -> None:
         partition = self.view.partitions.get(action.partition_id)
         replica = None if partition is None else partition.descriptor.replica(action.replica_id)
-        if replica is None:
+        if partition is None or replica is None:
             return
-        self.replica_count[replica.node_id] -= 1
+        self._count_replica(partition, replica.node_id, -1)
         # With the learner the move is off: who should have gone for it stays.
         if replica.role is Role.LEARNER and action.partition_id in self.departing:
-            self.replica_count[self.departing.pop(action.partition_id).node_id] += 1
+            self._count_replica(partition, self.departing.pop(action.partition_id).node_id, 1)

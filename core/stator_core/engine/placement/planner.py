@@ -16,7 +16,7 @@ from __future__ import annotations
 
 from stator_core.engine.placement.leaders import balance_leader, drain_leader, part_leader
 from stator_core.engine.placement.ledger import Ledger
-from stator_core.engine.placement.replicas import Purpose, ReplicaRules
+from stator_core.engine.placement.replicas import REPAIRS, Purpose, ReplicaRules
 from stator_core.engine.placement.splits import SplitRules, desired_moves, hot_halves, merge
 from stator_core.engine.placement.tables import TableRules
 from stator_core.engine.placement.types import (
@@ -54,8 +54,8 @@ def decide(specification: Specification, observation: Observation, now: float) -
     for partition in partitions:
         if partition.is_moving:
             replicas.go_on(partition)
-    for purpose in (Purpose.LOST, Purpose.MISSING):
-        for partition in partitions:
+    for partition in partitions:
+        for purpose in REPAIRS:
             replicas.begin(partition, purpose)
     for partition in partitions:
         replicas.drop_surplus(partition)

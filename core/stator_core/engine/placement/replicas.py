@@ -6,20 +6,26 @@ add a learner, wait until it has caught up, promote it and remove the replica th
 one joint change. Nothing remembers why a learner was added: it stays for as long as some purpose
 below would add it today, else it goes.
 
+Each node sends and receives only so many replicas at a time (`ledger.py`). A repair whose emptiest
+node is busy takes another of that zone: the third copy is made by all nodes at once, and balancing
+fills the new node afterwards. No move of choice begins while a repair waits, but for a full node's.
+
 Invariants: no voter leaves unless the good copies that stay are a majority of the voters that stay;
 a good copy leaves only when another good copy takes its place or the rest is whole.
 """
 
 from __future__ import annotations
 
+import math
 from collections import defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from enum import Enum
 
 from stator_core.engine.partitions.descriptor import Replica
 from stator_core.engine.placement.leaders import successors, transfer_from
 from stator_core.engine.placement.ledger import Ledger
+from stator_core.engine.placement.receivers import Receivers, is_open
 from stator_core.engine.placement.types import (
     AddLearner,
     Node,
@@ -43,7 +49,9 @@ class Purpose(Enum):
     BALANCE = "evens out the nodes"
 
 
-OF_CHOICE = frozenset({Purpose.SPACE, Purpose.MERGE, Purpose.APART, Purpose.BALANCE})
+REPAIRS = (Purpose.LOST, Purpose.MISSING)
+EVENING_OUT = (Purpose.APART, Purpose.BALANCE)
+OF_CHOICE = (Purpose.SPACE, Purpose.MERGE, *EVENING_OUT)
 # Nodes that a partition should come to before it can merge; by partition id.
 DesiredMoves = Mapping[int, frozenset[str]]
 
@@ -67,7 +75,10 @@ class ReplicaRules:
         full = view.configuration.full_fraction
         self._are_draining = any(node.state is NodeState.DRAINING for node in nodes)
         self._are_full = any(used_fraction(node) > full for node in nodes)
-        self._fewest: tuple[int, dict[str, int]] = -1, {}  # after so many actions, by zone
+        self._does_repair_wait = False
+        # By purpose and, where its halves are counted, table; as after so many actions.
+        self._receivers: dict[tuple[Purpose, int | None], Receivers] = {}
+        self._receivers_after = 0
         self._emptied_of_leaders_first = frozenset(
             partition.leader.node_id
             for partition in view.led.values()
@@ -115,8 +126,7 @@ class ReplicaRules:
             swap = self._swap(partition, purpose, (node,), learner)
             if swap is not None:
                 return swap, purpose
-            others = self._open_nodes(partition, purpose)
-            if purpose not in OF_CHOICE and self._swap(partition, purpose, others, None):
+            if purpose not in OF_CHOICE and self._best_swap(partition, purpose):
                 return None
         return None
 
@@ -167,7 +177,7 @@ class ReplicaRules:
         voters = partition.descriptor.voters
         if table is None or partition.is_moving or len(voters) <= table.replication:
             return
-        if not self.ledger.may_disturb(partition):
+        if not self.ledger.may_begin(partition):
             return
         zones = self.view.zone_use(voters)
 
@@ -203,73 +213,147 @@ class ReplicaRules:
         """Add the learner that serves this purpose, if there is a need, a node and room."""
         if not self._is_called_for(purpose):
             return
-        needed = self._victims(partition, purpose)
-        if not needed or partition.is_moving:
+        if purpose in EVENING_OUT and not self._has_emptier_node(partition, purpose):
+            return
+        victims = self._victims(partition, purpose)
+        if not victims or not self._may_move(partition):
             return
         if purpose is Purpose.DRAIN:
             busy = self._emptied_of_leaders_first & partition.descriptor.node_ids
             if busy:
                 self.ledger.skip(partition.subject, f"leaders leave {min(busy)} first")
                 return
-        swap = self._swap(partition, purpose, self._open_nodes(partition, purpose), None)
-        if swap is None:
-            if purpose not in (Purpose.APART, Purpose.BALANCE):
-                text = f"no node that {purpose.value} has room in a free zone"
-                self.ledger.skip(partition.subject, text)
-            return
-        if not self.ledger.may_disturb(partition):
-            return
-        if not self.ledger.may_move(partition, of_choice=purpose in OF_CHOICE):
-            return
-        self.ledger.decide(
-            AddLearner(
-                partition.partition_id,
-                partition.descriptor.table_identifier,
-                partition.descriptor.epochs,
-                swap.target.node_id,
+        if (swap := self._swap_with_room(partition, purpose, victims)) is not None:
+            self.ledger.decide(
+                AddLearner(
+                    partition.partition_id,
+                    partition.descriptor.table_identifier,
+                    partition.descriptor.epochs,
+                    swap.target.node_id,
+                )
             )
-        )
+
+    def _may_move(self, partition: Partition) -> bool:
+        """Not while a more urgent move of it waits: `go_on` would remove the learner for that."""
+        is_waiting = partition.partition_id in self.ledger.waiting
+        return self.ledger.may_touch(partition) and not partition.is_moving and not is_waiting
+
+    def _swap_with_room(
+        self, partition: Partition, purpose: Purpose, victims: list[Replica | None]
+    ) -> Swap | None:
+        """The best swap that may begin now; says why there is none."""
+        if not self.ledger.may_send(partition, of_choice=purpose in OF_CHOICE):
+            self._wait(partition, purpose)
+            return None
+        receivers, taken = self._receivers_for(partition, purpose), self._taken(partition, victims)
+        free = self._open_nodes(partition, purpose, receivers.free_outside(taken))
+        swap = self._swap(partition, purpose, free, None) if free else None
+        if swap is not None and not self._has_better_place(partition, purpose, swap):
+            return swap
+        if swap is not None or receivers.is_any_busy_outside(taken):
+            self._wait(partition, purpose)
+        elif purpose not in EVENING_OUT:
+            text = f"no node that {purpose.value} has room in a free zone"
+            self.ledger.skip(partition.subject, text)
+        return None
+
+    def _taken(self, partition: Partition, victims: list[Replica | None]) -> set[str | None]:
+        """The zones that the new replica cannot go to, whichever victim leaves."""
+        table = self.view.table_of(partition)
+        if table is None or not self.view.is_zone_strict(table.replication):
+            return set()
+        voters = partition.descriptor.voters
+        return {self.view.zone_of(voter.node_id) for voter in voters if voter not in victims}
+
+    def _has_better_place(self, partition: Partition, purpose: Purpose, swap: Swap) -> bool:
+        """Whether a busy node is worth waiting for: it is in a zone with fewer copies, or fit."""
+
+        def drawback(each: Swap) -> tuple[int, bool]:
+            staying = tuple(voter for voter in partition.descriptor.voters if voter != each.victim)
+            return self.view.zone_use(staying)[each.target.zone], each.target.is_unfit
+
+        if drawback(swap) == (0, False):
+            return False
+        best = self._best_swap(partition, purpose)
+        return best is not None and drawback(best) < drawback(swap)
+
+    def _wait(self, partition: Partition, purpose: Purpose) -> None:
+        if purpose not in EVENING_OUT:  # Nobody knows yet which of those will have to move.
+            self.ledger.waiting.add(partition.partition_id)
+        self._does_repair_wait |= purpose in REPAIRS
 
     def balance(self, partitions: list[Partition]) -> None:
         """Even out the numbers of replicas, so that traffic is evened out too.
 
         Traffic says only which partitions go first: a move that it began would end with it.
         """
+        if not self._is_called_for(Purpose.BALANCE):
+            return
         heat = self.view.heat
-        movable = [each for each in partitions if self._has_emptier_node(each)]
+        movable = [each for each in partitions if self._has_emptier_node(each, Purpose.BALANCE)]
         movable.sort(key=lambda each: heat[each.partition_id])
         traffic: defaultdict[str, float] = defaultdict(float)
         for key, partition in self.view.led.items() if movable else ():
             for replica in partition.descriptor.replicas:
-                traffic[replica.node_id] += heat[key]
+                if replica != self.ledger.departing.get(key):
+                    traffic[replica.node_id] += heat[key]
+        is_hot_one_next = False
         for partition in reversed(movable):
             own = heat[partition.partition_id]
-            if not own or len(self.ledger.moving) >= self.view.configuration.moves_of_choice_max:
+            if not own:
                 break
-            nodes = self._open_nodes(partition, Purpose.BALANCE)
-            swap = self._swap(partition, Purpose.BALANCE, nodes, None)
+            if not self._has_emptier_node(partition, Purpose.BALANCE):
+                continue
+            victims = self._victims(partition, Purpose.BALANCE)
+            swap = self._swap_with_room(partition, Purpose.BALANCE, victims)
             if swap is not None and swap.victim is not None:
                 if traffic[swap.target.node_id] + own < traffic[swap.victim.node_id]:
+                    is_hot_one_next |= not self._may_move(partition)
                     self.begin(partition, Purpose.BALANCE)
                     traffic[swap.target.node_id] += own
+                    traffic[swap.victim.node_id] -= own
+        if is_hot_one_next:
+            return  # Cold ones would take its place on the emptier node while it ends another move.
+        # The rest goes coldest first. Much hotter ones do not jump in while a cold one is held up.
+        heat_max = math.inf
         for partition in movable:
-            self.begin(partition, Purpose.BALANCE)
+            if heat[partition.partition_id] > heat_max:
+                break
+            if self._may_move(partition) and self.ledger.may_send(partition, of_choice=True):
+                self.begin(partition, Purpose.BALANCE)
+            else:
+                heat_max = min(heat_max, 2 * heat[partition.partition_id])
 
-    def _has_emptier_node(self, partition: Partition) -> bool:
-        """Whether balancing may move it at all. Asked of thousands, so no node is looked at."""
-        view, count = self.view, self.ledger.replica_count
-        if self._fewest[0] != len(self.ledger.actions):
-            alive = (node for node in view.nodes.values() if node.state is NodeState.ALIVE)
-            in_order = sorted(alive, key=lambda node: -count[node.node_id])
-            self._fewest = len(self.ledger.actions), {n.zone: count[n.node_id] for n in in_order}
-        voters = partition.descriptor.voters
+    def _has_emptier_node(self, partition: Partition, purpose: Purpose) -> bool:
+        """Whether evening out may move it now. Asked of thousands, so no node is looked at."""
+        view, count = self.view, self._count_for(partition, purpose)
+        voters, least = partition.descriptor.voters, view.configuration.replica_imbalance_min
+        if all(count(voter.node_id) < least for voter in voters):
+            return False
         zones = [view.zone_of(voter.node_id) for voter in voters]
         return any(
-            count[voter.node_id] - fewest >= view.configuration.replica_imbalance_min
+            count(voter.node_id) - fewest >= least
+            for zone, fewest in self._receivers_for(partition, purpose).fewest.items()
             for voter, own in zip(voters, zones, strict=True)
-            for zone, fewest in self._fewest[1].items()
             if zone == own or zones.count(zone) < zones.count(own)
         )
+
+    def _count_for(self, partition: Partition, purpose: Purpose) -> Callable[[str], int]:
+        """By node id, the replicas that the purpose evens out: all, or the table's halves."""
+        if purpose is not Purpose.APART:
+            return self.ledger.replica_count.__getitem__
+        table = partition.descriptor.table_identifier
+        return lambda node_id: self.ledger.halves_count.get((table, node_id), 0)
+
+    def _receivers_for(self, partition: Partition, purpose: Purpose) -> Receivers:
+        if self._receivers_after != len(self.ledger.actions):
+            self._receivers, self._receivers_after = {}, len(self.ledger.actions)
+        key = purpose, partition.descriptor.table_identifier if purpose is Purpose.APART else None
+        if (known := self._receivers.get(key)) is None:
+            count = self._count_for(partition, purpose) if purpose in EVENING_OUT else None
+            known = Receivers(self.ledger, of_choice=purpose in OF_CHOICE, count=count)
+            self._receivers[key] = known
+        return known
 
     def _is_called_for(self, purpose: Purpose) -> bool:
         """Whether the cluster as a whole gives a reason; mostly it gives none: a look costs."""
@@ -279,25 +363,29 @@ class ReplicaRules:
             case Purpose.SPACE:
                 return self._are_full
             case Purpose.MERGE:
-                return bool(self.desired)
-            case Purpose.LOST | Purpose.MISSING | Purpose.ZONE | Purpose.APART | Purpose.BALANCE:
+                return bool(self.desired) and not self._does_repair_wait
+            case Purpose.APART | Purpose.BALANCE:
+                return not self._does_repair_wait
+            case Purpose.LOST | Purpose.MISSING | Purpose.ZONE:
                 return True  # It concerns one partition alone.
 
-    def _open_nodes(self, partition: Partition, purpose: Purpose) -> list[Node]:
-        """Nodes that could take one more replica of this partition."""
-        limits = self.view.configuration
-        of_choice = purpose in OF_CHOICE
-        fraction = limits.filled_fraction_max if of_choice else limits.full_fraction
+    def _open_nodes(
+        self, partition: Partition, purpose: Purpose, nodes: Iterable[Node]
+    ) -> list[Node]:
+        """Those of the nodes that could take one more replica of this partition."""
         return [
             node
-            for node in self.view.nodes.values()
-            if node.state is NodeState.ALIVE
-            and not (node.is_unfit if of_choice else node.has_unfit_disk)
-            and (self.view.is_settled(node) or not of_choice)
-            and partition.descriptor.replica_on(node.node_id) is None
-            and node.node_id not in self.ledger.leaving
-            and self.ledger.has_space_for(node, partition.size_bytes, fraction)
+            for node in nodes
+            if partition.descriptor.replica_on(node.node_id) is None
+            and is_open(node, partition.size_bytes, self.ledger, of_choice=purpose in OF_CHOICE)
         ]
+
+    def _best_swap(self, partition: Partition, purpose: Purpose) -> Swap | None:
+        """The best swap with any node, however many moves that has under way."""
+        if not self._victims(partition, purpose):
+            return None
+        nodes = self._open_nodes(partition, purpose, self.view.nodes.values())
+        return self._swap(partition, purpose, nodes, None)
 
     # --------------------------------------------------------------------------- who goes, to whom
 
@@ -406,15 +494,20 @@ class ReplicaRules:
     ) -> bool:
         if purpose is Purpose.MERGE:
             return node.node_id in self.desired.get(partition.partition_id, frozenset())
-        if purpose not in (Purpose.APART, Purpose.BALANCE) or victim is None:
+        if purpose not in EVENING_OUT or victim is None:
             return True
-        more = self.view.halves.more_replicas(partition, victim.node_id, node.node_id)
-        if purpose is Purpose.APART:
-            return (more or 0) >= self.view.configuration.replica_imbalance_min
-        if more is not None and more <= 0:
-            return False  # It would bring halves together again.
         # The ledger counts a move under way as done; here it is weighed as if it had not begun.
-        there = self.ledger.replica_count[node.node_id] - (learner is not None)
-        departing = self.ledger.departing.get(partition.partition_id)
-        here = self.ledger.replica_count[victim.node_id] + (departing == victim)
-        return here - there >= self.view.configuration.replica_imbalance_min
+        begun = (learner is not None) + (
+            self.ledger.departing.get(partition.partition_id) == victim
+        )
+
+        def more(counted_for: Purpose) -> int:
+            count = self._count_for(partition, counted_for)
+            return count(victim.node_id) - count(node.node_id) + begun
+
+        is_half = partition.partition_id in self.view.halves.ids
+        if not is_half and purpose is Purpose.APART:
+            return False
+        if is_half and more(Purpose.APART) <= 0:
+            return False  # It would bring halves together again.
+        return more(purpose) >= self.view.configuration.replica_imbalance_min

@@ -12,6 +12,7 @@ stay: whoever has lost the list of tables must not lose the tables too.
 from __future__ import annotations
 
 from collections import Counter
+from functools import cached_property
 from itertools import pairwise
 
 from stator_core.engine.partitions.descriptor import HashRange, PartitionDescriptor, new_partition
@@ -252,19 +253,7 @@ class TableRules:
         subject = f"node {node.node_id}"
         if node.node_id in self.ledger.leaving:
             return
-        held = sum(
-            node.node_id in partition.descriptor.node_ids
-            or node.node_id in {report.node_id for report in partition.members.values()}
-            for partition in self.view.partitions.values()
-        )
-        held += sum(report.node_id == node.node_id for report in self.view.reports)
-        held += sum(
-            node.node_id in descriptor.node_ids
-            for table in self.view.tables.values()
-            if table.status == "CREATING"
-            for descriptor in table.recorded
-            if descriptor.partition_id not in self.view.partitions
-        )
+        held = self._held[node.node_id]
         if held:
             self.ledger.skip(subject, f"leaves when it holds nothing; now {held}")
         elif self._is_awaiting_arrival(node.node_id):
@@ -273,6 +262,24 @@ class TableRules:
             self.ledger.skip(subject, "stays: it may hold what nobody leads")
         else:
             self.ledger.decide(RemoveNode(node.node_id))
+
+    @cached_property
+    def _held(self) -> Counter[str]:
+        """By node, how often a partition, a report or the record names it."""
+        view = self.view
+        held = Counter(report.node_id for report in view.reports)
+        held.update(
+            r.node_id for each in view.partitions.values() for r in each.descriptor.replicas
+        )
+        held.update(
+            replica.node_id
+            for table in view.tables.values()
+            if table.status == "CREATING"
+            for descriptor in table.recorded
+            if descriptor.partition_id not in view.partitions
+            for replica in descriptor.replicas
+        )
+        return held
 
     def _is_awaiting_arrival(self, node_id: str) -> bool:
         for flight in self.view.in_flight:

@@ -83,6 +83,7 @@ class ReplicaReport:
     window. `hot_key_share`: the part (0 to 1) of that traffic which one key takes. The medians are
     hashes that cut the partition's bytes or traffic in halves; None where nothing does.
     `range_since`: when (seconds) the range last changed; 0 if that was long ago.
+    `is_rebuilding`: it waits for a snapshot or receives one, so it is no copy whatever its indexes.
     """
 
     node_id: str
@@ -100,6 +101,7 @@ class ReplicaReport:
     traffic_median: int | None = None
     range_since: float = 0.0
     receiving: Receiving | None = None
+    is_rebuilding: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -130,8 +132,7 @@ class Configuration:
     settled_seconds: float = 30.0  # this long ALIVE before it gets leaders or moves of choice
     in_flight_seconds: float = 300.0  # then a lost action may be planned again; epochs guard it
     caught_up_entries: int = 1_000  # a replica this close behind the leader is a good copy
-    concurrent_moves_max: int = 4  # in the cluster
-    moves_of_choice_max: int = 2  # so that repairs always find room
+    moves_per_node_max: int = 4  # A node sends so many replicas at a time, and receives as many.
     leader_transfers_max: int = 8  # in the cluster, at one time
     deletions_max: int = 100  # in one plan
     leader_imbalance_min: int = 2
@@ -154,7 +155,7 @@ class Configuration:
 
     def __post_init__(self) -> None:
         assert 0 < self.filled_fraction_max < self.full_fraction < self.stuffed_fraction < 1
-        assert 0 < self.moves_of_choice_max <= self.concurrent_moves_max
+        assert self.moves_per_node_max >= 1
         # A move between nodes closer than two would only swap which of them has more.
         assert self.leader_imbalance_min >= 2
         assert self.replica_imbalance_min >= 2
@@ -285,10 +286,10 @@ class RemoveNode:
 
 
 MembershipChange = AddLearner | PromoteLearner | RemoveReplica
-# What makes a table's clients wait for a moment, or a partition less safe: one per table.
-Disruptive = MembershipChange | TransferLeader | SplitPartition | MergePartitions
+# What makes a table's clients wait for a moment: one per table.
+Disruptive = TransferLeader | SplitPartition | MergePartitions
 TableAction = CreatePartition | DeletePartition | DeleteStray | MarkTableActive | MarkTableDeleted
-Action = Disruptive | TableAction | RemoveNode
+Action = MembershipChange | Disruptive | TableAction | RemoveNode
 
 
 def partitions_of(action: Action) -> tuple[int, ...]:

@@ -14,7 +14,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 
 from stator_core.engine.partitions.descriptor import PartitionDescriptor, Replica
-from stator_core.engine.partitions.map import PartitionMap
+from stator_core.engine.partitions.map import PartitionMap, PartitionReport, from_reports
 from stator_core.engine.placement.types import (
     InFlight,
     Node,
@@ -71,37 +71,28 @@ class Partition:
 
 
 class Halves:
-    """The partitions whose range has changed after `since`, counted by table and node.
+    """The partitions that are spread over the nodes table by table, counted by table and node.
 
     They are spread by these counts and not by traffic, so a load that swings moves nothing back.
     """
 
-    def __init__(self, partitions: Iterable[Partition], since: float) -> None:
+    def __init__(self, partitions: Iterable[Partition]) -> None:
         self.ids: set[int] = set()
-        self._voters: Counter[tuple[int, str]] = Counter()
+        self.voters: Counter[tuple[int, str]] = Counter()
         self._leaders: Counter[tuple[int, str]] = Counter()
         for each in partitions:
-            if each.leader is not None and each.range_since > max(since, 0.0):
-                table = each.descriptor.table_identifier
-                self.ids.add(each.partition_id)
-                self._voters.update((table, voter.node_id) for voter in each.descriptor.voters)
-                self._leaders[table, each.leader.node_id] += 1
-
-    def more_replicas(self, partition: Partition, here: str, there: str) -> int | None:
-        """How many halves of its table one node holds more than another. None: it is no half."""
-        return self._more(self._voters, partition, here, there)
+            assert each.leader is not None
+            table = each.descriptor.table_identifier
+            self.ids.add(each.partition_id)
+            self.voters.update((table, voter.node_id) for voter in each.descriptor.voters)
+            self._leaders[table, each.leader.node_id] += 1
 
     def more_leaders(self, partition: Partition, here: str, there: str) -> int | None:
-        """Likewise, how many more it leads."""
-        return self._more(self._leaders, partition, here, there)
-
-    def _more(
-        self, counts: Counter[tuple[int, str]], partition: Partition, here: str, there: str
-    ) -> int | None:
+        """How many halves of its table one node leads more than another. None: it is no half."""
         if partition.partition_id not in self.ids:
             return None
         table = partition.descriptor.table_identifier
-        return counts[table, here] - counts[table, there]
+        return self._leaders[table, here] - self._leaders[table, there]
 
 
 class ClusterView:
@@ -136,7 +127,8 @@ class ClusterView:
             + each.write_units / self.configuration.split_write_units
             for key, each in self.led.items()
         }
-        self.halves = Halves(self.led.values(), now - self.configuration.merge_rest_seconds)
+        since = max(now - self.configuration.merge_rest_seconds, 0.0)
+        self.halves = Halves(each for each in self.led.values() if each.range_since > since)
 
     def _is_heard(self, report: ReplicaReport) -> bool:
         node = self.nodes.get(report.node_id)
@@ -183,12 +175,11 @@ class ClusterView:
         return ""
 
     def _led_maps(self) -> dict[int, PartitionMap]:
-        maps: dict[int, PartitionMap] = {}
-        for partition in self.partitions.values():
-            if partition.leader is not None:
-                identifier = partition.descriptor.table_identifier
-                known = maps.get(identifier) or PartitionMap(identifier)
-                maps[identifier] = known.updated(partition.descriptor)
+        maps, _ = from_reports(
+            PartitionReport(each.leader.node_id, each.descriptor, True, each.leader.term)
+            for each in self.partitions.values()
+            if each.leader is not None
+        )
         return maps
 
     def _led(self) -> dict[int, Partition]:
@@ -216,7 +207,7 @@ class ClusterView:
         """Whether the replica holds all but the last few entries, on a node that serves."""
         report = partition.members.get(replica.replica_id)
         node = self.nodes.get(replica.node_id)
-        if report is None or partition.leader is None or node is None:
+        if report is None or report.is_rebuilding or partition.leader is None or node is None:
             return False
         behind = partition.leader.last_index - report.applied_index
         return node.state in _SERVING and behind <= self.configuration.caught_up_entries

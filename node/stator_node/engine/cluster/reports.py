@@ -62,6 +62,7 @@ class ReportedReplica:
             traffic_median=_place(said["traffic_median"]),
             range_since=0.0 if since is None else self.started_at + since / 1000,
             receiving=Receiving(**said["receiving"]) if "receiving" in said else None,
+            is_rebuilding=said.get("rebuilding", False),
         )
 
     @cached_property

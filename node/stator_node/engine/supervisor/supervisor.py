@@ -157,7 +157,9 @@ class Supervisor:
         catalog, record = self._catalog, self._record
         tables = *catalog.tables.values(), *catalog.deleted.values()
         wishes = set(record.leaving), set(self.membership.replaced), len(self._in_flight)
-        return self._view.changes, self.membership.states(), tables, wishes
+        # A snapshot that has arrived makes room for the next move.
+        copied = [node.report.get("rebuilding") for node in self._view.nodes.values()]
+        return self._view.changes, self.membership.states(), tables, wishes, copied
 
     def _plan(self) -> None:
         """Decide what is next, and begin it. With thousands of partitions this takes its time."""

@@ -16,7 +16,12 @@ from hypothesis.stateful import (
 )
 
 from stator_core.engine.placement.planner import plan
-from stator_core.engine.placement.types import Observation, Specification, TableSpecification
+from stator_core.engine.placement.types import (
+    Configuration,
+    Observation,
+    Specification,
+    TableSpecification,
+)
 from support.placement_invariants import check_plan, check_settled, check_world, converge
 from support.placement_world import GIB, Group, Machine, World
 
@@ -26,10 +31,15 @@ picks = st.integers(0, 1_000)
 class PlannerInTheWorld(RuleBasedStateMachine):
     """Any order of faults, loads, plans and outcomes; then calm."""
 
-    @initialize(zones=st.integers(3, 4), nodes=st.integers(3, 9), seed=st.integers(0, 2**16))
-    def begin(self, zones: int, nodes: int, seed: int) -> None:
-        nodes = max(nodes, zones)
-        self.world = World({f"n{i}": "abcd"[i % zones] for i in range(nodes)})
+    @initialize(
+        zones=st.integers(3, 4),
+        nodes=st.integers(3, 9),
+        moves=st.sampled_from([1, 4]),
+        seed=st.integers(0, 2**16),
+    )
+    def begin(self, zones: int, nodes: int, moves: int, seed: int) -> None:
+        machines = {f"n{i}": "abcd"[i % zones] for i in range(max(nodes, zones))}
+        self.world = World(machines, Configuration(moves_per_node_max=moves))
         self.order = random.Random(seed)
         self.table_identifiers = 0
         self.old: tuple[Specification, Observation] | None = None

@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 
 from stator_core.engine.partitions.descriptor import Epochs
-from stator_core.engine.placement.ledger import Ledger
+from stator_core.engine.placement.ledger import ONE_AT_A_TIME, Ledger
 from stator_core.engine.placement.types import (
     AddLearner,
     CreatePartition,
@@ -39,7 +39,7 @@ def test_a_table_with_an_action_planned_takes_no_second() -> None:
     ledger.decide(TransferLeader(1, 1, 1, "a1", "b1"))
 
     assert not ledger.may_disturb(view.led[2])
-    assert [reason.text for reason in ledger.reasons] == ["waits: one change of a table at a time"]
+    assert [reason.text for reason in ledger.reasons] == [ONE_AT_A_TIME]
     with pytest.raises(AssertionError, match="one action per partition"):
         ledger.decide(SplitPartition(1, 1, EPOCHS, 5, 9))
 
@@ -49,10 +49,11 @@ def test_a_table_with_an_action_in_flight_takes_no_second() -> None:
     world.start((TransferLeader(1, 1, 1, "a1", "b1"),))
     view = view_of(world)
 
-    assert not Ledger(view).may_touch(view.led[2])
+    assert not Ledger(view).may_disturb(view.led[2])
+    assert not Ledger(view).may_transfer(view.led[2])
 
 
-def test_a_partition_half_way_through_a_move_holds_its_tables_turn() -> None:
+def test_a_partition_half_way_through_a_move_holds_up_only_itself() -> None:
     world = two_partitions()
     world.run((AddLearner(1, 1, EPOCHS, "a2"),))
     view = view_of(world)
@@ -60,8 +61,7 @@ def test_a_partition_half_way_through_a_move_holds_its_tables_turn() -> None:
 
     assert ledger.may_touch(view.led[1])
     assert not ledger.may_disturb(view.led[1])
-    assert not ledger.may_disturb(view.led[2])
-    assert ledger.moving == {1}
+    assert ledger.may_disturb(view.led[2])
 
 
 def test_a_move_is_counted_as_done_and_taken_back_when_it_is_called_off() -> None:
@@ -96,12 +96,34 @@ def test_moves_of_choice_leave_room_for_repairs() -> None:
     for identifier in (1, 2, 3):
         world.table("a1 b1 c1", identifier=identifier)
     for identifier in (1, 2):
-        world.run((AddLearner(identifier, identifier, EPOCHS, "a2"),))
+        world.start((AddLearner(identifier, identifier, EPOCHS, "a2"),))
     view = view_of(world)
     ledger = Ledger(view)
 
-    assert ledger.may_move(view.led[3], of_choice=False)
-    assert not ledger.may_move(view.led[3], of_choice=True)
+    assert ledger.may_send(view.led[3], of_choice=False)
+    assert not ledger.may_send(view.led[3], of_choice=True)
+    assert ledger.may_receive(view.nodes["a2"], of_choice=False)
+    assert not ledger.may_receive(view.nodes["a2"], of_choice=True)
+    assert ledger.may_receive(view.nodes["b2"], of_choice=True)
+
+
+def test_a_learner_takes_room_until_it_has_caught_up() -> None:
+    world = two_partitions()
+    world.start((AddLearner(1, 1, EPOCHS, "a2"),))
+    world.finish(world.pending[0])
+    ledger = Ledger(view_of(world))
+    assert (ledger.sending, ledger.receiving) == ({"a1": 1}, {"a2": 1})
+
+    world.replicate(world.groups[1])
+    assert not Ledger(view_of(world)).receiving
+
+
+def test_a_voter_that_gets_a_snapshot_takes_room_too() -> None:
+    world = two_partitions()
+    world.groups[1].rebuilding.add(3)
+    ledger = Ledger(view_of(world))
+
+    assert (ledger.sending, ledger.receiving) == ({"a1": 1}, {"c1": 1})
 
 
 def test_room_is_what_stays_free_after_all_that_is_coming() -> None:

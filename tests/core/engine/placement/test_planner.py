@@ -84,6 +84,6 @@ def test_what_is_not_done_is_explained() -> None:
     world = busy_world()
     reasons = explain(world.specification(), world.observation(), world.now)
 
-    assert ("partition 1 of Table2", "waits: one change of a table at a time") in [
+    assert ("partition 1 of Table2", "waits: one change of a partition at a time") in [
         (reason.subject, reason.text) for reason in reasons
     ]

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 
 from stator_core.engine.partitions.descriptor import entering_joint, with_learner
@@ -298,14 +300,84 @@ def test_a_node_that_has_just_come_back_is_not_filled_by_choice() -> None:
     assert not any(isinstance(action, AddLearner) for action in planned(world))
 
 
-def test_repairs_come_before_moves_of_choice_and_share_a_budget() -> None:
+def learners(world: World) -> list[tuple[int, str]]:
+    return [(a.partition_id, a.node_id) for a in planned(world) if isinstance(a, AddLearner)]
+
+
+def test_a_node_sends_only_so_many_replicas_at_a_time() -> None:
     world = World({**SIX, "c3": "c"})
-    for identifier in range(1, 9):
-        world.table("a1 b1 c1", identifier=identifier)
+    world.table(*["a1 b1 c1"] * 8, has_shards=True)
     world.fail("c1", seconds_ago=700)
 
-    actions = planned(world)
-    learners = [action for action in actions if isinstance(action, AddLearner)]
-    assert len(learners) == 4
-    assert {action.node_id for action in learners} == {"c2", "c3"}
-    assert "waits: 4 moves under way, 4 may be" in reasons(world)
+    assert learners(world) == [(1, "c2"), (2, "c3"), (3, "c2"), (4, "c3")]
+    assert "4 wait for others to end; a node sends 4 and receives 4 at a time" in reasons(world)
+
+
+def test_a_node_receives_only_so_many_and_then_a_fuller_one_of_its_zone_helps() -> None:
+    world = World({**SIX, "c3": "c"}, Configuration(moves_per_node_max=2))
+    world.table("a1 b1 c1", "a2 b1 c1", "b1 a1 c1", "b2 a1 c1", "a1 b2 c1")
+    world.table(*["a2 b2 c3"] * 9, identifier=2)
+    world.fail("c1", seconds_ago=700)
+
+    assert learners(world) == [(1, "c2"), (2, "c2"), (3, "c3"), (4, "c3")]
+
+
+def test_the_partition_with_the_fewest_copies_is_repaired_first() -> None:
+    world = World(SIX, Configuration(moves_per_node_max=1))
+    world.table("a1 b1 c1")
+    (behind,) = world.table("a1 b1", identifier=2)
+    behind.applied[2] = 0
+    world.fail("c1", seconds_ago=700)
+
+    assert learners(world) == [(2, "c2")]
+
+
+@pytest.mark.parametrize("on_dead_node, receivers", [(1, ["c2", "a2"]), (2, ["c2"])])
+def test_nothing_is_evened_out_while_a_repair_waits(on_dead_node: int, receivers) -> None:
+    world = World(SIX, Configuration(moves_per_node_max=1))
+    world.table(*["a1 b1 c1"] * on_dead_node, has_shards=True)
+    world.table(*["b1 a1 c2"] * 3, identifier=2, has_shards=True)
+    world.fail("c1", seconds_ago=700)
+
+    assert [node_id for _, node_id in learners(world)] == receivers
+
+
+def test_a_partition_whose_repair_waits_is_not_moved_for_a_drain() -> None:
+    world = World(SIX, Configuration(moves_per_node_max=1))
+    world.table("a1 b1 c1", "a2 b1 c1")
+    world.machines["b1"].is_draining = True
+    world.fail("c1", seconds_ago=700)
+
+    assert learners(world) == [(1, "c2")]
+
+
+def test_a_repair_waits_for_a_busy_node_rather_than_take_an_unfit_one() -> None:
+    world = World({**SIX, "c3": "c"}, Configuration(moves_per_node_max=1))
+    world.table("a1 b1 c1", "b1 a1 c1")
+    world.fail("c1", seconds_ago=700)
+    seen = world.observation()
+    nodes = tuple(replace(node, is_unfit=node.node_id == "c3") for node in seen.nodes)
+    actions = plan(world.specification(), replace(seen, nodes=nodes), world.now)
+
+    assert [each.node_id for each in actions if isinstance(each, AddLearner)] == ["c2"]
+
+
+def test_balancing_gives_nothing_to_a_node_that_would_hand_it_on() -> None:
+    world = World({**SIX, "c3": "c"})
+    leaders = ("a1 b1", "b2 a2", "a2 b2", "b1 a1")
+    placements = [f"{each} {last}" for last in ("c1", "c1", "c1", "c2", "c2") for each in leaders]
+    world.table(*placements, has_shards=True)
+
+    assert [node_id for _, node_id in learners(world)] == ["c3", "c3"]
+
+
+def test_a_learner_that_still_gets_its_snapshot_is_not_promoted_however_short_the_log() -> None:
+    world = World(SIX)
+    (group,) = world.table("a1 b1 c1")
+    world.fail("c1", seconds_ago=700)
+    world.run(planned(world))
+    group.last_index, group.applied, group.rebuilding = 5, {1: 5, 2: 5, 3: 5, 4: 0}, {4}
+    assert planned(world) == ()
+
+    group.rebuilding.clear()
+    assert isinstance(the_only(world), PromoteLearner)

@@ -7,6 +7,7 @@ from dataclasses import replace
 
 import pytest
 
+from stator_core.engine.placement.ledger import ONE_AT_A_TIME
 from stator_core.engine.placement.planner import explain, plan
 from stator_core.engine.placement.types import (
     Action,
@@ -111,7 +112,7 @@ def test_the_hottest_partition_of_a_table_is_split_first_and_alone() -> None:
     (action,) = planned(world)
     assert isinstance(action, SplitPartition)
     assert action.partition_id == hotter.descriptor.partition_id
-    assert "waits: one change of a table at a time" in texts(world)
+    assert ONE_AT_A_TIME in texts(world)
 
 
 def test_small_cold_neighbours_on_the_same_nodes_merge() -> None:

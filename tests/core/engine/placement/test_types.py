@@ -20,7 +20,7 @@ from stator_core.engine.placement.types import (
     [
         {"full_fraction": 0.7},
         {"stuffed_fraction": 1.0},
-        {"moves_of_choice_max": 9},
+        {"moves_per_node_max": 0},
         {"leader_imbalance_min": 1},
         {"replica_imbalance_min": 1},
         {"merge_fraction": 0.9},
