@@ -188,6 +188,30 @@ spec:
                 - rule: self.scaleInAfterSeconds >= 3 * self.scaleOutAfterSeconds
                   message: scaleInAfterSeconds is at least three times scaleOutAfterSeconds
                   fieldPath: .scaleInAfterSeconds
+              moves:
+                type: object
+                description: Limits for copying replicas between storage pods, as in a repair. They are
+                  each pod's own.
+                properties:
+                  perPod:
+                    type: integer
+                    format: int64
+                    description: How many replicas a pod sends at a time, and how many it receives. Without
+                      it, 4. A change starts the supervisors anew.
+                    minimum: 1
+                    maximum: 64
+                  bytesPerSecond:
+                    type: string
+                    description: How fast a pod copies, in all its moves together, such as 100Mi. Without
+                      it, as fast as it can. A change restarts the storage pods one by one.
+                    minLength: 1
+                    maxLength: 20
+                    x-kubernetes-validations:
+                    - rule: isQuantity(self)
+                      message: must be a quantity such as 500m or 10Gi
+                    - rule: '!isQuantity(self) || quantity(self).compareTo(quantity(''1Mi'')) >= 0 &&
+                        quantity(self).compareTo(quantity(''1Ti'')) <= 0'
+                      message: moves have between 1Mi and 1Ti bytes a second
               volume:
                 type: object
                 description: The volume of each storage pod.

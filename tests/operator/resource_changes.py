@@ -76,6 +76,7 @@ def full_pool() -> Object:
             "gateway": {"replicas": 3, "tlsSecretName": "default-tls", "deduplicateRetries": True},
             "tls": {"issuedBy": "CertManager", "issuer": {"name": "inner"}, "certificateDays": 30},
             "replaceAfterSeconds": 3_600,
+            "moves": {"perPod": 8, "bytesPerSecond": "100Mi"},
             "suspend": True,
             "enforceCapacity": True,
             "region": REGION,
@@ -405,6 +406,9 @@ NEW = (
     Case("no size", pool, _set("volume", {}), "size: Required value"),
     Case("no quantity", pool, _set("volume.size", "much"), "must be a quantity"),
     Case("a tiny volume", pool, _set("volume.size", "1Mi"), "a volume has at least 1Gi"),
+    Case("no moves", pool, _set("moves.perPod", 0), "greater than or equal to 1"),
+    Case("moves that stand still", pool, _set("moves.bytesPerSecond", "100"), "between 1Mi and"),
+    Case("moves of no speed", pool, _set("moves.bytesPerSecond", "fast"), "must be a quantity"),
     Case(
         "a value of anything",
         full_pool,

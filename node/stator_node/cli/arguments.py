@@ -283,6 +283,7 @@ def add_supervisor(parser: argparse.ArgumentParser) -> None:
     options.add_health_port(parser, required=False)
     options.add_encryption_key(parser)
     options.add_enforce_capacity(parser)
+    options.add_moves_per_pod(parser)
     options.add_telemetry(parser)
     options.add_tls(parser, "")
     options.add_store(parser)

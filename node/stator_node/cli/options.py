@@ -310,6 +310,15 @@ def add_split_operations(parser: argparse.ArgumentParser) -> None:
     )
 
 
+def add_moves_per_pod(parser: argparse.ArgumentParser) -> None:
+    group(parser, topics.CLUSTER).add_argument(
+        "--moves-per-pod",
+        type=_moves,
+        metavar="COUNT",
+        help="how many replicas a storage pod sends at a time, and how many it receives (4)",
+    )
+
+
 def add_ttl_round_seconds(parser: argparse.ArgumentParser) -> None:
     group(parser, topics.TIMING).add_argument(
         "--ttl-round-seconds",
@@ -415,6 +424,12 @@ def _seconds(text: str) -> float:
     if not 0 < seconds < float("inf"):
         raise argparse.ArgumentTypeError(f"{text} is no time to wait")
     return seconds
+
+
+def _moves(text: str) -> int:
+    if not re.fullmatch(r"[1-9][0-9]?", text) or int(text) > 64:
+        raise argparse.ArgumentTypeError(f"{text} is no number of moves: from 1 to 64")
+    return int(text)
 
 
 def _operations(text: str) -> int:

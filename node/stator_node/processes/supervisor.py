@@ -59,6 +59,12 @@ def run(settings: SupervisorSettings) -> int:
     return process.run(_serve(settings))
 
 
+def placement_of(settings: SupervisorSettings) -> Configuration:
+    """The planner's numbers."""
+    moves = settings.moves_per_pod
+    return Configuration() if moves is None else Configuration(moves_per_node_max=moves)
+
+
 async def _serve(settings: SupervisorSettings) -> int:
     features = Features(settings)
     health, health_door = await process.open_health(settings.health_port, settings.telemetry)
@@ -184,7 +190,7 @@ class _Supervising:
         if self._stopped.is_set():
             await leadership.stop()
             return
-        parts = settings, self._features, leadership, view, Configuration(), self._clock
+        parts = settings, self._features, leadership, view, placement_of(settings), self._clock
         control = cluster_control(*parts)
         role, server = control.role, control.server
         role.at_start(partial(_listen, settings, server))

@@ -200,6 +200,7 @@ class SupervisorSettings:
     functions: tuple[FunctionSettings, ...] = ()
     kinesis_endpoint: str | None = None
     kinesis_credentials: Path | None = None  # None: the environment has them
+    moves_per_pod: int | None = None  # None: the planner's default
 
 
 ServerSettings = LocalSettings | NodeSettings | GatewaySettings | SupervisorSettings

@@ -83,6 +83,8 @@ def _pod(pool: Pool, zone: str) -> Object:
         f"--seeds={seeds(pool)}",
         f"--fence-file={POD_INFO_PATH}/{FENCE_FILE}",
     ]
+    if pool.move_bytes_per_second is not None:
+        arguments.append(f"--move-bytes-per-second={pool.move_bytes_per_second}")
     storage = container(pool, "storage", arguments, {"frames": FRAMES_PORT})
     storage["resources"] = pool.resources
     storage["env"] += _memory_variables(pool)

@@ -114,6 +114,8 @@ def _pod(pool: Pool) -> Object:
     ]
     if pool.region is not None:
         arguments.append(f"--region={pool.region.name}")
+    if pool.moves_per_pod is not None:
+        arguments.append(f"--moves-per-pod={pool.moves_per_pod}")
     arguments += [f"--function={name}={url}" for name, url in sorted(pool.functions.items())]
     ports = {"frames": FRAMES_PORT, "operator": OPERATOR_PORT}
     supervisor = container(pool, "supervisor", arguments, ports)

@@ -197,6 +197,8 @@ class Pool:
     gateway_scaling: GatewayScaling | None = None
     pods_by_zone: dict[str, int] = field(default_factory=dict)
     certified: tuple[str, ...] = ()
+    moves_per_pod: int | None = None  # None: the image's own default, as for the next
+    move_bytes_per_second: int | None = None
 
     @property
     def certificate_names(self) -> tuple[str, ...]:
@@ -231,7 +233,8 @@ def pool_of(body: dict[str, Any], settings: PodSettings, found_cluster_id: str |
     """
     spec, metadata = body["spec"], body["metadata"]
     status = body.get("status", {})
-    volume, gateway = spec["volume"], spec["gateway"]
+    volume, gateway, moves = spec["volume"], spec["gateway"], spec.get("moves", {})
+    move_bytes = moves.get("bytesPerSecond")
     return Pool(
         name=metadata["name"],
         namespace=metadata["namespace"],
@@ -278,6 +281,8 @@ def pool_of(body: dict[str, Any], settings: PodSettings, found_cluster_id: str |
         ip_family_policy=spec.get("ipFamilyPolicy"),
         auto_scaling=_auto_scaling(spec) if "autoScaling" in spec else None,
         gateway_scaling=_gateway_scaling(gateway) if "autoScaling" in gateway else None,
+        moves_per_pod=moves.get("perPod"),
+        move_bytes_per_second=None if move_bytes is None else int(amount(move_bytes)),
     )
 
 

@@ -43,6 +43,7 @@ ZONES_MAX = 9
 # A machine that starts again is back within minutes, and its volume with it.
 REPLACE_AFTER_SECONDS_MIN = 60
 REPLACE_AFTER_SECONDS_MAX = 604_800
+MOVES_PER_POD_MAX = 64
 LABEL_VALUE_CHARACTERS_MAX = 63
 LABEL_KEY_CHARACTERS_MAX = 317  # a DNS name of 253, a slash, a name of 63
 LABEL_VALUE_PATTERN = "^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$"
@@ -389,6 +390,27 @@ KINESIS = Structure(
     required=("endpoint", "credentialsSecretName"),
 )
 
+MOVES = Structure(
+    "Limits for copying replicas between storage pods, as in a repair. They are each pod's own.",
+    {
+        "perPod": Integer(
+            "How many replicas a pod sends at a time, and how many it receives. Without it, 4."
+            " A change starts the supervisors anew.",
+            1,
+            MOVES_PER_POD_MAX,
+        ),
+        "bytesPerSecond": quantity(
+            "How fast a pod copies, in all its moves together, such as 100Mi. Without it, as fast"
+            " as it can. A change restarts the storage pods one by one.",
+            Rule(
+                "!isQuantity(self) || quantity(self).compareTo(quantity('1Mi')) >= 0"
+                " && quantity(self).compareTo(quantity('1Ti')) <= 0",
+                "moves have between 1Mi and 1Ti bytes a second",
+            ),
+        ),
+    },
+)
+
 SPEC = Structure(
     "The pods that are wanted.",
     {
@@ -416,6 +438,7 @@ SPEC = Structure(
             1,
         ),
         "autoScaling": STORAGE_SCALING,
+        "moves": MOVES,
         "volume": VOLUME,
         "resources": resources("What a storage pod has.", "500m", "1Gi"),
         "image": Text("The image of all pods. Without it, the operator's own.", 512, 1),

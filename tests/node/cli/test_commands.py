@@ -38,6 +38,8 @@ def refusal(capsys: pytest.CaptureFixture[str], *words: str) -> str:
         ("local --nothing", "--nothing"),
         ("local --split-operations 50", "--split-operations needs --zones 3"),
         ("local --zones 3 --split-operations 0", "0 is no number of operations"),
+        ("supervisor --moves-per-pod 0", "0 is no number of moves"),
+        ("supervisor --moves-per-pod 65", "from 1 to 64"),
         ("local --zones 3 --no-sync", "--no-sync is for one process"),
         ("local --zones 3 --tls-certificate a --tls-key b", "go together"),
         ("node --folder f --cluster-id c --zone z --tls-authority a", "go together"),

@@ -12,6 +12,7 @@ from sample_pool import SETTINGS, a_pool
 from stator_node.cli.commands import parse
 from stator_node.cli.settings import DrainSettings
 from stator_node.engine.storage.memory_budget import DEFAULT_BYTES
+from stator_node.processes.supervisor import placement_of
 from stator_node.roles.settings import (
     AuditSettings,
     GatewaySettings,
@@ -352,6 +353,32 @@ def test_a_large_storage_pod_is_told_its_memory_by_no_flag(monkeypatch, requeste
 
     assert parse(container["args"]).memory_request == told
     assert container["args"] == container_of(POOL)["args"], "a release would refuse another"
+
+
+def arguments_that_change(**spec: Any) -> dict[str, list[str]]:
+    """By kind, those of the children that differ from a pool's without these members."""
+    changed = [it for it in children(a_pool(**spec)) if it not in children(POOL)]
+    return {it["kind"]: it["spec"]["template"]["spec"]["containers"][0]["args"] for it in changed}
+
+
+def test_without_limits_for_moves_no_pod_gets_a_flag_that_a_release_would_refuse() -> None:
+    assert "--move" not in json.dumps(children(POOL))
+    assert arguments_that_change(moves={}) == {}
+
+
+def test_the_number_of_moves_reaches_the_planner_and_restarts_no_storage_pod() -> None:
+    ((kind, arguments),) = arguments_that_change(moves={"perPod": 9}).items()
+
+    assert kind == "Deployment"
+    assert placement_of(parse(arguments)).moves_per_node_max == 9
+
+
+@pytest.mark.parametrize("given, told", [("100Mi", 100 << 20), ("1.5e8", 150_000_000)])
+def test_the_speed_of_moves_reaches_the_storage_pods_alone(given: str, told: int) -> None:
+    ((kind, arguments),) = arguments_that_change(moves={"bytesPerSecond": given}).items()
+
+    assert kind == "StatefulSet"
+    assert parse(arguments).move_bytes_per_second == told
 
 
 def test_prices_reach_the_supervisor_alone_which_starts_without_them_too() -> None:
