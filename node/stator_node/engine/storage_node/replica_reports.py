@@ -18,6 +18,7 @@ from typing import Any
 import orjson
 
 from stator_core.engine.partitions import descriptor as partition_descriptor
+from stator_core.engine.partitions.state import PartitionState
 from stator_core.engine.system.records import SYSTEM_PARTITION
 from stator_core.model.feeds import stream_shards
 from stator_core.model.tables import table
@@ -50,6 +51,8 @@ class ReportEntry:
     facts: tuple[Any, ...] | None
     figures: tuple[Any, ...] | None
     written: bytes
+    state: PartitionState
+    of_state: Members  # It takes most of a description's time, and seldom changes.
 
 
 class ReplicaReports:
@@ -112,7 +115,7 @@ class ReplicaReports:
     def all(self) -> list[Members]:
         """What is said of every replica of a table that has a state, made anew."""
         return [
-            self._describe(each)
+            self._describe(each, self._of_state(each.state))
             for each in tuple(self._host.partitions.values())
             if each.state and each.partition_id != SYSTEM_PARTITION
         ]
@@ -155,13 +158,16 @@ class ReplicaReports:
         return False
 
     def _renew(self, hosted: HostedPartition, version: int) -> None:
-        said, written = self._said.get(hosted.partition_id), orjson.dumps(self._describe(hosted))
+        assert hosted.state is not None
+        said, of_state = self._said.get(hosted.partition_id), self._of_state(hosted.state)
+        written = orjson.dumps(self._describe(hosted, of_state))
         if said is None or said.written != written:
             self._version = version
         else:
             version = said.version
-        entry = ReportEntry(version, self._facts(hosted), self._figures(hosted), written)
-        self._said[hosted.partition_id] = entry
+        self._said[hosted.partition_id] = ReportEntry(
+            version, self._facts(hosted), self._figures(hosted), written, hosted.state, of_state
+        )
 
     def _facts(self, hosted: HostedPartition) -> tuple[Any, ...] | None:
         """What others must hear of at once. None: anything, for a merge is under way."""
@@ -193,13 +199,25 @@ class ReplicaReports:
             self._host.now() // CONSUMERS_MILLISECONDS if followed else 0,
         )
 
-    def _describe(self, hosted: HostedPartition) -> Members:
-        assert hosted.state is not None
-        raft, frozen_for = hosted.raft, hosted.state.frozen_for
+    def _of_state(self, state: PartitionState) -> Members:
+        """The members that depend on the partition's state alone."""
+        said = self._said.get(state.descriptor.partition_id)
+        if said is not None and said.state is state:
+            return said.of_state
+        return {
+            "descriptor": partition_descriptor.to_json(state.descriptor),
+            "table": table.to_json(state.table),
+            "description_epoch": state.description_epoch,
+            "followers": [asdict(each) for each in state.followers],
+            "shards": stream_shards.to_json(state.shards),
+            "frozen_for": None if state.frozen_for is None else astuple(state.frozen_for),
+            "absorbed": sorted(state.absorbed),
+        }
+
+    def _describe(self, hosted: HostedPartition, of_state: Members) -> Members:
+        raft = hosted.raft
         members: Members = {
-            "descriptor": partition_descriptor.to_json(hosted.state.descriptor),
-            "table": table.to_json(hosted.state.table),
-            "description_epoch": hosted.state.description_epoch,
+            **of_state,
             "replica_id": hosted.replica_id,
             "leads": raft.leads,
             "serves": hosted.may_write,
@@ -209,13 +227,9 @@ class ReplicaReports:
             "last": raft.last_index,
             "quiet": raft.quiesced,
             "scrubbed": None if hosted.scrubbed is None else asdict(hosted.scrubbed),
-            "followers": [asdict(each) for each in hosted.state.followers],
-            "shards": stream_shards.to_json(hosted.state.shards),
             "read": self._positions.report(hosted.partition_id),
             "range_since": hosted.range_since,
-            "frozen_for": None if frozen_for is None else astuple(frozen_for),
             "is_durably_frozen": hosted.applying.is_durably_frozen,
-            "absorbed": sorted(hosted.state.absorbed),
             **self._loads.of(hosted),
         }
         if hosted.rebuilding:

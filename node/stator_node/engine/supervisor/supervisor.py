@@ -63,8 +63,9 @@ EFFECT_SECONDS = 2 * ROUND_SECONDS + 0.2
 ACTION_ROUNDS = 40  # after which an action that shows no effect is planned anew
 PLAN_RESTS = 4  # times as long as it took: clients and pods are to be heard meanwhile
 PLAN_REST_SECONDS_MAX = 2.0
-# While nothing changes and nothing is to do, a large pool's replicas are looked at more seldom.
-IDLE_SECONDS_EACH_REPLICA = 0.002
+# While nothing changes and nothing is to do, plans are this far apart. A plan takes about 50 µs for
+# each replica, and a gateway in the same process waits for it: this keeps it out of the p99.
+IDLE_SECONDS_EACH_REPLICA = 0.02
 IDLE_SECONDS_MAX = 10.0
 # From here on a plan is made in a thread: it may take longer than the supervisor's lease lasts.
 PLAN_IN_THREAD_REPLICAS = 3_000
