@@ -28,6 +28,7 @@ from stator_core.errors import DynamoDBError
 from stator_core.model.formats.change_format import ChangeDamaged
 from stator_core.model.formats.item_format import Damaged
 from stator_node.engine.commit.raft_commit import NotLeading
+from stator_node.engine.feeds.fill_turns import FillTurns
 from stator_node.engine.feeds.portions import (
     TURN_ENTRIES,
     Changes,
@@ -149,6 +150,13 @@ class BatchConsumer(Consumer):
     gather_seconds = 0.0  # from one batch to the next, unless the first was full
     notes_at_rest = False  # True where somebody waits to see that the cursor is at the end
 
+    def __init__(
+        self, source: Source, cursor: FeedConsumer, turns: FillTurns | None = None
+    ) -> None:
+        """With `turns`, its items wait for those of other partitions. Its changes never do."""
+        super().__init__(source, cursor)
+        self._turns = turns or FillTurns()
+
     @abstractmethod
     async def take_changes(self, changes: Changes) -> None:
         """Return when the target has all that was taken of them."""
@@ -160,20 +168,29 @@ class BatchConsumer(Consumer):
     async def read_items(self, start: bytes, *, is_urgent: bool) -> Items:
         return await self.reader.items(start, self.limit, is_urgent=is_urgent)
 
+    async def run(self) -> None:
+        try:
+            await super().run()
+        finally:
+            self._turns.leave(self.name, self.news)
+
     async def step(self) -> None:
         position, began_at = self.position, self.now()
         changes = await self.reader.changes(position.delivered, self.limit)
         await self.take_changes(changes)
         _check_taken(changes)
         position.advance(changes.until)
-        if (start := position.fill_at) is not None:
+        has_more_items = False
+        if (start := position.fill_at) is not None and self._turns.is_turn(self.name, self.news):
             # While changes pile up, items do not wait for slices: the changes would wait too.
             items = await self.read_items(start, is_urgent=not changes.is_all)
             await self.take_items(items)
             _check_taken(items)
             position.fill(items.following)
+            if not (has_more_items := position.fill_at is not None):
+                self._turns.leave(self.name, self.news)
         self.problem = None
-        if changes.is_all and position.fill_at is None:
+        if changes.is_all and not has_more_items:
             if (left := began_at + self.gather_seconds - self.now()) > 0:
                 await asyncio.sleep(left)
             if not self.news.is_set():

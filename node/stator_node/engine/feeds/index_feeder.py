@@ -30,6 +30,7 @@ from stator_node.engine.cluster.partition_call import PartitionCalls, Scattered
 from stator_node.engine.cluster.view import ClusterView
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.feeds.consumer import BatchConsumer, Consumers, NotTaken
+from stator_node.engine.feeds.fill_turns import FillTurns
 from stator_node.engine.feeds.portions import Changes, Items, Limit
 from stator_node.engine.feeds.sources import HostedSource, Source
 from stator_node.engine.replicas.host import PartitionHost
@@ -81,6 +82,7 @@ class IndexFeeder:
         self._lag_seconds_max = lag_seconds_max
         self._feeds: Consumers[Feed] = Consumers()
         self._looked_at = -LOOK_SECONDS
+        self.fill_turns = FillTurns()
 
     def wake(self, hosted: HostedPartition) -> None:
         """Something followed was applied to this partition, or it is led, or described, anew."""
@@ -166,7 +168,7 @@ class Feed(BatchConsumer):
     def __init__(
         self, feeder: IndexFeeder, source: Source, identifier: int, cursor: FeedConsumer
     ) -> None:
-        super().__init__(source, cursor)
+        super().__init__(source, cursor, feeder.fill_turns)
         self.waiting = 0
         self._feeder = feeder
         self._identifier = identifier

@@ -8,6 +8,7 @@ from stator_core.engine.partitions.state import FeedConsumer
 from stator_core.errors import ServiceUnavailable
 from stator_core.model.formats.change_format import ChangeDamaged, stamp_of
 from stator_node.engine.feeds.consumer import BatchConsumer, Consumers
+from stator_node.engine.feeds.fill_turns import FillTurns
 from stator_node.engine.feeds.portions import Limit
 from stator_node.interfaces import StorageFailed
 from support.led_feed import LedFeed
@@ -17,8 +18,8 @@ from support.virtual_time import run
 class Target:
     """A call takes a tenth of a second. `batches` have the seconds of changes, or "items"."""
 
-    def __init__(self):
-        self.source, self.consumers = LedFeed(), Consumers()
+    def __init__(self, turns=None):
+        self.source, self.consumers, self.turns = LedFeed(), Consumers(), turns
         self.batches, self.fault, self.calls = [], None, 0
 
     def wake(self, kind=None):
@@ -41,7 +42,7 @@ class Sending(BatchConsumer):
     limit = Limit(2)
 
     def __init__(self, target, cursor):
-        super().__init__(target.source, cursor)
+        super().__init__(target.source, cursor, target.turns)
         self._target = target
 
     async def take_changes(self, changes):
@@ -102,6 +103,33 @@ async def test_changes_and_the_items_that_were_there_take_turns(target, source):
 
     assert target.batches == [[1, 2], ["item", "item"], [3], ["item"]]
     assert source.cursors["c"] == FeedConsumer("c", stamp_at(3000))
+
+
+def test_two_partitions_send_their_items_at_a_time_and_the_others_their_changes():
+    async def main():
+        turns = FillTurns()
+        targets = first, second, third, fourth = [Target(turns) for _ in range(4)]
+        for target in targets:
+            target.source.cursors["c"] = FeedConsumer("c", 0, target.source.key(0).hex())
+            target.source.put(*range(1, 7 if target is first else 41))
+            target.wake()
+        await asyncio.sleep(0.05)
+        third.source.write(1)
+        third.wake()
+        await asyncio.sleep(0.2)
+        assert [len(each.batches) for each in (first, second, fourth)] == [2, 2, 0]
+        assert third.batches == [[1]]
+
+        await asyncio.sleep(0.2)  # The first has sent all.
+        assert (third.batches, fourth.batches) == ([[1], ["item", "item"]], [])
+
+        second.consumers.stop()
+        await asyncio.sleep(5)
+        assert [each.source.cursors["c"].filled for each in (first, third, fourth)] == [None] * 3
+        for target in targets:
+            target.consumers.stop()
+
+    run(main())
 
 
 @with_a_target
