@@ -20,6 +20,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#define CACHESTAT 451 /* the number of that system call, which older headers lack */
+
 struct volume {
     _Atomic int64_t delay_microseconds;
     _Atomic int64_t reads_to_hang; /* so many of the next reads hang, while `is_hanging` is set */
@@ -62,9 +64,12 @@ static void wait_for_volume(void) {
     pause_for(volume->delay_microseconds);
 }
 
-/* Asks without reading, for a read would bring the pages in. */
+/* Asks without reading, for a read would bring the pages in. Before Linux 6.5 that takes a mapping,
+ * which costs more processor time than the read. */
 static int is_cached(int file, off_t start, size_t count) {
     size_t page = (size_t)getpagesize(), before = (size_t)start % page, size = before + count;
+    uint64_t range[2] = {(uint64_t)start, count}, pages[5]; /* the first: those that are cached */
+    if (!syscall(CACHESTAT, file, range, pages, 0)) return pages[0] * page >= size;
     unsigned char has[size / page + 1];
     void *mapped = mmap(NULL, size, PROT_READ, MAP_SHARED, file, start - (off_t)before);
     if (mapped == MAP_FAILED) return 0;
@@ -76,7 +81,7 @@ static int is_cached(int file, off_t start, size_t count) {
 
 static int must_wait(int file, off_t start, size_t count) {
     int is_slow = volume->delay_microseconds || volume->is_hanging;
-    return is_slow && is_table_file(file) && !is_cached(file, start, count);
+    return is_slow && !is_cached(file, start, count) && is_table_file(file);
 }
 
 ssize_t pread(int file, void *buffer, size_t count, off_t start) {
