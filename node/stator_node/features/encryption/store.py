@@ -37,8 +37,8 @@ from stator_node.interfaces import (
 )
 from stator_node.memory import WalkCursor
 
-MOVED_ENTRIES: Final = 24  # in one batch, which takes about a slice of the scheduler
-MOVED_BYTES: Final = 64 * 1024
+MOVED_ENTRIES: Final = 8  # in one batch, which requests wait for
+MOVED_BYTES: Final = 16 * 1024
 _END: Final = ENCRYPTED + ENCRYPTED
 
 
