@@ -21,6 +21,9 @@ from functools import partial
 
 from stator_core.engine.scheduling import Clients, Schedule, Slice, WorkClass, is_batch
 from stator_core.exposition import Family
+from stator_node.processor_waits import ProcessorWaits
+
+REST_SECONDS_MIN = 0.001  # uvloop takes a shorter time for none.
 
 
 class Scheduler:
@@ -35,6 +38,10 @@ class Scheduler:
             each: deque() for each in WorkClass
         }
         self._is_active = False  # whether `_decide` will be called
+        self._rest: asyncio.TimerHandle | None = None  # until a class that waits has credit again
+        # While these are served and those are long, the processors are left to other processes.
+        self.clients: Clients | None = None
+        self.waits: ProcessorWaits | None = None
         self._began_at = self._ends_at = 0.0
         self._steps_left = 0  # none between slices
         self._seconds = dict.fromkeys(WorkClass, 0.0)
@@ -75,6 +82,12 @@ class Scheduler:
 
     def _enqueue(self, work_class: WorkClass, wake: Callable[[], object]) -> None:
         self._waiting[work_class].append((wake, self._now()))
+        self._activate()
+
+    def _activate(self) -> None:
+        if self._rest is not None:
+            self._rest.cancel()
+            self._rest = None
         if not self._is_active:
             self._is_active = True
             self._loop.call_soon(self._time_a_turn)
@@ -87,9 +100,15 @@ class Scheduler:
     def _decide(self, turn_began_at: float) -> None:
         now, call_soon = self._now(), self._loop.call_soon
         waiting = {each: len(queue) for each, queue in self._waiting.items() if queue}
-        slices = self._schedule.slices(now, now - turn_began_at, waiting)
+        is_scarce = self._is_scarce(now)
+        slices = self._schedule.slices(now, now - turn_began_at, waiting, is_scarce=is_scarce)
         if not slices:
-            self._time_a_turn()
+            if is_scarce and (seconds := self._schedule.seconds_to_rest(waiting)) > 0:
+                # Timing empty turns would use the processor that others wait for.
+                self._is_active = False
+                self._rest = self._loop.call_later(max(seconds, REST_SECONDS_MIN), self._activate)
+            else:
+                self._time_a_turn()
             return
         for each in slices:
             wake, since = self._waiting[each.work_class].popleft()
@@ -99,6 +118,12 @@ class Scheduler:
             wake()
             call_soon(self._end, each.work_class)
         call_soon(self._time_a_turn)
+
+    def _is_scarce(self, now: float) -> bool:
+        if self.clients is None or self.waits is None or not self.waits.are_long(now):
+            return False
+        self.clients.look(now)
+        return self.clients.are_served
 
     def _begin(self, granted: Slice) -> None:
         self._began_at = self._now()

@@ -176,3 +176,55 @@ def test_a_batch_that_took_very_long_delays_the_next_little_and_slices_not_at_al
         assert figures(WorkClass.JOBS)[1] == pytest.approx(BATCH_DEBT_SECONDS_MAX)
 
     virtual_time.run(main())
+
+
+class Waits:
+    """Stands for `ProcessorWaits`."""
+
+    def __init__(self, are_long):
+        self.are_long = lambda _: are_long
+
+
+@pytest.mark.parametrize(
+    "work_class, has_clients, waits_are_long, share",
+    [
+        (WorkClass.JOBS, True, True, LEAST_SHARES[WorkClass.JOBS]),
+        (WorkClass.EXPIRY, True, True, LEAST_SHARES[WorkClass.EXPIRY]),
+        (WorkClass.JOBS, False, True, 1),
+        (WorkClass.JOBS, True, False, 1),
+        (WorkClass.REPAIR, True, True, 1),
+        (WorkClass.PAGES, True, True, 1),
+    ],
+)
+def test_work_leaves_scarce_processors_to_clients(work_class, has_clients, waits_are_long, share):
+    async def main():
+        clock, loop = ManualClock(), asyncio.get_running_loop()
+
+        def now():  # Work moves the one clock, and sleeping the other.
+            return clock.monotonic() + loop.time()
+
+        scheduler = scheduler_of(loop, now)
+        scheduler.clients = Clients(lambda: 1_000 * now() * has_clients)
+        scheduler.waits = Waits(waits_are_long)
+        await asyncio.sleep(1)
+        await work(clock, 1_000, work_class)  # It uses up what the class has saved.
+        began_at = now()
+        await work(clock, 1_000, work_class)
+        assert 1_000 * STEP_SECONDS / (now() - began_at) == pytest.approx(share, rel=0.1)
+
+    virtual_time.run(main())
+
+
+def test_a_page_does_not_wait_for_the_rest_of_other_work():
+    async def main():
+        clock, loop = ManualClock(), asyncio.get_running_loop()
+        scheduler = scheduler_of(loop, lambda: clock.monotonic() + loop.time())
+        scheduler.clients, scheduler.waits = Clients(lambda: 1_000 * loop.time()), Waits(True)
+        working = asyncio.create_task(work(clock, 10_000, WorkClass.EXPIRY))
+        await asyncio.sleep(0.0505)
+        began_at = loop.time()
+        await work(clock, 20, WorkClass.PAGES)
+        assert loop.time() == began_at
+        working.cancel()
+
+    virtual_time.run(main())

@@ -2,7 +2,8 @@
 
 The loop runs in turns. After each turn, `Schedule.slices` is told how long everything else took in
 it. The classes that are behind their least share get slices. If none is, and the turn was empty,
-then no client wants the loop, and the classes take turns. See docs/design/scheduling.md.
+then no client wants the loop, and the classes take turns. But where clients wait for a processor,
+an empty turn is no free time: other processes want it. See docs/design/scheduling.md.
 
 A batch of writes costs the disk and other nodes more than it costs the loop. Its own replication
 also fills the loop's turns, so those do not tell whether there are clients: `Clients` does. While
@@ -15,7 +16,7 @@ that has had its share gets no slice after a turn in which clients were served.
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from enum import StrEnum
 from typing import Final, NamedTuple
 
@@ -38,6 +39,9 @@ LEAST_SHARES: Final = {
     WorkClass.JOBS: 0.10,
     WorkClass.HOUSEKEEPING: 0.05,
 }
+
+# These use empty turns also where processors are scarce: a client waits, or data lacks a copy.
+URGENT: Final = frozenset({WorkClass.PAGES, WorkClass.REPAIR})
 
 SLICE_SECONDS: Final = 0.000_2
 # A step of work counts as at least this long, so a slice ends also where the clock stands still.
@@ -100,15 +104,28 @@ class Schedule:
         self._shortest_turn = math.inf  # what an empty turn takes on this machine
         self._next_batch_at = dict.fromkeys(WorkClass, -math.inf)
 
-    def slices(self, now: float, turn: float, waiting: Mapping[WorkClass, int]) -> list[Slice]:
-        """What runs next. The last `turn` took so many seconds, and so many of each class wait."""
+    def slices(
+        self, now: float, turn: float, waiting: Mapping[WorkClass, int], *, is_scarce: bool = False
+    ) -> list[Slice]:
+        """What runs next. The last `turn` took so many seconds, and so many of each class wait.
+
+        `is_scarce`: clients are served, and the process has to wait for a processor.
+        """
         self._add_credit(now)
         self._shortest_turn = min(self._shortest_turn, turn)
         classes = [each for each in self._credits if waiting.get(each)]
         owed = [owed for each in classes for owed in self._owed(each, turn, waiting[each])]
         if owed or turn > 2 * self._shortest_turn + EMPTY_TURN_SECONDS:
             return owed
-        return [Slice(each, SLICE_SECONDS) for each in classes[:1]]
+        free = [each for each in classes if each in URGENT or not is_scarce]
+        return [Slice(each, SLICE_SECONDS) for each in free[:1]]
+
+    def seconds_to_rest(self, waiting: Iterable[WorkClass]) -> float:
+        """While processors are scarce: for how long none of these classes will get a slice."""
+        return min(
+            0.0 if each in URGENT else (SLICE_SECONDS - self._credits[each]) / LEAST_SHARES[each]
+            for each in waiting
+        )
 
     def charge(self, work_class: WorkClass, seconds: float) -> None:
         """A slice has taken so long."""

@@ -11,6 +11,7 @@ import logging
 from collections.abc import Mapping
 from functools import partial
 
+from stator_core.engine.scheduling import Clients
 from stator_core.model.formats.item_format import Damaged
 from stator_node.clock import SystemClock
 from stator_node.engine.commit.group_commit import GroupCommit
@@ -45,6 +46,7 @@ from stator_node.processes.tracing import trace_commit
 from stator_node.roles.control import ControlRole, LocalData
 from stator_node.roles.role import CannotStart
 from stator_node.roles.settings import LocalSettings
+from stator_node.scheduler import scheduler_of
 
 logger = logging.getLogger(__name__)
 
@@ -110,6 +112,7 @@ def local_control(
     trace_commit(settings.telemetry, commit)
     streams, counter = LocalStreams(catalog, commit, of_tables), TableCounter(store, clock, walker)
     meters = Meters(clock, enforces=settings.enforce_capacity)
+    scheduler_of(loop).clients = Clients(meters.consumed)
     replica = Replica(commit, loop, of_tables, commit.stamps, counter.writes, meters=meters)
     volume = Volume(settings.folder, settings.disk_reserve)
     data = LocalData(commit, replica, streams, meters, settings.folder, volume, walker)

@@ -20,6 +20,7 @@ import uvloop
 from stator_node import open_files
 from stator_node.health import Health, HealthServer
 from stator_node.problems import Problems
+from stator_node.processor_waits import ProcessorWaits
 from stator_node.roles.role import CannotStart
 from stator_node.scheduler import running_scheduler, scheduler_of
 from stator_node.telemetry.loop_lag import LoopLag
@@ -33,6 +34,9 @@ T = TypeVar("T")
 SWITCH_INTERVAL_SECONDS: Final = 0.0001
 # Requests make short-lived dictionaries by the thousand, nearly none of them in cycles.
 COLLECTOR_THRESHOLDS: Final = (50_000, 20, 100)
+# glibc gives freed memory back to the kernel at once, unless it has seen a larger block freed. Each
+# copy of a 1 MB page would then cost 256 page faults, and hold the loop for a millisecond.
+KEPT_BLOCK_BYTES: Final = 8 << 20
 
 
 def run(serve: Coroutine[Any, Any, int]) -> int:
@@ -42,6 +46,7 @@ def run(serve: Coroutine[Any, Any, int]) -> int:
     os.environ.setdefault("GRPC_ENABLE_FORK_SUPPORT", "0")
     sys.setswitchinterval(SWITCH_INTERVAL_SECONDS)
     gc.set_threshold(*COLLECTOR_THRESHOLDS)
+    bytes(KEPT_BLOCK_BYTES)
     try:
         return uvloop.run(_with_scheduler(serve))
     except CannotStart as error:
@@ -51,7 +56,7 @@ def run(serve: Coroutine[Any, Any, int]) -> int:
 
 async def _with_scheduler(serve: Coroutine[Any, Any, int]) -> int:
     # The loop's own time counts whole milliseconds, which is too coarse for a slice.
-    scheduler_of(asyncio.get_running_loop(), time.perf_counter)
+    scheduler_of(asyncio.get_running_loop(), time.perf_counter).waits = ProcessorWaits()
     return await serve
 
 

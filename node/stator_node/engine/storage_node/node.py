@@ -14,6 +14,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from stator_core.engine.scheduling import Clients
 from stator_core.model.formats.entry_format import EntryKind
 from stator_core.raft.settings import Settings
 from stator_node.engine.cluster.members import ClusterMembers
@@ -59,6 +60,7 @@ from stator_node.engine.usage.deltas import Sources
 from stator_node.engine.usage.meters import Meters
 from stator_node.interfaces import Clock, ItemStore, StorageFailed
 from stator_node.movable_clock import MovableClock
+from stator_node.scheduler import scheduler_of
 
 logger = logging.getLogger(__name__)
 
@@ -192,6 +194,7 @@ def build(
         requests.register(kinds.handlers(host))
     items.register(system_requests.kinds(clock))
     host.meters = Meters(clock, enforces=enforce_capacity, nodes=max(ZONES, len(view.nodes)))
+    scheduler_of(loop).clients = Clients(host.meters.consumed)
     links.own = requests.own
     if isinstance(clock, MovableClock):
         clock.on_moved = expiries.wake
