@@ -57,9 +57,9 @@ def test_a_replica_that_rests_is_not_described_again(monkeypatch: pytest.MonkeyP
     described: list[int] = []
     describe = ReplicaReports._describe
 
-    def counted(self: ReplicaReports, hosted: Any) -> Any:
+    def counted(self: ReplicaReports, hosted: Any, *more: Any) -> Any:
         described.append(hosted.partition_id)
-        return describe(self, hosted)
+        return describe(self, hosted, *more)
 
     monkeypatch.setattr(ReplicaReports, "_describe", counted)
 
