@@ -474,6 +474,14 @@ def test_a_scan_of_a_tiny_table_costs_one_unit(client: Any, letters: str) -> Non
     assert page["ConsumedCapacity"]["CapacityUnits"] == 1
 
 
+def test_any_warm_throughput_is_active_at_once(client: Any, create_table: Any) -> None:
+    table, warm = create_table(), {"ReadUnitsPerSecond": 10**6, "WriteUnitsPerSecond": 10**6}
+    client.update_table(TableName=table, WarmThroughput=warm)
+
+    shown = client.describe_table(TableName=table)["Table"]["WarmThroughput"]
+    assert shown == warm | {"Status": "ACTIVE"}
+
+
 def test_class_encryption_and_billing_change_again_and_again(
     client: Any, create_table: Any
 ) -> None:

@@ -72,7 +72,8 @@ def check_action(world: World, action: Action) -> None:
         case SplitPartition():
             group = led_group(world, action.partition_id)
             assert action.at_hash in group.descriptor.range
-            assert group.hot_key_share <= 0.5 or group.size_bytes >= 10 * GIB
+            is_big = group.size_bytes >= 10 * GIB
+            assert group.hot_key_share <= 0.5 or is_big or is_too_wide(world, group)
         case MergePartitions():
             left = led_group(world, action.partition_id)
             right = led_group(world, action.right_id)
@@ -93,6 +94,12 @@ def check_action(world: World, action: Action) -> None:
                 if group.descriptor.table_identifier in world.tables
                 and world.tables[group.descriptor.table_identifier].status != "DELETING"
             )
+
+
+def is_too_wide(world: World, group: Group) -> bool:
+    table, hashes = world.tables[group.descriptor.table_identifier], group.descriptor.range
+    share = (hashes.end - hashes.start) / 2**64
+    return not table.pinned and share > 1.5 / table.partitions_for_units
 
 
 def led_group(world: World, partition_id: int) -> Group:
@@ -183,7 +190,7 @@ def machine_of(world: World, group: Group, replica_id: int) -> Machine:
 # -------------------------------------------------------------------------------------- convergence
 
 
-def converge(world: World, order: random.Random) -> int:
+def converge(world: World, order: random.Random, rest_seconds: float = 4_000.0) -> int:
     """Faults stop, time goes on, every action succeeds: rounds until there is nothing to do."""
     for machine in world.machines.values():
         machine.ballast_bytes = 0
@@ -192,7 +199,7 @@ def converge(world: World, order: random.Random) -> int:
     world.pending.clear()
     quiet = 0
     for rounds in range(ROUNDS_MAX):
-        world.tick(40.0 if quiet == 0 else 4_000.0)
+        world.tick(40.0 if quiet == 0 else rest_seconds)
         for group in world.groups.values():
             world.replicate(group)
         world.tick()
@@ -236,6 +243,7 @@ def check_group_settled(world: World, group: Group, alive: int, zones: int) -> N
     voters = group.descriptor.voters
     good = [voter for voter in voters if world.is_good(group, voter)]
     assert len(good) >= min(3, alive)
+    assert not is_too_wide(world, group)
     if zones >= 3:
         assert len(good) == len({world.machines[voter.node_id].zone for voter in voters}) == 3
     if not world.tables[group.descriptor.table_identifier].pinned and group.hot_key_share <= 0.5:

@@ -306,7 +306,8 @@ def add_split_operations(parser: argparse.ArgumentParser) -> None:
         "--split-operations",
         type=_operations,
         metavar="COUNT",
-        help="with --zones 3: a partition splits at so many reads and writes a second (3000)",
+        help="with --zones 3: a partition splits at so many reads a second, and a write counts as "
+        "three (3000)",
     )
 
 

@@ -265,9 +265,14 @@ async def _serve_clients(
     """Run the control and gateway roles. Returns the exit code."""
     clock = MovableClock(view.links.clock) if settings.test_clock else view.links.clock
     placement = CONFIGURATION
-    if settings.split_operations is not None:  # Nodes report every operation as a read unit.
-        rate, rest = settings.split_operations, SPLIT_REST_SECONDS
-        placement = replace(placement, split_read_units=rate, split_rest_seconds=rest)
+    if (reads := settings.split_operations) is not None:
+        writes = reads * placement.split_write_units / placement.split_read_units
+        placement = replace(
+            placement,
+            split_read_units=reads,
+            split_write_units=writes,
+            split_rest_seconds=SPLIT_REST_SECONDS,
+        )
     control = cluster_control(settings, features, leadership, view, placement, clock)
     role, partition_calls = control.role, control.data.partition_calls
     processes.may_replace = partial(is_dispensable, control.data)

@@ -53,7 +53,7 @@ class Ledger:
         self.receiving: Counter[str] = Counter()
         self.waiting: set[int] = set()  # partitions whose move waits for these to become fewer
         self.replica_count: Counter[str] = Counter()
-        self.halves_count = view.halves.voters.copy()  # likewise of halves, by table and node
+        self.halves_count = view.halves.voters.copy()  # likewise of halves, by group and node
         self.leader_count: Counter[str] = Counter()
         self.reserved_bytes: Counter[str] = Counter()
         # Who goes when the move under way is done, as far as one can tell; by partition.
@@ -169,8 +169,8 @@ class Ledger:
             self.sending[partition.leader.node_id] += 1
 
     def _count_half(self, partition: Partition, node_id: str, change: int) -> None:
-        if partition.partition_id in self.view.halves.ids:
-            self.halves_count[partition.descriptor.table_identifier, node_id] += change
+        if (group := self.view.halves.groups.get(partition.partition_id)) is not None:
+            self.halves_count[group, node_id] += change
 
     def _count_replica(self, partition: Partition, node_id: str, change: int) -> None:
         self.replica_count[node_id] += change

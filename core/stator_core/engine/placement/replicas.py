@@ -33,7 +33,7 @@ from stator_core.engine.placement.types import (
     PromoteLearner,
     RemoveReplica,
 )
-from stator_core.engine.placement.view import ClusterView, Partition, majority, used_fraction
+from stator_core.engine.placement.view import ClusterView, Group, Partition, majority, used_fraction
 
 
 class Purpose(Enum):
@@ -76,8 +76,8 @@ class ReplicaRules:
         self._are_draining = any(node.state is NodeState.DRAINING for node in nodes)
         self._are_full = any(used_fraction(node) > full for node in nodes)
         self._does_repair_wait = False
-        # By purpose and, where its halves are counted, table; as after so many actions.
-        self._receivers: dict[tuple[Purpose, int | None], Receivers] = {}
+        # By purpose and, where halves are counted, their group; as after so many actions.
+        self._receivers: dict[tuple[Purpose, Group | None], Receivers] = {}
         self._receivers_after = 0
         self._emptied_of_leaders_first = frozenset(
             partition.leader.node_id
@@ -339,16 +339,17 @@ class ReplicaRules:
         )
 
     def _count_for(self, partition: Partition, purpose: Purpose) -> Callable[[str], int]:
-        """By node id, the replicas that the purpose evens out: all, or the table's halves."""
+        """By node id, the replicas that the purpose evens out: all, or its group of halves."""
         if purpose is not Purpose.APART:
             return self.ledger.replica_count.__getitem__
-        table = partition.descriptor.table_identifier
-        return lambda node_id: self.ledger.halves_count.get((table, node_id), 0)
+        group = self.view.halves.groups[partition.partition_id]
+        return lambda node_id: self.ledger.halves_count.get((group, node_id), 0)
 
     def _receivers_for(self, partition: Partition, purpose: Purpose) -> Receivers:
         if self._receivers_after != len(self.ledger.actions):
             self._receivers, self._receivers_after = {}, len(self.ledger.actions)
-        key = purpose, partition.descriptor.table_identifier if purpose is Purpose.APART else None
+        groups = self.view.halves.groups
+        key = purpose, groups[partition.partition_id] if purpose is Purpose.APART else None
         if (known := self._receivers.get(key)) is None:
             count = self._count_for(partition, purpose) if purpose in EVENING_OUT else None
             known = Receivers(self.ledger, of_choice=purpose in OF_CHOICE, count=count)
@@ -461,8 +462,9 @@ class ReplicaRules:
                 moves = self.desired.get(partition.partition_id, frozenset())
                 return [each for each in voters if moves and each.node_id not in moves]
             case Purpose.APART | Purpose.BALANCE:
-                is_desired = partition.partition_id in self.desired
-                return [] if is_desired else self._in_state(voters, NodeState.ALIVE)
+                # A move would hold up the split of one that is too wide, and copy too much.
+                stays = partition.partition_id in self.desired or view.is_too_wide(partition)
+                return [] if stays else self._in_state(voters, NodeState.ALIVE)
 
     def _in_state(self, voters: Iterable[Replica], state: NodeState) -> list[Replica]:
         return [each for each in voters if self.view.state_of(each.node_id) is state]
@@ -505,7 +507,7 @@ class ReplicaRules:
             count = self._count_for(partition, counted_for)
             return count(victim.node_id) - count(node.node_id) + begun
 
-        is_half = partition.partition_id in self.view.halves.ids
+        is_half = partition.partition_id in self.view.halves.groups
         if not is_half and purpose is Purpose.APART:
             return False
         if is_half and more(Purpose.APART) <= 0:

@@ -1,4 +1,4 @@
-"""Splits partitions that are too big or too hot, and merges those that are small and cold.
+"""Splits partitions that are too big, too hot or too few, and merges those that are small and cold.
 
 In: the view and the ledger. Out: SplitPartition, MergePartitions, and for neighbours that could
 merge but lie on different nodes the desired moves that bring them together, which `replicas.py`
@@ -25,9 +25,14 @@ Pair = tuple[Partition, Partition]
 
 
 def hot_halves(partitions: list[Partition], view: ClusterView) -> list[Partition]:
-    """Those that were split lately and are too busy to merge: they are to move apart."""
-    least, halves = view.configuration.merge_fraction, view.halves.ids
-    return [p for p in partitions if p.partition_id in halves and view.heat[p.partition_id] > least]
+    """Those that are to move apart: split lately and too busy to merge, or made for units."""
+    least = view.configuration.merge_fraction
+    return [
+        each
+        for each in partitions
+        if each.partition_id in view.halves.groups
+        if view.heat[each.partition_id] > least or view.partitions_for_units(each) > 1
+    ]
 
 
 def _split_bytes(partition: Partition, view: ClusterView) -> int:
@@ -52,8 +57,16 @@ class SplitRules:
         self.next_partition_id = next_partition_id
 
     def split(self, partition: Partition) -> None:
-        """Cut a partition that is too big at its byte median, one too hot at its traffic median."""
+        """Cut a partition that is too big at its byte median, one too hot at its traffic median.
+
+        One that is too wide for its table's units is cut in the middle first, and does not rest:
+        no measured traffic decides that.
+        """
         limits = self.view.configuration
+        if self.view.is_too_wide(partition) and self._is_made(partition):
+            hashes = partition.descriptor.range
+            self._cut(partition, (hashes.start + hashes.end) // 2, self._why_not(partition))
+            return
         leader = partition.leader
         assert leader is not None
         is_big = partition.size_bytes >= _split_bytes(partition, self.view)
@@ -61,6 +74,8 @@ class SplitRules:
         if not is_big and warmth < 1.0:
             return
         why_not = self._why_not(partition)
+        if not why_not and _rests(partition, self.view, limits.split_rest_seconds):
+            why_not = "should be split, but rests after its last change of range"
         # Eventual reads go to the nearest replica, so the leader may have seen none of them.
         busiest = max(
             (leader, *partition.members.values()),
@@ -72,6 +87,14 @@ class SplitRules:
             why_not = f"hot, but one key makes {share} % of the traffic: a split would not help"
         if not why_not and not self._cuts(partition, at_hash):
             why_not = f"too {'big' if is_big else 'hot'}, but no hash cuts it in halves"
+        self._cut(partition, at_hash, why_not)
+
+    def _is_made(self, partition: Partition) -> bool:
+        """A restore or a backfill keeps the partitions that it began with."""
+        table = self.view.table_of(partition)
+        return table is not None and table.status != "CREATING"
+
+    def _cut(self, partition: Partition, at_hash: int | None, why_not: str) -> None:
         if why_not or at_hash is None:
             self.ledger.skip(partition.subject, why_not)
         elif self.ledger.may_disturb(partition):
@@ -96,8 +119,6 @@ class SplitRules:
             return f"should be split, but its table has {known} partitions, the most there may be"
         if not self.view.has_good_majority(partition):
             return "should be split, but too few members have caught up"
-        if _rests(partition, self.view, limits.split_rest_seconds):
-            return "should be split, but rests after its last change of range"
         return ""
 
     @staticmethod
@@ -132,6 +153,8 @@ def merging_pair(table: TableSpecification, view: ClusterView) -> Pair | None:
 
 def _is_small_and_cold(left: Partition, right: Partition, view: ClusterView) -> bool:
     limits = view.configuration
+    if view.is_too_wide(left, right):
+        return False
     if any(_rests(side, view, limits.merge_rest_seconds) for side in (left, right)):
         return False
     small = left.size_bytes + right.size_bytes <= limits.merge_fraction * _split_bytes(left, view)

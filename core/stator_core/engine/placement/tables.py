@@ -12,6 +12,7 @@ stay: whoever has lost the list of tables must not lose the tables too.
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Iterable, Iterator
 from functools import cached_property
 from itertools import pairwise
 
@@ -33,12 +34,24 @@ from stator_core.engine.placement.types import (
 from stator_core.engine.placement.view import ClusterView, majority
 from stator_core.model.keys.key_format import HASH_SPACE
 
+Rank = tuple[bool, bool, int, int, str]
+
 
 def even_ranges(count: int) -> list[HashRange]:
     """The hash space in so many parts of equal size."""
     assert count >= 1
     edges = [HASH_SPACE * index // count for index in range(count + 1)]
     return [HashRange(start, end) for start, end in pairwise(edges)]
+
+
+def _gaps_between(ranges: Iterable[HashRange]) -> Iterator[HashRange]:
+    place = 0
+    for each in sorted(ranges):
+        if place < each.start:
+            yield HashRange(place, each.start)
+        place = max(place, each.end)
+    if place < HASH_SPACE:
+        yield HashRange(place, HASH_SPACE)
 
 
 class TableRules:
@@ -49,6 +62,9 @@ class TableRules:
         self.ledger = ledger
         self.next_partition_id = next_partition_id
         self.deletions = 0
+        # Of the partitions that this planning creates, by table and node.
+        self._new_replicas: Counter[tuple[int, str]] = Counter()
+        self._new_leaders: Counter[tuple[int, str]] = Counter()
 
     # ------------------------------------------------------------------------------------- create
 
@@ -81,9 +97,13 @@ class TableRules:
         ]
         for descriptor in table.recorded:
             self._repeat(descriptor)
-        for range_ in even_ranges(1 if table.pinned else table.partitions_on_creation):
-            if not any(range_.overlaps(descriptor.range) for descriptor in known):
-                self._create(table, range_)
+        # The number may have changed since the first were made, so only what they leave is cut.
+        count = 1 if table.pinned else max(table.partitions_on_creation, table.partitions_for_units)
+        for gap in _gaps_between(descriptor.range for descriptor in known):
+            for range_ in filter(gap.overlaps, even_ranges(count)):
+                self._create(
+                    table, HashRange(max(gap.start, range_.start), min(gap.end, range_.end))
+                )
 
     def _is_marked(self, table: TableSpecification) -> bool:
         return table.identifier in self.ledger.marked
@@ -107,12 +127,13 @@ class TableRules:
 
     def _create(self, table: TableSpecification, range_: HashRange) -> None:
         chosen = self._nodes_for(table)
-        missing = table.replication - len(chosen)
-        awaited = any(self.view.is_awaited(node) for node in self.view.nodes.values())
-        if missing and (awaited or len(chosen) < majority(table.replication)):
-            text = f"waits for nodes: {len(chosen)} of {table.replication} replicas have a place"
+        serving = sum(node.state is NodeState.ALIVE for node in chosen)
+        if serving < majority(table.replication):
+            text = f"waits for nodes: {serving} of {table.replication} replicas have a place"
             self.ledger.skip(f"table {table.name}", text)
             return
+        self._new_replicas.update((table.identifier, node.node_id) for node in chosen)
+        self._new_leaders[table.identifier, chosen[0].node_id] += 1
         descriptor = new_partition(
             self.next_partition_id,
             table.name,
@@ -124,29 +145,36 @@ class TableRules:
         self.ledger.decide(CreatePartition(descriptor))
 
     def _nodes_for(self, table: TableSpecification) -> list[Node]:
-        """One node a zone, the emptiest; the one with the fewest leaders first, as it may lead."""
-        limits = self.view.configuration
-        strict = self.view.is_zone_strict(table.replication)
+        """One node a zone, the emptiest; the one with the fewest leaders first, as it may lead.
+
+        A table's own partitions are spread before anything else counts, or a new node would get
+        them all. A zone that is silent but awaited gets its replica all the same: the table serves
+        with two copies like any other, and the third is filled or replaced like theirs.
+        """
+        limits, view = self.view.configuration, self.view
+        strict = view.is_zone_strict(table.replication)
         zones: Counter[str] = Counter()
         chosen: list[Node] = []
         open_nodes = [
             node
-            for node in self.view.nodes.values()
-            if node.state is NodeState.ALIVE
-            and self.ledger.has_space_for(node, 0, limits.filled_fraction_max)
+            for node in view.nodes.values()
+            if node.state is NodeState.ALIVE or view.is_awaited(node)
+            if self.ledger.has_space_for(node, 0, limits.filled_fraction_max)
         ]
+
+        def rank(node: Node, own: Counter[tuple[int, str]], all_: Counter[str]) -> Rank:
+            is_silent, name = node.state is not NodeState.ALIVE, node.node_id
+            return is_silent, node.is_unfit, own[table.identifier, name], all_[name], name
+
         while len(chosen) < table.replication:
-            fitting = [n for n in open_nodes if n not in chosen and not (strict and zones[n.zone])]
+            fitting = [n for n in open_nodes if not (zones[n.zone] and (strict or n in chosen))]
             if not fitting:
                 break
-            count = self.ledger.replica_count
-            best = min(
-                fitting, key=lambda n: (zones[n.zone], n.is_unfit, count[n.node_id], n.node_id)
-            )
+            counts = self._new_replicas, self.ledger.replica_count
+            best = min(fitting, key=lambda node: (zones[node.zone], rank(node, *counts)))
             chosen.append(best)
             zones[best.zone] += 1
-        leaders = self.ledger.leader_count
-        return sorted(chosen, key=lambda node: (node.is_unfit, leaders[node.node_id], node.node_id))
+        return sorted(chosen, key=lambda n: rank(n, self._new_leaders, self.ledger.leader_count))
 
     # ------------------------------------------------------------------------------------- delete
 

@@ -110,7 +110,8 @@ class TableSpecification:
 
     `has_shards`: of its stream, or of one that it had a while ago; then no partitions merge, since
     a shard has one parent. A table with a trigger counts as such. `is_in_memory`: it is a vector
-    index, whose replicas each hold their entries' vectors in memory.
+    index, whose replicas each hold their entries' vectors in memory. `partitions_for_units`: it
+    gets and keeps so many, spread over the nodes (`readiness.py`).
     """
 
     name: str
@@ -122,6 +123,7 @@ class TableSpecification:
     partitions_on_creation: int = 1  # 0: none is made yet
     recorded: tuple[PartitionDescriptor, ...] = ()  # the CreatePartitions on record
     is_in_memory: bool = False
+    partitions_for_units: int = 1
 
 
 @dataclass(frozen=True, slots=True)
@@ -152,6 +154,7 @@ class Configuration:
     merge_fraction: float = 0.25  # both neighbours together, of the split's size and heat
     merge_rest_seconds: float = 3_600.0
     partitions_per_table_max: int = 1_024
+    partitions_for_units_per_node_max: int = 32  # of all tables together, beyond their first
 
     def __post_init__(self) -> None:
         assert 0 < self.filled_fraction_max < self.full_fraction < self.stuffed_fraction < 1

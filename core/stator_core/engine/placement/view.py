@@ -10,11 +10,11 @@ Invariant: `led` holds only partitions whose leader can be believed; no rule act
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable
 from dataclasses import dataclass
 
 from stator_core.engine.partitions.descriptor import PartitionDescriptor, Replica
 from stator_core.engine.partitions.map import PartitionMap, PartitionReport, from_reports
+from stator_core.engine.placement.readiness import is_too_wide
 from stator_core.engine.placement.types import (
     InFlight,
     Node,
@@ -27,6 +27,7 @@ from stator_core.engine.placement.types import (
 
 _HEARD = (NodeState.ALIVE, NodeState.DRAINING, NodeState.SUSPECT)
 _SERVING = (NodeState.ALIVE, NodeState.DRAINING)
+Group = tuple[int, bool]  # of halves: their table, and whether their ranges have changed lately
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,28 +72,30 @@ class Partition:
 
 
 class Halves:
-    """The partitions that are spread over the nodes table by table, counted by table and node.
+    """The partitions that are to lie apart from others of their table, counted by group and node.
 
-    They are spread by these counts and not by traffic, so a load that swings moves nothing back.
+    A table's halves of recent splits are one group. If it has several partitions for its units, the
+    rest of them is another: counted together, two hot halves could hide among many cold ones. They
+    are spread by these counts and not by traffic, so a load that swings moves nothing back.
     """
 
-    def __init__(self, partitions: Iterable[Partition]) -> None:
-        self.ids: set[int] = set()
-        self.voters: Counter[tuple[int, str]] = Counter()
-        self._leaders: Counter[tuple[int, str]] = Counter()
-        for each in partitions:
-            assert each.leader is not None
-            table = each.descriptor.table_identifier
-            self.ids.add(each.partition_id)
-            self.voters.update((table, voter.node_id) for voter in each.descriptor.voters)
-            self._leaders[table, each.leader.node_id] += 1
+    def __init__(self) -> None:
+        self.groups: dict[int, Group] = {}  # by partition id
+        self.voters: Counter[tuple[Group, str]] = Counter()
+        self._leaders: Counter[tuple[Group, str]] = Counter()
+
+    def add(self, partition: Partition, *, is_recent: bool) -> None:
+        assert partition.leader is not None
+        group = partition.descriptor.table_identifier, is_recent
+        self.groups[partition.partition_id] = group
+        self.voters.update((group, voter.node_id) for voter in partition.descriptor.voters)
+        self._leaders[group, partition.leader.node_id] += 1
 
     def more_leaders(self, partition: Partition, here: str, there: str) -> int | None:
-        """How many halves of its table one node leads more than another. None: it is no half."""
-        if partition.partition_id not in self.ids:
+        """How many of its group one node leads more than another. None: it is in no group."""
+        if (group := self.groups.get(partition.partition_id)) is None:
             return None
-        table = partition.descriptor.table_identifier
-        return self._leaders[table, here] - self._leaders[table, there]
+        return self._leaders[group, here] - self._leaders[group, there]
 
 
 class ClusterView:
@@ -128,7 +131,10 @@ class ClusterView:
             for key, each in self.led.items()
         }
         since = max(now - self.configuration.merge_rest_seconds, 0.0)
-        self.halves = Halves(each for each in self.led.values() if each.range_since > since)
+        self.halves = Halves()
+        for each in self.led.values():
+            if (is_recent := each.range_since > since) or self.partitions_for_units(each) > 1:
+                self.halves.add(each, is_recent=is_recent)
 
     def _is_heard(self, report: ReplicaReport) -> bool:
         node = self.nodes.get(report.node_id)
@@ -197,6 +203,16 @@ class ClusterView:
 
     def table_of(self, partition: Partition) -> TableSpecification | None:
         return self.tables.get(partition.descriptor.table_identifier)
+
+    def partitions_for_units(self, partition: Partition) -> int:
+        """How many its table is to have."""
+        table = self.table_of(partition)
+        return 1 if table is None or table.pinned else table.partitions_for_units
+
+    def is_too_wide(self, first: Partition, last: Partition | None = None) -> bool:
+        """Whether the hashes from `first` to `last` take too much of their table's units."""
+        hashes = (last or first).descriptor.range.end - first.descriptor.range.start
+        return is_too_wide(hashes, self.partitions_for_units(first))
 
     def map_of(self, table_identifier: int) -> PartitionMap:
         return self.maps.get(table_identifier) or PartitionMap(table_identifier)

@@ -44,6 +44,8 @@ class TableStatistics:
     size_bytes: int = 0
     indexes: Mapping[str, IndexStatistics] = field(default_factory=dict)
     key_away_since: float | None = None  # epoch seconds
+    # The identifiers of the table and its indexes that lack the partitions for their units.
+    warming: frozenset[int] = frozenset()
 
 
 NOTHING_COUNTED = TableStatistics()
@@ -83,7 +85,7 @@ def description(
     on_demand = on_demand_members(table.on_demand_throughput)
     if on_demand:
         shown["OnDemandThroughput"] = on_demand
-    warm = _table_warm_throughput(table)
+    warm = _table_warm_throughput(table, statistics)
     if warm is not None:
         shown["WarmThroughput"] = warm
     if table.replication is not None:
@@ -235,6 +237,7 @@ def _global_index(
             table.billing_mode, index.throughput, index.warm_throughput
         )
         settled = index.status != "CREATING" or index.warm_throughput is None
+        settled = settled and index.identifier not in statistics.warming
         shown["WarmThroughput"] = _warm(read, write, "ACTIVE" if settled else "UPDATING")
     return shown
 
@@ -277,7 +280,7 @@ def _add_encryption_and_class(shown: dict[str, Any], table: Table, away: float |
         shown["TableClassSummary"] = summary
 
 
-def _table_warm_throughput(table: Table) -> dict[str, Any] | None:
+def _table_warm_throughput(table: Table, statistics: TableStatistics) -> dict[str, Any] | None:
     if table.status == "CREATING":
         if table.warm_throughput is None:
             return None  # CreateTable's own answer has it only if the request had it.
@@ -285,7 +288,7 @@ def _table_warm_throughput(table: Table) -> dict[str, Any] | None:
     read, write = effective_warm_throughput(
         table.billing_mode, table.throughput, table.warm_throughput
     )
-    return _warm(read, write, "ACTIVE")
+    return _warm(read, write, "UPDATING" if table.identifier in statistics.warming else "ACTIVE")
 
 
 def _warm(read: int, write: int, status: str) -> dict[str, Any]:

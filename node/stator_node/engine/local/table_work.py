@@ -48,6 +48,10 @@ class LocalTableWork:
         """As the counter knows it."""
         return self._counter.statistics(table)
 
+    def warming(self, _table: Table) -> frozenset[int]:
+        """One process has no partitions to wait for."""
+        return frozenset()
+
     def storage_failed(self, error: StorageFailed) -> None:
         """The way back is left to the commit."""
         self._replica.commit.storage_failed(error)

@@ -39,7 +39,7 @@ from stator_node.engine.tables.range_count import (
     carried_on,
     is_walk_due,
 )
-from stator_node.interfaces import Clock, StorageFailed
+from stator_node.interfaces import Clock, Operation, StorageFailed
 from stator_node.scheduler import running_scheduler
 
 logger = logging.getLogger(__name__)
@@ -67,6 +67,8 @@ class Load:
     window_start: float = 0.0
     operations: int = 0
     rate: float = 0.0  # operations per second in the last whole window
+    writes: int = 0  # of items, while this replica leads
+    write_rate: float = 0.0  # the part of `rate` that were writes
     hashes: deque[int] = field(default_factory=lambda: deque(maxlen=SAMPLES_MAX))
     size_bytes: int = 0
     byte_median: int | None = None
@@ -83,6 +85,9 @@ class Load:
     is_spared: bool = False  # It is large, and has not been walked since the pod's start.
     is_kept: bool = True  # its record says what is known
     keep_at: float = 0.0  # not before this, monotonic
+
+    def count_writes(self, stored: list[Operation]) -> None:
+        self.writes += sum([each[0] == "items" for each in stored])
 
 
 class PartitionLoads:
@@ -112,6 +117,7 @@ class PartitionLoads:
         return (
             load.operations,
             load.rate,
+            load.write_rate,
             load.size_bytes,
             load.byte_median,
             load.figures,
@@ -127,8 +133,14 @@ class PartitionLoads:
         passed = now - load.window_start
         if passed >= WINDOW_SECONDS:
             load.rate = load.operations / passed
-            load.operations = 0
+            # Restores and expiry store items too, and are no operations of clients.
+            load.write_rate = min(load.writes, load.operations) / passed
+            load.operations = load.writes = 0
             load.window_start = now
+        if hosted.raft.leads:
+            hosted.on_stored["load"] = load.count_writes
+        else:
+            hosted.on_stored.pop("load", None)
         return load
 
     def of(self, hosted: HostedPartition) -> dict[str, Any]:
@@ -141,6 +153,7 @@ class PartitionLoads:
             "item_bytes": None if load.figures is None else load.figures.size,
             "local_indexes": load.local,
             "operations_per_second": load.rate,
+            **({"writes_per_second": load.write_rate} if load.write_rate else {}),
             "byte_median": None if load.byte_median is None else f"{load.byte_median:017x}",
             "traffic_median": None if median is None else f"{median:017x}",
             "hot_key_share": share,

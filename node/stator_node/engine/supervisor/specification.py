@@ -6,7 +6,7 @@ Called by `supervisor.py`; nothing is changed here.
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterator
+from collections.abc import Container, Iterator, Mapping
 
 from stator_core.engine.partitions.descriptor import PartitionDescriptor
 from stator_core.engine.placement.types import TableSpecification
@@ -21,9 +21,17 @@ SYSTEM = TableSpecification(SYSTEM_NAME, SYSTEM_IDENTIFIER, pinned=True)
 
 
 def specified_tables(
-    catalog: Catalog, view: ClusterView, record: SupervisorRecord, *, is_replicated: bool = False
+    catalog: Catalog,
+    view: ClusterView,
+    record: SupervisorRecord,
+    for_units: Mapping[int, int],
+    *,
+    is_replicated: bool = False,
 ) -> tuple[TableSpecification, ...]:
-    """A table that is DELETING stays whole until its identifier is on record as leaving."""
+    """A table that is DELETING stays whole until its identifier is on record as leaving.
+
+    `for_units`: by identifier, the partitions that `warming.py` asks for.
+    """
     with_shards = {
         each.descriptor.table_identifier
         for node in view.nodes.values()
@@ -46,6 +54,7 @@ def specified_tables(
             has_shards=identifier in with_shards,
             partitions_on_creation=partitions,
             is_in_memory=identifier in of_vectors,
+            partitions_for_units=for_units.get(identifier, 1),
         )
         tables.append(wanted)
     return tuple(tables)

@@ -14,7 +14,7 @@ import asyncio
 import contextlib
 import logging
 import math
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable, Coroutine, Sequence
 from functools import partial
 from typing import Any
 
@@ -49,6 +49,7 @@ from stator_node.engine.supervisor.maintenance import Merges, Scrubs, clear_empt
 from stator_node.engine.supervisor.membership import Membership
 from stator_node.engine.supervisor.record import SupervisorRecord
 from stator_node.engine.supervisor.specification import made_before, specified_tables
+from stator_node.engine.supervisor.warming import Warming
 from stator_node.engine.system.client import StoreAway
 from stator_node.engine.system.leadership import Leadership
 from stator_node.engine.tables.catalog import Catalog
@@ -100,6 +101,7 @@ class Supervisor:
         self.gone: set[int] = set()  # identifiers of tables of which nothing is left
         self._record = supervisor_record.read(store) or SupervisorRecord()
         self.membership = Membership(self._record, store, view, self._actions, clock)
+        self.warming = Warming(catalog, view, self.membership, configuration)
         self.descriptions = Descriptions(catalog, view, self._actions, self.ready)
         self.merges = Merges(view, self._actions, clock)
         self.scrubs = Scrubs(view, self._actions, clock)
@@ -188,6 +190,7 @@ class Supervisor:
 
     def _follow(self, decision: Decision, began: float, *, may_idle: bool = True) -> None:
         self.reasons = decision.reasons
+        self._take_on([each for each in decision.actions if type(each) not in self._done_at_once])
         for action in decision.actions:
             self._begin(action)
         ended = self._clock.monotonic()
@@ -201,7 +204,7 @@ class Supervisor:
 
         Raises StorageFailed.
         """
-        self._take_on(action)
+        self._take_on([action])
         return await self._execute(action)
 
     async def let_go(self, table: Table) -> None:
@@ -254,7 +257,7 @@ class Supervisor:
     def specification(self) -> Specification:
         """The tables on record, as the planner needs them."""
         is_replicated = self.leadership.epoch > 0
-        parts = self._catalog, self._view, self._record
+        parts = self._catalog, self._view, self._record, self.warming.partitions()
         tables = specified_tables(*parts, is_replicated=is_replicated)
         return Specification(tables, self._configuration)
 
@@ -275,9 +278,8 @@ class Supervisor:
     def _begin(self, action: Action) -> None:
         if at_once := self._done_at_once.get(type(action)):
             at_once(action)
-            return
-        self._take_on(action)
-        self._start(self._execute(action))
+        else:
+            self._start(self._execute(action))
 
     def _start(self, work: Coroutine[Any, Any, object]) -> None:
         task = asyncio.get_running_loop().create_task(work)
@@ -316,18 +318,24 @@ class Supervisor:
 
     # What is on record.
 
-    def _take_on(self, action: Action) -> None:
-        """The action is under way; a partition that it makes is on record first."""
-        if isinstance(action, CreatePartition):
-            self._record.recorded[action.descriptor.partition_id] = action.descriptor
-            self._take_id(action.descriptor.partition_id)
-        elif isinstance(action, SplitPartition):
-            self._take_id(action.child_id)
-        self._in_flight.append(InFlight(action, self._clock.now()))
+    def _take_on(self, actions: Sequence[Action]) -> None:
+        """The actions are under way; the partitions that they make are on record first.
 
-    def _take_id(self, partition_id: int) -> None:
-        self._record.next_partition_id = max(self._record.next_partition_id, partition_id + 1)
-        self._record.write(self._store)
+        In one write, since a table may begin with a thousand. For the same reason the record
+        forgets those of tables that have been made.
+        """
+        record = self._record
+        created = {a.partition_id: a.descriptor for a in actions if isinstance(a, CreatePartition)}
+        if created:
+            made = made_before(self._catalog)
+            kept = {
+                key: it for key, it in record.recorded.items() if it.table_identifier not in made
+            }
+            record.recorded = kept | created
+        if ids := [*created, *(a.child_id for a in actions if isinstance(a, SplitPartition))]:
+            record.next_partition_id = max(record.next_partition_id, max(ids) + 1)
+            record.write(self._store)
+        self._in_flight += [InFlight(action, self._clock.now()) for action in actions]
 
     def _forget(self, identifier: int) -> None:
         self.gone.add(identifier)

@@ -149,6 +149,9 @@ class ClusterTableWork:
         """What the table's partitions have counted."""
         return self._view.statistics(table)
 
+    def warming(self, table: Table) -> frozenset[int]:
+        return self._supervisor.warming.unready(table)
+
     def storage_failed(self, error: StorageFailed) -> None:
         """The control store refused; table operations say so until it takes writes again."""
         logger.error("the control store refuses: %s", error)

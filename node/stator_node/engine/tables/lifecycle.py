@@ -99,6 +99,9 @@ class TableWork(Protocol):
     def statistics(self, table: Table) -> TableStatistics:
         """How many items a table has and how large it is, as far as it has been counted."""
 
+    def warming(self, table: Table) -> frozenset[int]:
+        """The identifiers of the table and its indexes that lack the partitions for their units."""
+
     def storage_failed(self, error: StorageFailed) -> None:
         """The store refused a change of the catalog."""
 
@@ -257,8 +260,8 @@ class TableLifecycle:
 
     def shown(self, table: Table) -> TableStatistics:
         """What a description says beyond the descriptor."""
-        counts, since = self._counts(table), self.keys.away_since(table)
-        return counts if since is None else replace(counts, key_away_since=since)
+        since, warming = self.keys.away_since(table), self._work.warming(table)
+        return replace(self._counts(table), key_away_since=since, warming=warming)
 
     def _rules_for(self, caller: Caller) -> Rules:
         return EASY if caller is self.follower else self.rules

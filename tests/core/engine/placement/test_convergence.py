@@ -165,6 +165,12 @@ class PlannerInTheWorld(RuleBasedStateMachine):
                 f"Table{key}", key, "CREATING", pinned=pinned, partitions_on_creation=partitions
             )
 
+    @precondition(lambda self: self.world.tables)
+    @rule(pick=picks, partitions=st.sampled_from([1, 2, 4, 8]))
+    def change_units(self, pick: int, partitions: int) -> None:
+        key = sorted(self.world.tables)[pick % len(self.world.tables)]
+        self.world.tables[key] = replace(self.world.tables[key], partitions_for_units=partitions)
+
     @precondition(lambda self: len(self.world.tables) > 1)
     @rule(pick=picks)
     def delete_table(self, pick: int) -> None:

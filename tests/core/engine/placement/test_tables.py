@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+import pytest
+
 from stator_core.engine.partitions.descriptor import HashRange, merge, split, with_learner
 from stator_core.engine.partitions.descriptor import without_replica as without
 from stator_core.engine.placement.planner import explain, plan
@@ -102,12 +104,36 @@ def test_a_gap_in_an_active_table_is_told_and_never_filled() -> None:
     assert texts(world) == ["no leader is known for 1 ranges of hashes"]
 
 
-def test_a_table_waits_for_nodes_that_may_come_back_and_not_for_those_that_will_not() -> None:
+@pytest.mark.parametrize("seconds", [3, 20])
+def test_a_table_is_made_at_once_while_a_zone_is_silent_and_is_led_elsewhere(seconds: int) -> None:
+    world = creating(THREE, partitions=3)
+    world.fail("a1", seconds_ago=seconds)
+    actions = planned(world)
+
+    assert [action.descriptor.replicas[-1].node_id for action in actions] == ["a1"] * 3
+    world.run(actions)
+    assert MarkTableActive(1) in planned(world)
+
+
+def test_a_silent_node_gets_no_new_replica_that_another_of_its_zone_can_take() -> None:
+    world = creating({**THREE, "a2": "a"}, partitions=2)
+    world.fail("a1", seconds_ago=3)
+
+    assert all("a2" in action.descriptor.node_ids for action in planned(world))
+
+
+def test_a_table_waits_while_two_zones_are_silent() -> None:
+    world = creating(THREE)
+    world.fail("b1", seconds_ago=20)
+    world.fail("c1", seconds_ago=20)
+
+    assert planned(world) == ()
+    assert texts(world) == ["waits for nodes: 1 of 3 replicas have a place"]
+
+
+def test_a_node_that_is_given_up_gets_no_new_replica() -> None:
     world = creating(THREE)
     world.fail("c1", seconds_ago=20)
-    assert planned(world) == ()
-    assert texts(world) == ["waits for nodes: 2 of 3 replicas have a place"]
-
     world.tick(600)
     (action,) = planned(world)
     assert isinstance(action, CreatePartition)

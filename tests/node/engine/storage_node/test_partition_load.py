@@ -42,6 +42,8 @@ class Held:
         self.range_since: int | None = 0
         self.state: PartitionState | None = PartitionState(partition(table, 1, start, end), table)
         self.log = SimpleNamespace(applied=1)
+        self.raft = SimpleNamespace(leads=True)
+        self.on_stored: dict[str, Any] = {}
 
 
 class SlowWalker(Walker):

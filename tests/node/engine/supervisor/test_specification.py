@@ -17,7 +17,7 @@ def test_a_table_and_its_index_stay_whole_until_they_know_that_they_are_deleted(
             cluster.catalog.save(table.changed(status="DELETING"))
             for leaving, status in (((), "ACTIVE"), ((table.identifier,), "DELETING")):
                 told = specified_tables(
-                    cluster.catalog, cluster.view, SupervisorRecord(leaving=set(leaving))
+                    cluster.catalog, cluster.view, SupervisorRecord(leaving=set(leaving)), {}
                 )
                 statuses = {each.name: each.status for each in told}
                 assert statuses == {"Music": status, "Music/by-pk": status}

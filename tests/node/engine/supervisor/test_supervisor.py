@@ -179,3 +179,26 @@ def test_what_the_supervisor_has_on_record_is_there_after_a_restart() -> None:
             assert [each.partition_id for each in table.recorded] == [1]
 
     virtual_hosts.run(run())
+
+
+def test_a_table_is_made_while_a_zone_is_away_and_that_gets_its_copy_later(monkeypatch) -> None:
+    monkeypatch.setattr("support.small_cluster.CONFIGURATION", supervisor.Configuration())
+
+    async def run() -> None:
+        async with SmallCluster() as cluster:
+            await cluster.create_table("One")
+            away = cluster.pods[0]
+            await away.kill()
+            await asyncio.sleep(3)
+            async with asyncio.timeout(5):
+                await cluster.create_table()
+            await cluster.execute("PutItem", TableName="Music", Item={"pk": {"S": "a"}})
+
+            await away.start()
+            applied = cluster.leader(2).partitions[2].log.applied
+            await cluster.until(
+                lambda: 2 in away.partitions and away.partitions[2].log.applied >= applied
+            )
+            assert away.partitions[2].state.table.status == "ACTIVE"
+
+    virtual_hosts.run(run())

@@ -15,6 +15,8 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
+from stator_core.engine.placement.readiness import power_of_two
+from stator_core.engine.placement.types import Configuration
 from stator_core.errors import DynamoDBError
 from stator_core.model.tables.table import Fill, Table
 from stator_node.engine.tables.catalog import Catalog
@@ -32,23 +34,19 @@ WRITER_ITEMS = 50_000
 WRITER_BYTES = 32 << 20
 NODE_BYTES = 256 << 20  # and so much, until each node has one
 PARTITION_BYTES = 5 << 30  # half of what the planner splits
-PARTITIONS_MAX = 64
+PARTITIONS_MAX = Configuration().partitions_per_table_max
 
 
 def partitions_for(items: int, size: int, workers: int) -> int:
     """A power of two, so that shares of the hashes end where partitions do."""
     busy = min(WORKERS_MIN, max(items // WRITER_ITEMS, size // WRITER_BYTES))
     busy = max(busy, min(workers, size // NODE_BYTES))
-    return _power_of_two(min(PARTITIONS_MAX, max(1, busy, -(-size // PARTITION_BYTES))))
+    return power_of_two(min(PARTITIONS_MAX, max(busy, -(-size // PARTITION_BYTES))))
 
 
 def shares_for(items: int, size: int, workers: int) -> int:
     """Not many more than workers: each share reads all the segments after its base."""
-    return min(partitions_for(items, size, workers), _power_of_two(workers))
-
-
-def _power_of_two(at_least: int) -> int:
-    return 1 << (at_least - 1).bit_length()
+    return min(partitions_for(items, size, workers), power_of_two(workers))
 
 
 class TableLoader:

@@ -131,7 +131,8 @@ def partitions(cluster, name):
         (10**8, 21_000, 4, (8, 4)),
         (10**6, 1_000, 30, (4, 4)),
         (10**8, 21_000, 30, (32, 32)),
-        (1, 10**9, 100, (64, 64)),
+        (10**9, 10**6, 42, (256, 64)),
+        (1, 10**9, 100, (1_024, 128)),
     ],
 )
 def test_partitions_and_shares_follow_from_the_size_and_the_pool(items, mebibytes, workers, counts):

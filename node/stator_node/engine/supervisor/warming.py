@@ -1,0 +1,75 @@
+"""Tracks how many partitions tables and indexes are to have for their units, and which have them.
+
+In: the catalog, and the partitions' leaders. Out: numbers for the planner (`specification.py`), and
+what DescribeTable shows as UPDATING. Nothing here is on record: it follows from those again.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from stator_core.engine.placement.readiness import is_too_wide, partitions_needed, partitions_usable
+from stator_core.engine.placement.types import Configuration
+from stator_core.model.keys.key_format import HASH_SPACE
+from stator_core.model.tables.table import Index, Table
+from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.supervisor.membership import Membership
+from stator_node.engine.tables.catalog import Catalog
+
+
+class Warming:
+    def __init__(
+        self, catalog: Catalog, view: ClusterView, members: Membership, configuration: Configuration
+    ) -> None:
+        self._catalog = catalog
+        self._view = view
+        self._members = members
+        self._configuration = configuration
+        self._usable: int | None = None  # by one table, as of the last plan
+        # Identifier and number of those that were seen ready. A later election is no update.
+        self._ready: set[tuple[int, int]] = set()
+
+    def partitions(self) -> dict[int, int]:
+        """By identifier, as tables and nodes are now."""
+        needed = {
+            part.identifier: partitions_needed(part, self._configuration)
+            for table in self._catalog.tables.values()
+            for part in _parts(table)
+        }
+        nodes = self._view.nodes.keys() - self._members.replaced - self._members.draining
+        self._usable = usable = partitions_usable(needed.values(), len(nodes), self._configuration)
+        wanted = {identifier: min(count, usable) for identifier, count in needed.items()}
+        self._ready &= wanted.items()
+        return wanted
+
+    def unready(self, table: Table) -> frozenset[int]:
+        """The identifiers of the table and its indexes whose partitions do not all lead yet.
+
+        The description need not be on record yet, as in UpdateTable's answer.
+        """
+        if self._usable is None:
+            self.partitions()
+        if table.status == "DELETING":
+            return frozenset()
+        return frozenset(part.identifier for part in _parts(table) if not self._is_ready(part))
+
+    def _is_ready(self, part: Table | Index) -> bool:
+        count = min(partitions_needed(part, self._configuration), self._usable or 1)
+        if count == 1 or (part.identifier, count) in self._ready:
+            return True
+        place = 0
+        for leader in self._view.leaders_of(part.identifier):
+            hashes = leader.descriptor.range
+            if hashes.start != place or is_too_wide(hashes.end - hashes.start, count):
+                return False
+            place = hashes.end
+        if place == HASH_SPACE:
+            self._ready.add((part.identifier, count))
+        return place == HASH_SPACE
+
+
+def _parts(table: Table) -> Iterator[Table | Index]:
+    """Those that have units. A witness holds no items."""
+    if not table.is_witness:
+        yield table
+        yield from (each for each in table.global_secondary_indexes if each.status != "DELETING")
