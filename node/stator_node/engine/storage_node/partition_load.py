@@ -81,6 +81,8 @@ class Load:
     walk: Walk | None = None
     walked_index: int = 0
     walk_at: float = 0.0  # not before this, monotonic
+    round_index: int | None = None  # what was applied in the last round of walks
+    is_busy: bool = False  # more had been applied than in the round before
     was_being_filled: bool = False  # by a restore, an import or a snapshot, at the last walk
     is_spared: bool = False  # It is large, and has not been walked since the pod's start.
     is_kept: bool = True  # its record says what is known
@@ -299,6 +301,8 @@ class PartitionLoads:
 
         Not where nothing has changed since, and seldom where it takes long.
         """
+        load.is_busy = load.round_index not in (None, hosted.log.applied)
+        load.round_index = hosted.log.applied
         if self._is_walk_due(load, hosted.log.applied):
             load.sample_at = 0.0  # Later estimates are scaled by this one, so it must be fresh.
         await self._sample(hosted, load)
@@ -336,7 +340,8 @@ class PartitionLoads:
         now = self._clock.monotonic()
         if load.sample is None or now < load.walk_at:
             return False
-        return is_walk_due(load.walk, load.sample, applied - load.walked_index, now)
+        changes = applied - load.walked_index
+        return is_walk_due(load.walk, load.sample, changes, now, is_busy=load.is_busy)
 
 
 def _is_being_filled(hosted: HostedPartition) -> bool:

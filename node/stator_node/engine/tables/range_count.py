@@ -34,6 +34,7 @@ SAMPLE_HASHES_MIN = 20  # fewer partition keys say nothing of the others
 ESTIMATE_MAX = 1 << 53  # whatever hashes there are, it fits JSON
 # Walking an entry takes about a microsecond, so walks get a thousandth of the time.
 REST_SECONDS_PER_ENTRY = 0.001
+BUSY_REST_SECONDS_PER_ENTRY = 0.1
 REST_SECONDS_MAX = 6 * 3_600.0
 DRIFT_MAX = 0.25  # counts that have moved by this share are walked anew
 
@@ -202,8 +203,13 @@ def carried_on(walk: Walk | None, sample: Sample) -> RangeSize:
     return max(best, sample.seen)
 
 
-def is_walk_due(walk: Walk | None, sample: Sample, changes: int, now: float) -> bool:
-    """Whether to walk a range that has had so many changes since its last walk."""
+def is_walk_due(
+    walk: Walk | None, sample: Sample, changes: int, now: float, *, is_busy: bool = False
+) -> bool:
+    """Whether to walk a range that has had so many changes since its last walk.
+
+    `is_busy`: writes go on, so an exact count would be outdated at once.
+    """
     if walk is None:
         return True
     if changes == 0:
@@ -212,7 +218,8 @@ def is_walk_due(walk: Walk | None, sample: Sample, changes: int, now: float) -> 
         return True
     if _has_drifted(walk, sample):
         return True
-    rest = min(walk.found.entries * REST_SECONDS_PER_ENTRY, REST_SECONDS_MAX)
+    each = BUSY_REST_SECONDS_PER_ENTRY if is_busy else REST_SECONDS_PER_ENTRY
+    rest = min(walk.found.entries * each, REST_SECONDS_MAX)
     return abs(now - walk.ended) >= rest  # The clock may have been set back.
 
 

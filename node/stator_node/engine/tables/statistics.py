@@ -112,7 +112,9 @@ class TableCounter:
                     self._give_up(table, counted, error)
 
     async def _look(self, table: Table, counted: _Counted) -> None:
-        if counted.looked != (moment := self._moment(table)):
+        moment = self._moment(table)
+        is_busy = counted.looked not in (None, moment)
+        if counted.looked != moment:
             samples: dict[int, Sample] = {}
             for index in (None, *table.indexes):
                 sampled = _range_of(table, index)
@@ -127,7 +129,7 @@ class TableCounter:
             walk, writes = counted.walks.get(identifier), self.writes.get(table.identifier, 0)
             # Nobody knows what was written between a stored walk and the start: one change.
             changes = writes - counted.walked_writes.get(identifier, -1)
-            if not is_walk_due(walk, sample, changes, self._clock.now()):
+            if not is_walk_due(walk, sample, changes, self._clock.now(), is_busy=is_busy):
                 continue
             size_bytes = max(sample.stored_bytes, carried_on(walk, sample).size)
             if identifier in self._inherited and can_walk_wait(walk, sample):

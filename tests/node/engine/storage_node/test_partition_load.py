@@ -233,6 +233,20 @@ def test_a_large_partition_that_grows_a_little_is_carried_on_without_a_walk(
     assert measured.report["item_bytes"] == pytest.approx(7 * 3_300, rel=0.01)
 
 
+def test_a_large_partition_is_counted_again_when_its_writes_have_paused(measured):
+    def size_after_adding(count, offset):
+        for number in range(count):
+            measured.put(number * HASH_SPACE // count + offset, 30)
+        measured.held.log.applied += count
+        measured.clock.advance(60)
+        measured.measure(measured.held)
+        return measured.report["size_bytes"]
+
+    sizes = [size_after_adding(count, at) for at, count in enumerate((3_000, 10, 10, 0))]
+
+    assert sizes == [90_000, 90_000, 90_000, 90_600]
+
+
 def test_a_large_partition_is_not_sampled_after_each_write(measured: Measured) -> None:
     def count_after_adding(count, offset):
         for number in range(count):
