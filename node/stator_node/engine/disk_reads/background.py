@@ -16,7 +16,7 @@ from collections.abc import Iterable
 from typing import Final
 
 from stator_node.engine.disk_reads.loads import Loads
-from stator_node.engine.disk_reads.misses import Misses, PointRead, Walk
+from stator_node.engine.disk_reads.misses import Misses, PointRead, Walk, misses_of
 from stator_node.engine.disk_reads.reader_threads import ReaderThreads
 from stator_node.interfaces import Family, ItemStore, KeyRange
 from stator_node.pending import Pending, wait
@@ -60,9 +60,7 @@ class BackgroundReads:
         return (is_cold or self._checks_left >= 0) and not self.loads.is_closed
 
     def loading(self, reads: Iterable[PointRead], walks: Iterable[Walk]) -> Pending[None] | None:
-        misses = self._misses.of_keys(reads)
-        for walk in walks:
-            misses += self._misses.of_walk(walk)
+        misses = misses_of(self._misses, reads, walks)
         return self.loads.for_work(misses) if misses else None
 
 

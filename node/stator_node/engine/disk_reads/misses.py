@@ -38,6 +38,13 @@ class Misses(Protocol):
     def of_walk(self, walk: Walk) -> list[Miss]: ...
 
 
+def misses_of(misses: Misses, reads: Iterable[PointRead], walks: Iterable[Walk]) -> list[Miss]:
+    found = misses.of_keys(reads)
+    for walk in walks:
+        found += misses.of_walk(walk)
+    return found
+
+
 class NotInMemory(Exception):
     """A request would wait for the disk. Nothing was begun."""
 

@@ -14,7 +14,14 @@ from typing import Final
 from stator_core.exposition import Family, by, one
 from stator_node.engine.disk_reads.background import BackgroundReads
 from stator_node.engine.disk_reads.loads import Loads
-from stator_node.engine.disk_reads.misses import Further, Misses, NotInMemory, PointRead, Walk
+from stator_node.engine.disk_reads.misses import (
+    Further,
+    Misses,
+    NotInMemory,
+    PointRead,
+    Walk,
+    misses_of,
+)
 from stator_node.engine.disk_reads.reader_threads import THREADS_MAX, ReaderThreads
 from stator_node.interfaces import ItemStore
 from stator_node.pending import Pending, after, as_pending
@@ -118,10 +125,7 @@ class ThreadedReads(DiskReads):
         further: Further | None = None,
     ) -> None:
         self.is_checking = False
-        misses = self._misses.of_keys(reads)
-        for walk in walks:
-            misses += self._misses.of_walk(walk)
-        if misses:
+        if misses := misses_of(self._misses, reads, walks):
             raise NotInMemory(misses, further)
         if further is not None:
             self.need(further())

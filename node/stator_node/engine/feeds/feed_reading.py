@@ -24,6 +24,7 @@ from stator_core.model.formats.change_format import (
     feed_bounds,
     stamp_of,
 )
+from stator_node.engine.commit.sliced_walk import one_by_one
 from stator_node.engine.disk_reads.waiting import DiskReads
 from stator_node.engine.operations.streams import records_walk
 from stator_node.interfaces import Cursor, ItemStore
@@ -34,8 +35,7 @@ FeedEntry = tuple[bytes, bytes]  # key and value
 
 def entries_of(cursor: Cursor) -> Iterator[FeedEntry]:
     """It reads only a few ahead, because a record may have two large items."""
-    while found := cursor.take(TAKEN_ENTRIES):
-        yield from found
+    return one_by_one(cursor, TAKEN_ENTRIES, TAKEN_ENTRIES)
 
 
 def first_stamp(store: ItemStore, partition_id: int, after: int, until: int = 2**64) -> int | None:
