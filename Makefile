@@ -193,6 +193,9 @@ bench-bulk-put: setup ## a bulk put beside BatchWriteItem, and under a rate
 bench-large-restore: setup ## 5 GB from the archive, and a tenth of it: half an hour and 25 GB of disk
 	$(BIN)/python benchmarks/large_restore.py
 
+bench-moves: setup ## a lost volume is rebuilt, at 500 MB and 5 GB: half an hour and 25 GB of disk (OPTIONS="--megabytes 300")
+	$(BIN)/python benchmarks/moves.py $(OPTIONS)
+
 bench-triggers: setup ## from a write to a handler: latency, rate and cost
 	$(BIN)/python benchmarks/triggers.py
 

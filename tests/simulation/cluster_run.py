@@ -150,6 +150,7 @@ def shape_of(seed: int) -> Shape:
     polls: tuple[float, ...] = (0.25,)
     if kind_of(seed) == "duel":
         election_timeout, gateways, polls = 150, 3, (0.03, 0.5, 0.25)
+    files = random.Random(f"files {seed}")
     settings = Settings(
         election_timeout=election_timeout,
         heartbeat_interval=election_timeout // 10,
@@ -161,6 +162,8 @@ def shape_of(seed: int) -> Shape:
         apply_bytes_max=chance.choice((300, 4 << 20)),
         append_bytes_max=chance.choice((300, 1 << 20)),
         tail_bytes_max=chance.choice((0, 1000, 16 << 20)),
+        snapshot_files_from_bytes=files.choice((0, 0, 1 << 20)),
+        snapshot_file_bytes=files.choice((300, 2_000, 1 << 20)),
     )
     return Shape(
         nodes=chance.choice((3, 3, 3, 4, 5)),

@@ -200,6 +200,7 @@ class ClusterWorld:
             ttl_round_seconds=TTL_ROUND_SECONDS,
             thread=HangingSyncs,
         )
+        product.walker.staging.is_sealed = isinstance(node.disk, EncryptedDisk)
         keep_time(product, node.time)
         product.host.on_changed = self.observer.changed
         features = Features()

@@ -194,6 +194,7 @@ class Run:
             clock_drift_max=timeout // 10,
             log_entries_kept=chance.choice((5, 200)),
             compact_every=chance.choice((5, 100)),
+            snapshot_files_from_bytes=random.Random(f"files {seed}").choice((0, 1 << 20)),
         )
         shape = Shape(nodes=3 if self.plot == "zones" else chance.choice((3, 6)), settings=settings)
         self.pool = ControlWorld(seed, shape, supervisors=chance.choice((2, 2, 3)))

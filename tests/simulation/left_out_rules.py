@@ -18,7 +18,7 @@ from stator_core.model.formats.transaction_format import (
     read_lock,
 )
 from stator_node.engine.commit.raft_commit import RaftCommit
-from stator_node.engine.replicas import snapshots
+from stator_node.engine.replicas import snapshot_source, snapshots
 from stator_node.engine.replicas.applying import Applying
 from stator_node.engine.storage_node.partition_requests import PartitionRequests
 from stator_node.engine.transactions import reading
@@ -91,6 +91,11 @@ def a_merge_takes_up_nothing(honest, self, *, anew):
 @replaces(snapshots, "content_of", "succession", f"{WRONG}|differ by")
 def snapshots_lack_the_records(honest, *arguments):
     return ([each for each in of if each[0] != "transactions"] for of in honest(*arguments))
+
+
+@replaces(snapshot_source, "_owned", "succession", f"{WRONG}|differ by")
+def snapshots_by_files_lack_the_records(honest, *arguments):
+    return tuple(each for each in honest(*arguments) if each[0] != "transactions")
 
 
 # Decisions.

@@ -348,6 +348,14 @@ class Raft:
         if peer is not None and peer.state is SNAPSHOT:
             peer.snapshot_finished(delivered=delivered)
 
+    def snapshot_taken(self, now: int, replica: int, index: int) -> None:
+        """This peer has the state of a committed index, whoever gave it: probe behind that."""
+        state = self._set_time(now)
+        peer = state.progress.get(replica)
+        if peer is not None and peer.state is not REPLICATE and 0 < index <= state.log.last_index:
+            peer.become_snapshot(index)
+        self.snapshot_finished(now, replica, delivered=True)
+
     def entries_loaded(self, now: int) -> None:
         """Entries of which `Storage.is_at_hand` said no can be read now."""
         state = self._set_time(now)

@@ -39,6 +39,8 @@ class Settings:
     log_entries_kept: int = 2_000
     compact_every: int = 1_000
     snapshot_chunk_bytes: int = 512 << 10
+    snapshot_files_from_bytes: int = 4 << 20  # A smaller partition is sent item by item.
+    snapshot_file_bytes: int = 32 << 20
     pending_reads_max: int = 100_000  # waiting for a quorum's answer
 
     def __post_init__(self) -> None:
@@ -59,6 +61,7 @@ class Settings:
         assert self.log_entries_kept >= 0
         assert self.compact_every > 0
         assert self.snapshot_chunk_bytes > 0
+        assert self.snapshot_file_bytes > 0
 
     @property
     def lease_duration(self) -> int:

@@ -63,6 +63,7 @@ from stator_node.roles.storage import StorageRole
 
 logger = logging.getLogger(__name__)
 
+MOVER_SCRATCH = "snapshot-worker"
 LEFTOVER_SECONDS = 0.1
 PROBE_SECONDS = (
     5.0  # An idle node syncs this often, so it learns of a hanging disk before a client.
@@ -151,7 +152,11 @@ async def _serve_folder(
     disk_reads.serve(store)
     disk_reads.serve(unwatched)  # The encryption of plain data has only this one.
     walker = WorkerWalker(store, rocks, budget, encryption.for_worker)
-    walker.staging = staging = FolderStaging(store, queued, encryption.for_staging())
+    # Snapshots have a worker of their own, since a count or a scrub keeps one for minutes.
+    mover = WorkerWalker(store, rocks, budget, encryption.for_worker, MOVER_SCRATCH)
+    walker.staging = mover.staging = staging = FolderStaging(
+        store, queued, encryption.for_staging()
+    )
     try:
         objects, agreed = open_store(settings.store), AgreedClock(SystemClock(), folder.folder_id)
         clock: Clock = MovableClock(agreed) if settings.test_clock else agreed
@@ -167,8 +172,9 @@ async def _serve_folder(
             enforce_capacity=settings.enforce_capacity,
             walker=walker,
         )
-        walker.written = partial(_synced, node)
-        node.host.snapshots.limit.bytes_per_second = settings.move_bytes_per_second
+        node.host.moving.walker = mover
+        walker.written = mover.written = partial(_synced, node)
+        node.host.moving.limit.bytes_per_second = settings.move_bytes_per_second
         keep_time(node, agreed)
         node.requests.reported[RESOURCES] = ResourceUse(folder.path, clock).report
         rocks.failures.on_damage = _damage_watch(node, folder.path).met
@@ -190,6 +196,7 @@ async def _serve_folder(
         raise CannotStart(f"cannot listen on {where}: {error}") from error
     finally:
         walker.close()
+        mover.close()
         staging.close()
         disk_reads.close()
         store.close()

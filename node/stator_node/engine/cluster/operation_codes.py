@@ -91,6 +91,12 @@ class OperationCode(IntEnum):
     SEARCH_VECTORS = 112  # its body: `stator_core.requests.vectors.search`
     TURN_ASK = 116  # these two: `turns/cluster_keeper.py`
     TURN_TELL = 117
+    OFFER_SNAPSHOT = 118  # from here to 122: `snapshot_parts.py`
+    SNAPSHOT_FILE = 119
+    SNAPSHOT_END = 120
+    SNAPSHOT_LOG = 121
+    KEEP_LOG = 122
+    FILE_CHUNK = 123  # `file_transport.py`
     NODE_HEALTH = 124  # `peer_health.py`
 
 

@@ -36,6 +36,7 @@ from stator_node.interfaces import Operation, StorageDamaged
 
 # A restore or import writes large entries. Forgotten soon, they never reach a table file.
 FILLING_ENTRIES_KEPT = 16
+FORGOTTEN_ENTRIES_MAX = 4_000  # at a time: a log that was kept for a snapshot may be very long
 
 
 class AppliedTo(Protocol):
@@ -79,6 +80,14 @@ class Applying(Generic[Hosted]):
         self.has_only_writes = False  # `committed` waits for the end of the pod's turn
         self._durably_frozen_for: Generation | None = None
         self._compacted_at = hosted.log.applied
+        self._kept: dict[int, tuple[int, float]] = {}  # by peer: behind which index, and until when
+
+    def keep_log(self, replica_id: int, since: int, seconds: float) -> None:
+        """A peer gets a snapshot, and will need the entries behind it. Raft cannot see to that.
+
+        A replica that is rebuilding says nothing, so Raft takes it for one that is out of reach.
+        """
+        self._kept[replica_id] = since, self._around.now() + seconds * 1000
 
     def taken_over(self) -> None:
         """A snapshot has taken the place of all that was applied."""
@@ -281,7 +290,8 @@ class Applying(Generic[Hosted]):
         return [each for each in operations if each[0] != "expiries"]
 
     def shorten_log(self) -> None:
-        """Keep as few entries as a table that is being filled does."""
+        """Keep as few entries as a table that is being filled does, and none for snapshots."""
+        self._kept.clear()
         self._compact(self._hosted.log.applied, is_being_filled=True)
 
     def _compact(self, applied: int, *, is_being_filled: bool) -> None:
@@ -291,7 +301,14 @@ class Applying(Generic[Hosted]):
         to = applied - self._around.settings.log_entries_kept
         if is_being_filled:
             to = max(to, hosted.raft.applied_and_replicated() - FILLING_ENTRIES_KEPT)
-        to = min(hosted.raft.compaction_limit(), to)
+        to = min(
+            hosted.raft.compaction_limit(), to, hosted.log.first_index() + FORGOTTEN_ENTRIES_MAX
+        )
+        if self._kept:
+            now, before = self._around.now(), hosted.log.first_index() - 1
+            kept = self._kept.items()
+            self._kept = {peer: it for peer, it in kept if it[0] >= before and it[1] > now}
+            to = min([to, *(since for since, _ in self._kept.values())])
         if to >= hosted.log.first_index():
             hosted.raft.compact(to)
             self._around.store.write(hosted.log.compact(to), sync=False)

@@ -37,6 +37,7 @@ from stator_core.raft.settings import Settings
 from stator_node.engine.replicas.context import Applier
 from stator_node.engine.replicas.hosted import HostedPartition
 from stator_node.engine.replicas.lifecycle import ReplicaLifecycle
+from stator_node.engine.replicas.moving import Moving
 from stator_node.engine.replicas.registration import check_free
 from stator_node.engine.replicas.snapshot_requests import SnapshotRequests
 from stator_node.engine.replicas.snapshots import Snapshots
@@ -119,7 +120,8 @@ class PartitionHost:
         self.may_lead: Callable[[str], bool] = links.is_up  # whether a peer may be given a lead
         self.problems.listen(self._problems_changed)
         self.lives: ReplicaLifecycle = ReplicaLifecycle(self)
-        self.snapshots: Snapshots = Snapshots(self, self.lives)
+        self.moving: Moving = Moving(self)
+        self.snapshots: Snapshots = Snapshots(self.moving, self.lives)
         self.appliers: dict[EntryKind, Applier[HostedPartition]] = {}
 
     def register(self, kind: EntryKind, applier: Applier[HostedPartition]) -> None:
@@ -131,6 +133,15 @@ class PartitionHost:
     def timed(self) -> int:
         """How many partitions are looked at whenever some time has passed."""
         return len(self._timed)
+
+    def served(self) -> float:
+        """A count of clients' work. A follower's meters count no writes, so its entries do."""
+        entries = (
+            each.log.applied
+            for each in self.partitions.values()
+            if each.state is not None and each.state.table.is_served
+        )
+        return self.meters.consumed() + sum(entries)
 
     def take_active(self) -> set[int]:
         """The partitions that have done any work since the last call."""

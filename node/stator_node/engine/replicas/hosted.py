@@ -8,7 +8,7 @@ writes (`raft_commit.py`), confirmed reads.
 
 A replica whose state cannot be trusted, or is being replaced by a snapshot, is `rebuilding`: its
 Raft stands still and says nothing, its log stays as it is, until a whole state of some index has
-arrived (`snapshot_transfer.py`); then Raft begins anew from log and state.
+arrived (`snapshots.py`); then Raft begins anew from log and state.
 
 One that meets an entry which this version of the code cannot apply is `stopped`: it must neither
 pass over the entry nor answer without it, so it does nothing more until the process ends. So is
@@ -66,6 +66,8 @@ class HostedPartition:
         self.state: PartitionState | None = record.state
         self.configuration = record.configuration
         self.needs_snapshot = record.needs_snapshot
+        self.received = record.received
+        self.whole_since = 0  # the walker's mark when a snapshot's last entries were written
         self.rebuilding = record.needs_snapshot is not None  # stands still, and waits for a state
         self.commit = RaftCommit(
             replica_context.store,
@@ -319,7 +321,7 @@ class HostedPartition:
         self.applying.clear()
         self.needs_snapshot, self.rebuilding = max(until, self.needs_snapshot or 0), True
         self.state = self.state or coming
-        self._arrived = self.arrival = None
+        self._arrived = self.arrival = self.received = self.next_chunk = None
         return [self.record()]
 
     def take_over(self, state: PartitionState, snapshot: SnapshotMetadata, timestamp: int) -> None:
@@ -365,9 +367,8 @@ class HostedPartition:
 
     def record(self) -> Operation:
         """The write that stores what this replica is now."""
-        return self.log.record(
-            ReplicaRecord(self.replica_id, self.state, self.configuration, self.needs_snapshot)
-        )
+        known = self.replica_id, self.state, self.configuration, self.needs_snapshot
+        return self.log.record(ReplicaRecord(*known, received=self.received))
 
     def _new_raft(self) -> Raft:
         around = self._around

@@ -37,7 +37,8 @@ class SnapshotRequests:
         if hosted.state is not None:
             asked |= {member.node_id for member in hosted.state.descriptor.replicas}
         asked.discard(self._links.hello.sender_id)
-        body = orjson.dumps({"replica_id": hosted.replica_id})
+        has_files = {"has_files": True} if hosted.received is not None else {}
+        body = orjson.dumps({"replica_id": hosted.replica_id} | has_files)
         seconds = REQUEST_MILLISECONDS / 1000
         for node_id in sorted(asked):
             self._links.request(node_id, partition_id, OperationCode.SEND_STATE, 0, body, seconds)

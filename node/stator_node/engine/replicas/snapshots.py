@@ -1,123 +1,173 @@
-"""Sends this pod's snapshots, and prepares its replicas to install those that arrive.
+"""Decides how a snapshot travels, and prepares this pod's replicas for those that arrive.
 
-In: Raft's request to send a state, and chunks from peers (`snapshot_transfer.py`). Out: one
-transfer for each receiver; a whole state for a replica to take over. Invariant: two partitions of
-this pod never own one key.
+A leader sends a small partition item by item (`snapshot_transfer.py`), and so it does to a node of
+a release. Any other it only offers, and the replica fetches it as files (`snapshot_fetch.py`) from
+any peer (`snapshot_source.py`). Invariant: two partitions of this pod never own one key.
 """
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
-from typing import Protocol
+import logging
+import math
+from collections.abc import Coroutine
+from typing import Any
 
+import orjson
+
+from stator_core.engine.full_disk import Space
+from stator_core.engine.partitions.received import Received
 from stator_core.engine.partitions.state import PartitionState
-from stator_core.raft.messages import (
-    InstallSnapshot,
-)
-from stator_core.raft.settings import Settings
+from stator_core.raft.messages import InstallSnapshot
+from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.replicas.arrival import Arrival
+from stator_node.engine.replicas.file_transport import TransferFailed, ask
 from stator_node.engine.replicas.hosted import HostedPartition
 from stator_node.engine.replicas.lifecycle import ReplicaLifecycle
+from stator_node.engine.replicas.moving import Moving
 from stator_node.engine.replicas.owned_data import share_data
+from stator_node.engine.replicas.snapshot_fetch import KEEP_AFTERWARDS_SECONDS, SnapshotFetch
+from stator_node.engine.replicas.snapshot_parts import Offer
+from stator_node.engine.replicas.snapshot_source import SnapshotSource
 from stator_node.engine.replicas.snapshot_transfer import (
+    CHUNK_SECONDS_MAX,
     Chunk,
     ChunkRefused,
     content_of,
     send_snapshot,
 )
 from stator_node.engine.storage.log_store import ended_record, replica_operation
-from stator_node.engine.transport.byte_limit import ByteLimit
-from stator_node.engine.transport.links import Links
-from stator_node.interfaces import ItemStore, Operation
+from stator_node.interfaces import Operation
+
+logger = logging.getLogger(__name__)
 
 PIECE_BYTES = 16 << 10  # A chunk is read in pieces, between which the loop may serve others.
-
-
-class Host(Protocol):
-    """Who runs the replicas."""
-
-    links: Links
-    settings: Settings
-    store: ItemStore
-    loop: asyncio.AbstractEventLoop
-    partitions: dict[int, HostedPartition]
-
-    def now(self) -> int: ...
-
-    def process_soon(self, partition: HostedPartition) -> None: ...
-
-    def guard(self, hosted: HostedPartition, work: Callable[[], None]) -> None: ...
-
-    def is_locked(self, state: PartitionState | None) -> bool: ...
-
-    def keep_time(self, hosted: HostedPartition) -> None: ...
+FETCHES_MAX = 4  # Each has two files in staging at most.
+RETRY_SECONDS = 1.0  # The receiver may be busy or gone; do not hurry it.
 
 
 class Snapshots:
     """The transfers of one pod."""
 
-    def __init__(self, host: Host, lives: ReplicaLifecycle) -> None:
-        self._host = host
+    def __init__(self, moving: Moving, lives: ReplicaLifecycle) -> None:
+        self._moving, self._host = moving, moving.host
         self._lifecycle = lives
         self._senders: dict[tuple[int, int], asyncio.Task[None]] = {}
-        self.limit = ByteLimit(host.loop.time)
-        self.size_of: Callable[[HostedPartition], int] = lambda _: 0  # an estimate, in bytes
+        self._fetches: dict[int, tuple[SnapshotFetch, asyncio.Task[None]]] = {}
+        self.source = SnapshotSource(moving)
 
     def stop(self) -> None:
-        """Send no further."""
-        for task in self._senders.values():
+        """Send and fetch no further."""
+        for task in (*self._senders.values(), *(task for _, task in self._fetches.values())):
             task.cancel()
+        self.source.stop()
+        self._moving.files.stop()
 
-    def send(self, partition: HostedPartition, message: InstallSnapshot) -> None:
-        """Begin to send what is applied now, and `message` behind it."""
+    def send(
+        self, partition: HostedPartition, message: InstallSnapshot, *, has_files: bool = False
+    ) -> None:
+        """Have the receiver get what is applied now, or more. `has_files`: it has some files."""
+        host, moving = self._host, self._moving
         key = partition.partition_id, message.receiver
-        node_id = partition.node_of(message.receiver)
-        state = partition.state
+        node_id, state = partition.node_of(message.receiver), partition.state
         if node_id is None or state is None or key in self._senders:
-            partition.raft.snapshot_finished(self._host.now(), message.receiver, delivered=False)
+            partition.raft.snapshot_finished(host.now(), message.receiver, delivered=False)
             return
-        # Now: what is applied is what the message says.
-        chunk_bytes = self._host.settings.snapshot_chunk_bytes
-        content = content_of(self._host.store, state, min(chunk_bytes, PIECE_BYTES))
-        timestamp = partition.log.newest_timestamp
+        size = moving.size_of(partition)
+        is_large = has_files or size >= host.settings.snapshot_files_from_bytes
+        # Files need room here too, and a move may be what gives this disk room again.
+        if is_large and moving.knows_files(node_id) and host.space is not Space.EXHAUSTED:
+            indexes = message.snapshot.index, partition.log.first_index()
+            offer = Offer(host.node_id, message.receiver, state, *indexes, size)
+            sending = self._offer(partition.partition_id, node_id, offer)
+        else:
+            sending = self._by_items(partition, node_id, state, message)
 
         async def send() -> None:
-            arrived = await send_snapshot(
-                self._host.links,
-                node_id,
-                partition.partition_id,
-                state,
-                timestamp,
-                content,
-                message,
-                chunk_bytes,
-                self._host.store,
-                self.limit,
-                self.size_of(partition),
-            )
-            if not arrived:
-                await asyncio.sleep(1.0)  # The receiver may be busy or gone; do not hurry it.
-            partition.raft.snapshot_finished(self._host.now(), message.receiver, delivered=arrived)
-            self._host.process_soon(partition)
+            if (index := await sending) is None:
+                await asyncio.sleep(RETRY_SECONDS)
+                partition.raft.snapshot_finished(host.now(), message.receiver, delivered=False)
+            else:
+                partition.applying.keep_log(message.receiver, index, KEEP_AFTERWARDS_SECONDS)
+                partition.raft.snapshot_taken(host.now(), message.receiver, index)
+            host.process_soon(partition)
 
-        task = self._host.loop.create_task(send())
-        self._senders[key] = task
-        task.add_done_callback(lambda _: self._senders.pop(key, None))
+        def ended(_: object) -> None:
+            del self._senders[key]
+            sending.close()  # It may never have begun.
+
+        self._senders[key] = host.loop.create_task(send())
+        self._senders[key].add_done_callback(ended)
+
+    async def _offer(self, partition_id: int, node_id: str, offer: Offer) -> int | None:
+        """The index that the receiver has, once it needs no snapshot. Until then it asks again."""
+        asked = OperationCode.OFFER_SNAPSHOT, offer.to_json(), CHUNK_SECONDS_MAX
+        try:
+            answer = await ask(self._host.links, node_id, partition_id, *asked)
+        except TransferFailed as error:
+            logger.warning("node %s takes no snapshot of %d: %s", node_id, partition_id, error)
+            return None
+        applied: int | None = orjson.loads(answer)["applied"]
+        return applied
+
+    def _by_items(
+        self,
+        partition: HostedPartition,
+        node_id: str,
+        state: PartitionState,
+        message: InstallSnapshot,
+    ) -> Coroutine[Any, Any, int | None]:
+        """Its cursors are opened now, when what is applied is what the message says."""
+        host, moving, index = self._host, self._moving, message.snapshot.index
+        chunk_bytes = host.settings.snapshot_chunk_bytes
+        content = content_of(host.store, state, min(chunk_bytes, PIECE_BYTES))
+        sent = partition.partition_id, state, partition.log.newest_timestamp, content, message
+
+        async def send() -> int | None:
+            partition.applying.keep_log(message.receiver, index, math.inf)
+            means = chunk_bytes, host.store, moving.limit, moving.size_of(partition)
+            try:
+                return index if await send_snapshot(host.links, node_id, *sent, *means) else None
+            finally:
+                partition.applying.keep_log(message.receiver, index, 0)
+
+        return send()
+
+    def offered(self, partition_id: int, offer: Offer) -> int | None:
+        """Fetch a snapshot when there is room. Raises ChunkRefused.
+
+        Returns the applied index of a replica that needs none.
+        """
+        hosted = self._receiver(partition_id, offer.state)
+        if hosted.replica_id != offer.replica_id:
+            raise ChunkRefused(f"the replica here is number {hosted.replica_id}")
+        if not hosted.rebuilding and hosted.log.applied >= max(1, offer.first - 1):
+            return hosted.log.applied
+        if partition_id in self._fetches:
+            self._fetches[partition_id][0].offer = offer
+        elif len(self._fetches) < FETCHES_MAX:
+            if hosted.received is None:
+                self._begin_receiving(hosted, offer.state, offer.until)
+                # From here on it owns what is coming, so that nobody else takes or deletes it.
+                hosted.state = offer.state
+                hosted.received = Received.nothing(offer.state, offer.until)
+                self._host.guard(hosted, self._host.sync.write_now, [hosted.record()])
+            if self._host.space is Space.EXHAUSTED:  # Only now: its old state may be what fills it.
+                raise ChunkRefused("this node's disk is full")
+            fetch = SnapshotFetch(self._moving, hosted, offer)
+            task = self._host.loop.create_task(fetch.run())
+            self._fetches[partition_id] = fetch, task
+            task.add_done_callback(lambda _: self._fetches.pop(partition_id))
+        return None
 
     def chunk_received(self, partition_id: int, chunk: Chunk) -> bool:
         """A piece of a snapshot. False: all of it is here already. Raises ChunkRefused."""
-        hosted = self._host.partitions.get(partition_id)
-        if hosted is None:
-            raise ChunkRefused("no replica of the partition is here")
-        if self._host.is_locked(chunk.state):
-            raise ChunkRefused("the key of its table is away here")
-        if hosted.stopped:
-            raise ChunkRefused("this replica has stopped at an entry that it cannot apply")
+        hosted = self._receiver(partition_id, chunk.state)
         if not hosted.rebuilding and hosted.log.applied >= chunk.until:
             return False
         if chunk.sequence == 0:
-            self._begin_receiving(hosted, chunk)
+            self._begin_receiving(hosted, chunk.state, chunk.until)
+            self._lifecycle.delete_data(chunk.state, hosted)
             hosted.arrival = Arrival(self._host.now(), chunk.sender, chunk.size_bytes)
         elif hosted.next_chunk != (chunk.transfer, chunk.sequence):
             raise ChunkRefused("this is not the chunk that comes next")
@@ -128,27 +178,35 @@ class Snapshots:
             size = sum([len(key) + len(value or b"") for _, key, value in operations])
             hosted.arrival.add(self._host.now(), size)
         if chunk.message is not None:
-            hosted.next_chunk = None
+            hosted.next_chunk, hosted.whole_since = None, self._moving.walker.mark()
             snapshot = chunk.message.snapshot
-            self._host.guard(
-                hosted, lambda: hosted.take_over(chunk.state, snapshot, chunk.timestamp)
-            )
+            self._host.guard(hosted, hosted.take_over, chunk.state, snapshot, chunk.timestamp)
         return True
 
-    def _begin_receiving(self, hosted: HostedPartition, chunk: Chunk) -> None:
+    def _receiver(self, partition_id: int, coming: PartitionState) -> HostedPartition:
+        hosted = self._host.partitions.get(partition_id)
+        if hosted is None:
+            raise ChunkRefused("no replica of the partition is here")
+        if self._host.is_locked(coming):
+            raise ChunkRefused("the key of its table is away here")
+        if hosted.stopped:
+            raise ChunkRefused("this replica has stopped at an entry that it cannot apply")
+        return hosted
+
+    def _begin_receiving(self, hosted: HostedPartition, coming: PartitionState, until: int) -> None:
         """Prepare for a snapshot: forget the old state durably, then delete what is left of it.
 
         Whoever is in what comes ends here with it: a replica that is behind would write old values
         over new ones.
         """
         try:
-            self._lifecycle.check_identifiers(chunk.state)
+            self._lifecycle.check_identifiers(coming)
         except ValueError as error:
             raise ChunkRefused(str(error)) from None
         ended = [
             other
             for other in self._host.partitions.values()
-            if other is not hosted and other.partition_id in chunk.state.absorbed
+            if other is not hosted and other.partition_id in coming.absorbed
         ]
         for other in ended:
             if self._is_awaited(other, hosted):
@@ -156,13 +214,15 @@ class Snapshots:
         for other in self._host.partitions.values():
             if other is hosted or other in ended or other.state is None:
                 continue
-            if share_data(chunk.state, other.state):
+            if share_data(coming, other.state):
                 raise ChunkRefused(f"partition {other.partition_id} here still owns a part of it")
         before = hosted.state
-        if hosted.log.applied > chunk.until:
+        if hosted.log.applied > until:
             raise ChunkRefused(f"this replica stands at {hosted.log.applied} already")
+        if (hosted.needs_snapshot or 0) > until:
+            raise ChunkRefused(f"this replica needs a state of index {hosted.needs_snapshot}")
         self._host.keep_time(hosted)
-        operations = hosted.begin_rebuilding(chunk.until, chunk.state)
+        operations = hosted.begin_rebuilding(until, coming)
         operations += [
             replica_operation(each.partition_id, ended_record(each.state)) for each in ended
         ]
@@ -171,7 +231,6 @@ class Snapshots:
             self._lifecycle.end(other)
         if before is not None:
             self._lifecycle.delete_data(before, hosted)
-        self._lifecycle.delete_data(chunk.state, hosted)
 
     def _is_awaited(self, right: HostedPartition, coming: HostedPartition) -> bool:
         """Whether a partition here, other than who comes, is about to take over a frozen one."""

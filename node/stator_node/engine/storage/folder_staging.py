@@ -82,6 +82,10 @@ class FolderPlace:
     def open(self, name: str, mode: Mode) -> IO[bytes]:
         return (self.path / name).open(mode)
 
+    def sync(self, name: str) -> None:
+        with self.open(name, "rb") as file:
+            os.fsync(file.fileno())
+
 
 class _Writer:
     def __init__(self, path: Path, family: Family, sealer: Sealer | None) -> None:

@@ -18,7 +18,9 @@ from typing import Any
 
 import orjson
 
+from stator_core.engine.partitions import received
 from stator_core.engine.partitions import state as partition_state
+from stator_core.engine.partitions.received import Received
 from stator_core.engine.partitions.state import PartitionState
 from stator_core.model.formats import log_format
 from stator_core.model.formats.log_format import entry_key, record_key
@@ -40,7 +42,8 @@ class ReplicaRecord:
 
     `needs_snapshot`: its state is lost or was never there; it takes part in nothing before it has a
     snapshot of at least this index. `destroyed`: it was a member once and is none any more; what is
-    left is this record, so that a late message does not bring it back.
+    left is this record, so that a late message does not bring it back. `received`: how far
+    a snapshot by files has come. A release that writes the record anew rightly drops that.
     """
 
     replica_id: int
@@ -48,6 +51,7 @@ class ReplicaRecord:
     configuration: Configuration
     needs_snapshot: int | None = None
     destroyed: bool = False
+    received: Received | None = None
 
 
 def stored_partitions(store: ItemStore) -> Iterator[int]:
@@ -85,7 +89,7 @@ def first_records(
 
 def replica_operation(partition_id: int, record: ReplicaRecord) -> Operation:
     """The write of a replica's record."""
-    members = {
+    members: dict[str, Any] = {
         "version": 1,
         "replica_id": record.replica_id,
         "state": None if record.state is None else partition_state.to_json(record.state).decode(),
@@ -93,6 +97,8 @@ def replica_operation(partition_id: int, record: ReplicaRecord) -> Operation:
         "needs_snapshot": record.needs_snapshot,
         "destroyed": record.destroyed,
     }
+    if record.received is not None:
+        members["received"] = received.to_json(record.received)
     key = record_key(partition_id, b"R")
     return ("log", key, log_format.with_checksum(key, orjson.dumps(members)))
 
@@ -131,6 +137,7 @@ def _replica_of(members: dict[str, Any]) -> ReplicaRecord:
         log_format.configuration_of(members["configuration"]),
         members["needs_snapshot"],
         members["destroyed"],
+        received.from_json(members.get("received")),
     )
 
 

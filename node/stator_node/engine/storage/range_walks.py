@@ -105,8 +105,12 @@ class Walker:
         since: int,
         job_bytes: int,
         work_class: WorkClass,
+        clients: Clients | None = None,
     ) -> T:
-        """Do a portion of a job on the store as it was at some moment after the mark `since`."""
+        """Do a portion of a job on the store as it was at some moment after the mark `since`.
+
+        If `clients` tells that there are none, it may take a whole core.
+        """
         return await steps_in_slices(self.store, portion(self.store), work_class)
 
     async def compute(

@@ -21,7 +21,7 @@ from typing import IO, Literal, NamedTuple, Protocol, cast
 from stator_core.model.formats.entry_format import StoredWrite, decode_writes, encode_writes
 from stator_node.interfaces import Family, ItemStore, StorageFailed
 
-Mode = Literal["rb", "wb"]
+Mode = Literal["rb", "wb", "ab"]
 
 
 class TableFile(NamedTuple):
@@ -55,6 +55,9 @@ class Place(Protocol):
         """A file of that name is replaced."""
 
     def open(self, name: str, mode: Mode) -> IO[bytes]:
+        """It waits for the disk. Raises OSError."""
+
+    def sync(self, name: str) -> None:
         """It waits for the disk. Raises OSError."""
 
 
@@ -135,8 +138,12 @@ class MemoryPlace:
             return io.BytesIO(self.files[name].getvalue())
         if self._staging.fail_with is not None:
             raise OSError(errno.ENOSPC, self._staging.fail_with)
-        self.files[name] = _KeptBytes()
+        if mode == "wb" or name not in self.files:
+            self.files[name] = _KeptBytes()
         return self.files[name]
+
+    def sync(self, name: str) -> None:
+        """Nothing of a place outlives its process."""
 
 
 class _KeptBytes(io.BytesIO):

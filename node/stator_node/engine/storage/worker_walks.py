@@ -133,10 +133,11 @@ class WorkerWalker(Walker):
         database: RocksItemStore,
         budget: MemoryBudget,
         decrypting: Callable[[], Decrypting | None],
+        scratch: str = SCRATCH,
     ) -> None:
         """`store` lies over `database`. Still walks need it to be a `WatchedItemStore`."""
         super().__init__(store)
-        self._database, self._scratch = database, database.path.with_name(SCRATCH)
+        self._database, self._scratch = database, database.path.with_name(scratch)
         self._write_buffers_bytes = budget.write_buffers_bytes
         self._decrypting = decrypting
         self._turn = asyncio.Lock()
@@ -196,8 +197,12 @@ class WorkerWalker(Walker):
         since: int,
         job_bytes: int,
         work_class: WorkClass,
+        clients: Clients | None = None,
     ) -> T:
-        if (done := await self._portion(Call(portion), since, job_bytes)) is None:
+        if clients is not None:
+            clients.look(asyncio.get_running_loop().time())
+        call = Call(portion, keeps_to_share=clients is None or clients.are_served)
+        if (done := await self._portion(call, since, job_bytes)) is None:
             return await super().read(portion, since, job_bytes, work_class)
         value: T = done.value
         return value

@@ -11,7 +11,7 @@ import contextlib
 import logging
 import random
 from collections.abc import Callable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from stator_core.engine.scheduling import Clients
@@ -175,7 +175,7 @@ def build(
     host.on_storage_failed = disk_failed
     walker = walker or Walker(store)
     loads = PartitionLoads(walker, clock, folder)
-    host.snapshots.size_of = loads.size_bytes
+    host.moving.walker, host.moving.size_of = walker, loads.size_bytes
     host.register(EntryKind.SCRUB, Scrubbing(walker, loads, host.rebuild).apply)
     view = ClusterView(links, clock, hello.zone, host.problems)
     partition_calls = PartitionCalls(view, clock, chance.random)
@@ -238,7 +238,8 @@ def _server(
 ) -> FrameServer:
     """The server for other pods. The tasks that watch its connections join `background`."""
     links, loop = host.links, host.loop
-    server = FrameServer(links.hello, requests, tls=for_listening(tls), relays_by=links)
+    hello = replace(links.hello, knows_files=True)
+    server = FrameServer(hello, requests, tls=for_listening(tls), relays_by=links)
     contacts.listen_to(server)
     cuts = LinkCuts(links, host.problems, lambda: contacts.heard)
     requests.reported[UNREACHED], requests.on_reached = cuts.unreached, cuts.said_to_run

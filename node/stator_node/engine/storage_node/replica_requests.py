@@ -17,6 +17,7 @@ from stator_core.engine.partitions import state as partition_state
 from stator_core.model.formats.entry_format import EntryKind
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.replicas.host import PartitionHost
+from stator_node.engine.replicas.snapshot_parts import Offer
 from stator_node.engine.replicas.snapshot_transfer import (
     ALL_HERE,
     CHUNK_SECONDS_MAX,
@@ -33,8 +34,15 @@ ANSWER_SECONDS_MAX = CHUNK_SECONDS_MAX / 2  # for which the limit on bytes holds
 
 def handlers(host: PartitionHost) -> dict[int, Handler]:
     """For `NodeRequests.register`."""
+    source = host.snapshots.source
     return {
         OperationCode.SNAPSHOT_CHUNK: _Chunks(host).receive,
+        OperationCode.OFFER_SNAPSHOT: partial(_offer_snapshot, host),
+        OperationCode.SNAPSHOT_FILE: source.file_asked,
+        OperationCode.SNAPSHOT_END: source.end_asked,
+        OperationCode.SNAPSHOT_LOG: source.log_asked,
+        OperationCode.KEEP_LOG: partial(_keep_log, host),
+        OperationCode.FILE_CHUNK: host.moving.files.chunk_asked,
         OperationCode.CREATE_PARTITION: partial(_create_partition, host),
         OperationCode.DESTROY_REPLICA: partial(_destroy_replica, host),
         OperationCode.SCRUB: partial(_scrub, host),
@@ -70,13 +78,35 @@ def _rebuild(host: PartitionHost, request: Request) -> None:
 
 def _send_state(host: PartitionHost, request: Request) -> None:
     """A replica has lost its state and wants that of the leader."""
-    replica_id = orjson.loads(request.body)["replica_id"]
-    hosted = led(host, request)
+    members = orjson.loads(request.body)
+    replica_id, hosted = members["replica_id"], led(host, request)
     message = hosted.snapshot_message(replica_id)
     if message is None or hosted.node_of(replica_id) is None:
         raise ValueError(f"replica {replica_id} gets no state from here")
-    host.send(hosted, message)
+    host.snapshots.send(hosted, message, has_files="has_files" in members)
     request.answer(Status.RESULT, OK)
+
+
+def _offer_snapshot(host: PartitionHost, request: Request) -> None:
+    _refuse_if_overdue(host)
+    offer = Offer.from_json(orjson.loads(request.body))
+    applied = host.snapshots.offered(request.partition_id, offer)
+    request.answer(Status.RESULT, orjson.dumps({"applied": applied}))
+
+
+def _keep_log(host: PartitionHost, request: Request) -> None:
+    """A peer fetches a snapshot by files, or has done so."""
+    members = orjson.loads(request.body)
+    if members["has_ended"]:
+        host.snapshots.source.forget(request.partition_id, members["replica_id"])
+    kept = members["replica_id"], int(members["since"]), float(members["seconds"])
+    host.partitions[request.partition_id].applying.keep_log(*kept)
+    request.answer(Status.RESULT, OK)
+
+
+def _refuse_if_overdue(host: PartitionHost) -> None:
+    if host.sync.times.waited_seconds >= OVERDUE_SECONDS:
+        raise ChunkRefused("a sync of this node's disk is overdue")
 
 
 class _Chunks:
@@ -89,15 +119,14 @@ class _Chunks:
     def receive(self, request: Request) -> None:
         """Now and then the answer waits for a sync: a sender is no faster than this disk."""
         host, chunk = self._host, decode_chunk(request.body)
-        if host.sync.times.waited_seconds >= OVERDUE_SECONDS:
-            raise ChunkRefused("a sync of this node's disk is overdue")
+        _refuse_if_overdue(host)
         # The first chunk deletes what the replica held, which may be what fills the disk.
         if host.space is Space.EXHAUSTED and chunk.sequence > 0:
             raise ChunkRefused("this node's disk is full")
         wanted = host.snapshots.chunk_received(request.partition_id, chunk)
         answer: Callable[[], object]
         answer = partial(request.answer, Status.RESULT, OK if wanted else ALL_HERE)
-        if seconds := min(host.snapshots.limit.charge(len(request.body)), ANSWER_SECONDS_MAX):
+        if seconds := min(host.moving.limit.charge(len(request.body)), ANSWER_SECONDS_MAX):
             answer = partial(host.loop.call_at, host.loop.time() + seconds, answer)
         self._unsynced_chunk_bytes += len(request.body)
         if self._unsynced_chunk_bytes <= UNSYNCED_CHUNK_BYTES_MAX:

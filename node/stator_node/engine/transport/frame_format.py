@@ -6,7 +6,7 @@ it).
     length u32 | kind u8 | payload of length - 1 bytes
 
     HELLO     JSON: protocol, cluster_id, sender_id, receiver_id (or null), role, zone, instance,
-              a leading supervisor's epoch, and for detours relays, via and origin
+              a leading supervisor's epoch, and for detours relays, via and origin; knows_files
     REFUSED   JSON: reason
     PING      sender's monotonic milliseconds u64 | ASKS_TIME, if it does
     PONG      the PING's payload | a node's time, if asked (`agreed_clock.py`); a release adds none
@@ -105,6 +105,7 @@ class Hello:
     relays: bool = False
     via: str | None = None
     origin: str | None = None
+    knows_files: bool = False  # `replicas/snapshot_parts.py` and `replicas/file_transport.py`
 
 
 _HELLO_MEMBERS: Final = frozenset(member.name for member in fields(Hello))
@@ -120,7 +121,7 @@ def frame_header(kind: Kind, payload_bytes: int) -> bytes:
 
 def encode_hello(hello: Hello) -> bytes:
     members = asdict(hello)
-    for name in ("epoch", "relays", "via", "origin"):
+    for name in ("epoch", "relays", "via", "origin", "knows_files"):
         if not members[name]:
             del members[name]
     return orjson.dumps(members)

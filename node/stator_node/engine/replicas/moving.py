@@ -1,0 +1,73 @@
+"""What all snapshots of a pod share: its worker, its limit on bytes, and the transport of files."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable
+from typing import Final, Protocol, TypeVar, TypeVarTuple
+
+from stator_core.engine.full_disk import Space
+from stator_core.engine.partitions.state import PartitionState
+from stator_core.engine.scheduling import Clients
+from stator_core.raft.settings import Settings
+from stator_node.engine.replicas.file_transport import FileTransport
+from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.replicas.sync_loop import SyncLoop
+from stator_node.engine.storage.range_walks import Walker
+from stator_node.engine.transport.byte_limit import ByteLimit
+from stator_node.engine.transport.links import Links
+from stator_node.interfaces import ItemStore
+
+T = TypeVar("T")
+Arguments = TypeVarTuple("Arguments")
+
+JOB_BYTES: Final = 1 << 40  # One worker serves many snapshots, so it is always worth its start.
+SMALL_FILE_BYTES: Final = 4 << 20
+
+
+class Host(Protocol):
+    """Who runs the replicas."""
+
+    node_id: str
+    links: Links
+    settings: Settings
+    store: ItemStore
+    sync: SyncLoop
+    space: Space
+    loop: asyncio.AbstractEventLoop
+    partitions: dict[int, HostedPartition]
+
+    def now(self) -> int: ...
+
+    def served(self) -> float: ...
+
+    def process_soon(self, partition: HostedPartition) -> None: ...
+
+    def guard(
+        self, hosted: HostedPartition, work: Callable[[*Arguments], T], *arguments: *Arguments
+    ) -> T | None: ...
+
+    def is_locked(self, state: PartitionState | None) -> bool: ...
+
+    def keep_time(self, hosted: HostedPartition) -> None: ...
+
+
+class Moving:
+    def __init__(self, host: Host) -> None:
+        self.host = host
+        self.walker = Walker(host.store)  # `node.py` sets these two.
+        self.size_of: Callable[[HostedPartition], int] = lambda _: 0  # an estimate, in bytes
+        self.limit = ByteLimit(host.loop.time)
+        self.files = FileTransport(host.links, self.limit, host.settings.snapshot_chunk_bytes)
+        self.clients = Clients(host.served)
+
+    def knows_files(self, node_id: str) -> bool:
+        """False for a node of a release, and for one that is not reached."""
+        link = self.host.links.route(node_id)
+        return link is not None and link.peer is not None and link.peer.knows_files
+
+    def file_bytes(self) -> int:
+        """Less where the disk is short of room, or the loop itself waits for each file's sync."""
+        size = min(self.host.settings.snapshot_file_bytes, self.walker.staging.file_bytes)
+        is_easy = self.host.space is Space.AMPLE and self.walker.has_worker(JOB_BYTES)
+        return size if is_easy else min(size, SMALL_FILE_BYTES)

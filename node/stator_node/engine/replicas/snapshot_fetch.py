@@ -1,0 +1,292 @@
+"""Fetches a snapshot by files for one rebuilding replica, from where an earlier try ended.
+
+It asks a source (`snapshot_source.py`) for one file after the other and ingests each. Then it takes
+the log entries that were applied meanwhile, and writes them over the files' content.
+`stator_core.engine.partitions.received` says why that gives one exact state. The replica's record
+says how far it has come, so neither a crash nor another source or leader makes it begin anew.
+
+Invariants: the record never says more than is durable, and what it does not know of is deleted
+before the next try; nothing is written for a replica that has gone, or gets another snapshot.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import itertools
+import logging
+from collections.abc import Callable, Iterable
+from dataclasses import replace
+from functools import partial
+from typing import Any, Final, TypeVar
+
+import orjson
+
+from stator_core.engine.full_disk import Space
+from stator_core.engine.hanging_disk import OVERDUE_SECONDS
+from stator_core.engine.partitions.received import Received, Replay, overlap, replay_of
+from stator_core.engine.partitions.state import OwnedRange
+from stator_core.engine.scheduling import WorkClass
+from stator_core.model.formats.entry_format import decode_writes, read_header
+from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.disk_reads import background
+from stator_node.engine.replicas.arrival import Arrival
+from stator_node.engine.replicas.file_transport import TransferFailed, ask
+from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.replicas.moving import JOB_BYTES, Moving
+from stator_node.engine.replicas.owned_data import delete_owned
+from stator_node.engine.replicas.snapshot_parts import (
+    LOG_IS_GONE,
+    End,
+    FileReady,
+    FileWanted,
+    Offer,
+    decode_entries,
+    without_checksum,
+)
+from stator_node.engine.storage.entry_files import table_file_of
+from stator_node.engine.storage.staging import Place, TableFile
+from stator_node.interfaces import Operation, StorageDamaged, StorageFailed
+from stator_node.scheduler import running_scheduler
+
+logger = logging.getLogger(__name__)
+
+T = TypeVar("T")
+
+ANSWER_SECONDS_MAX: Final = 120.0  # A file may wait for those of other snapshots.
+KEEP_EVERY_SECONDS: Final = 2.0
+KEEP_SECONDS: Final = 120.0  # Peers keep their logs so long for a pod that is started again.
+KEEP_AFTERWARDS_SECONDS: Final = 10.0  # until the leader has heard from the replica
+SYNC_EVERY: Final = 8  # answers with entries: writes are no faster than the disk
+
+
+class _Over(Exception):
+    """This try cannot go on with any source."""
+
+
+class SnapshotFetch:
+    """One try. The replica is rebuilding, has `received`, and its state is what it may write to."""
+
+    def __init__(self, moving: Moving, hosted: HostedPartition, offer: Offer) -> None:
+        assert hosted.received is not None
+        assert hosted.state is not None
+        self._moving, self._host, self._hosted = moving, moving.host, hosted
+        self._received, self._owner = hosted.received, hosted.state
+        self.offer = offer  # the newest
+        self._names = map(str, itertools.count(1))
+        self._source = ""
+        self._arrival = Arrival(self._host.now(), "", offer.size_bytes, self._received.size_bytes)
+
+    async def run(self) -> None:
+        """The replica is whole on return, or else asks its leader again."""
+        staging, partition_id = self._moving.walker.staging, self._hosted.partition_id
+        keeping, place = self._host.loop.create_task(self._have_logs_kept()), None
+        try:
+            self._check()
+            self._hosted.arrival = self._arrival
+            place = await staging.new_place(self._owner.descriptor.table_identifier)
+            await self._from_any_source(place)
+        except (_Over, StorageFailed) as error:
+            logger.warning("snapshot of partition %d broke off: %s", partition_id, error)
+        finally:
+            keeping.cancel()
+            if place is not None:
+                staging.clear(place)
+            if self._hosted.arrival is self._arrival:
+                self._hosted.arrival = None
+            self._ask_to_keep(KEEP_SECONDS if self._is_wanted() else KEEP_AFTERWARDS_SECONDS, True)
+
+    async def _from_any_source(self, place: Place) -> None:
+        before, reasons = self._received, {}
+        for source in self._sources():
+            self._source = self._arrival.sender = source
+            try:
+                while not await self._to_the_end(place):
+                    pass
+            except TransferFailed as error:
+                reasons[source] = str(error)
+            else:
+                return
+        if LOG_IS_GONE in reasons.values() and self._received is before:
+            self._record(None)
+        raise _Over("; ".join(f"node {node}: {why}" for node, why in reasons.items()) or "no peer")
+
+    def _sources(self) -> list[str]:
+        """A peer in this zone first, since bytes between zones cost money. Then the leader."""
+        links = self._host.links
+
+        def rank(node_id: str) -> tuple[bool, bool]:
+            link = links.route(node_id)
+            is_near = link and link.peer and link.peer.zone == links.hello.zone
+            return not is_near, node_id != self.offer.leader
+
+        return sorted(self._peers(), key=rank)
+
+    def _peers(self) -> list[str]:
+        members = (each.node_id for each in self.offer.state.descriptor.replicas)
+        return [it for it in members if it != self._host.node_id and self._moving.knows_files(it)]
+
+    async def _to_the_end(self, place: Place) -> bool:
+        """False: some ranges have to be fetched again."""
+        await self._empty(self._received.rest)
+        while self._received.rest:
+            await self._take_file(place)
+        at_least = max(self._received.newest, self._hosted.needs_snapshot or 0)
+        read_end = lambda content: End.from_json(orjson.loads(content))
+        end = await self._ask(OperationCode.SNAPSHOT_END, {"at_least": at_least}, read_end)
+        for count in itertools.count(1):
+            if self._received.since == end.snapshot.index or self._received.rest:
+                break
+            await self._take_entries(end.snapshot.index)
+            if count % SYNC_EVERY == 0:
+                synced = asyncio.Event()
+                self._host.sync.append((), synced.set)
+                await synced.wait()
+        if self._received.rest:
+            return False
+        await self._empty(end.state.forgotten_ranges())
+        self._write(self._take_over, end)
+        return True
+
+    async def _take_file(self, place: Place) -> None:
+        received, staging, name = self._received, self._moving.walker.staging, next(self._names)
+        size, since = self._moving.file_bytes(), received.since
+        wanted = FileWanted(self._hosted.replica_id, since, received.rest, size, place.is_sealed)
+        read = lambda content: FileReady.from_json(orjson.loads(content), name)
+        ready = await self._ask(OperationCode.SNAPSHOT_FILE, wanted.to_json(), read)
+        if ready.file is not None:
+            try:
+                file = await self._table_file(place, ready, ready.file)
+            finally:
+                self._arrival.bytes = received.size_bytes
+            keys = file.family, file.first_key, file.last_key + b"\0"
+            if overlap(received.rest, [keys]) != [keys]:  # type: ignore[list-item]
+                raise _Over(f"node {self._source} has sent other keys than were asked for")
+            await staging.ingest(place, file, self._may_write)
+            self._arrival.bytes += ready.entry_bytes
+        self._record(received.with_file(ready.rest, ready.newest, ready.entry_bytes))
+
+    async def _table_file(self, place: Place, ready: FileReady, file: TableFile) -> TableFile:
+        moving, staging = self._moving, self._moving.walker.staging
+        if place.is_sealed and not ready.key:
+            raise TransferFailed("it offers a plain file for an encrypted folder")
+
+        def arrived(size: int) -> None:
+            self._check_disk()
+            self._arrival.add(self._host.now(), size * ready.entry_bytes // file.size_bytes)
+
+        fetched = self._source, ready.offered, place, file.name
+        try:
+            await moving.files.fetch(*fetched, is_kept=not ready.key, on_bytes=arrived)
+        except TransferFailed:
+            staging.remove(place, file.name)
+            raise
+        if not ready.key:
+            return file
+        portion = partial(table_file_of, place, file, ready.key, next(self._names))
+        made = await moving.walker.compute(portion, JOB_BYTES, WorkClass.REPAIR, moving.clients)
+        staging.remove(place, file.name)
+        return made
+
+    async def _take_entries(self, until: int) -> None:
+        index = self._received.since
+        asked = {"since": index, "until": until}
+        entries = await self._ask(OperationCode.SNAPSHOT_LOG, asked, decode_entries)
+        await self._moving.limit.take(sum(map(len, entries)))
+        await running_scheduler().next_slice(WorkClass.REPAIR)
+        owned, replay = self._owner.owned_ranges(), Replay.PASS
+        writes: list[Operation] = []
+        for data in entries:
+            index, replay = index + 1, _replay_of(data)
+            if replay is Replay.WRITE:
+                writes += [
+                    each
+                    for each in decode_writes(data)
+                    if any(each[0] == of and start <= each[1] < end for of, start, end in owned)
+                ]
+            elif replay is Replay.BEGIN_ANEW:
+                self._record(None)
+                raise _Over(f"entry {index} changes more than it names, as a merge does")
+            elif replay is Replay.RESEND_EXPIRIES:
+                break
+        received = self._received.replayed(index)
+        if replay is Replay.RESEND_EXPIRIES:
+            received = received.without_expiries(self._owner)
+        self._record(received, writes)
+
+    def _take_over(self, end: End) -> None:
+        hosted = self._hosted
+        delete_owned(self._host.store, self._owner, [end.state])  # what a split has given away
+        hosted.received, hosted.whole_since = None, self._moving.walker.mark()
+        hosted.take_over(end.state, end.snapshot, end.timestamp)
+
+    async def _empty(self, ranges: Iterable[OwnedRange]) -> None:
+        """It looks first: files that are ingested over a deletion are all compacted again."""
+        store = self._host.store
+        for each in ranges:
+            await background.load_range(store, *each, size=1)
+            try:
+                is_empty = not store.cursor(*each).take(1)
+            except StorageDamaged:
+                is_empty = False
+            if not is_empty:
+                self._write(store.delete_range, *each)
+
+    async def _ask(self, code: OperationCode, members: Any, read: Callable[[bytes], T]) -> T:
+        self._check_disk()
+        asked = self._source, self._hosted.partition_id, code, members, ANSWER_SECONDS_MAX
+        body = await ask(self._host.links, *asked)
+        try:
+            return read(without_checksum(body))
+        except (KeyError, TypeError, ValueError) as error:
+            raise TransferFailed(str(error)) from None
+
+    def _record(self, received: Received | None, writes: Iterable[Operation] = ()) -> None:
+        """None: the next try begins anew."""
+        self._check()
+        self._hosted.received = received
+        self._received = received or replace(self._received)
+        self._host.guard(self._hosted, self._host.sync.write_now, [*writes, self._hosted.record()])
+
+    def _write(self, work: Callable[..., None], *arguments: object) -> None:
+        self._check()
+        self._host.guard(self._hosted, work, *arguments)
+
+    def _is_wanted(self) -> bool:
+        hosted = self._hosted
+        is_here = self._host.partitions.get(hosted.partition_id) is hosted
+        return is_here and hosted.received is self._received and not hosted.stopped
+
+    def _check(self) -> None:
+        if not self._is_wanted():
+            raise _Over("the replica has gone, or gets another snapshot")
+
+    def _check_disk(self) -> None:
+        self._check()
+        if self._host.space is Space.EXHAUSTED:
+            raise _Over("this node's disk is full")
+        if self._host.sync.times.waited_seconds >= OVERDUE_SECONDS:
+            raise _Over("a sync of this node's disk is overdue")
+
+    def _may_write(self) -> bool:
+        self._check_disk()  # Ingesting holds the loop for as long as the disk takes.
+        return True
+
+    async def _have_logs_kept(self) -> None:
+        while True:
+            self._ask_to_keep(KEEP_SECONDS, False)
+            await asyncio.sleep(KEEP_EVERY_SECONDS)
+
+    def _ask_to_keep(self, seconds: float, has_ended: bool) -> None:
+        """All peers are asked, because any may be the next source or the next leader."""
+        hosted, code = self._hosted, OperationCode.KEEP_LOG
+        members = {"replica_id": hosted.replica_id, "since": self._received.since}
+        body = orjson.dumps(members | {"seconds": seconds, "has_ended": has_ended})
+        for node_id in self._peers():
+            self._host.links.request(node_id, hosted.partition_id, code, 0, body, seconds)
+
+
+def _replay_of(data: bytes) -> Replay:
+    try:
+        return replay_of(read_header(data)[0]) if data else Replay.PASS
+    except ValueError:  # A later version's kind. A snapshot from behind it needs no such knowledge.
+        return Replay.BEGIN_ANEW

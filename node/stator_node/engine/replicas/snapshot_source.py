@@ -1,0 +1,262 @@
+"""Gives files and log entries to a peer that fetches a snapshot (`snapshot_fetch.py`).
+
+Any replica that has its whole state can, not only the leader: all that it has applied is committed.
+The worker writes one file ahead of the one that is being fetched. Invariant: at most `READERS_MAX`
+peers have files here, each two, and none for long after it has stopped asking.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import itertools
+import os
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, replace
+from functools import partial
+from typing import Final
+
+import orjson
+
+from stator_core.engine.full_disk import Space
+from stator_core.engine.partitions.received import overlap
+from stator_core.engine.partitions.state import OwnedRange
+from stator_core.engine.scheduling import WorkClass
+from stator_core.model.formats.log_format import entry_key
+from stator_core.raft.messages import NORMAL
+from stator_node.engine.disk_reads import background
+from stator_node.engine.replicas.file_transport import CHUNK_SECONDS_MAX, TransferFailed
+from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.replicas.moving import JOB_BYTES, Moving
+from stator_node.engine.replicas.snapshot_parts import (
+    LOG_IS_GONE,
+    End,
+    FileReady,
+    FileWanted,
+    encode_entries,
+    with_checksum,
+)
+from stator_node.engine.storage.entry_files import KEY_BYTES, EntryFileWriter
+from stator_node.engine.storage.range_walks import Step, Steps, applied_index
+from stator_node.engine.storage.staging import Place
+from stator_node.engine.transport.server import Request
+from stator_node.interfaces import ItemStore, StorageFailed
+from stator_node.scheduler import running_scheduler
+
+READERS_MAX: Final = 4
+LOOK_SECONDS: Final = CHUNK_SECONDS_MAX / 4  # A reader that asks nothing between two looks is gone.
+LOG_BYTES_MAX: Final = 64 << 10  # of one answer: both loops handle it at once
+SLICE_BYTES: Final = 128 << 10
+BEHIND_SECONDS: Final = 0.02  # A follower applies a moment after its leader.
+BEHIND_LOOKS: Final = 10
+
+
+def write_file(
+    place: Place, name: str, partition_id: int, wanted: FileWanted, store: ItemStore
+) -> Steps[FileReady | None]:
+    """A portion. None: the view is older than `since`. It leaves `newest` to its caller."""
+    if applied_index(store, partition_id) < wanted.since:
+        return None
+    key = os.urandom(KEY_BYTES) if wanted.is_sealed or place.is_sealed else b""
+    for at, (family, start, end) in enumerate(wanted.rest):
+        writer = (
+            EntryFileWriter(place, name, family, key) if key else place.table_writer(name, family)
+        )
+        rest, size, count = wanted.rest[at + 1 :], 0, 1
+        yield Step(rest=(family, start, end))
+        cursor = store.cursor(family, start, end)
+        while entries := cursor.take(count):
+            writer.add(entries)
+            start = entries[-1][0] + b"\0"
+            size += (read := sum(map(len, itertools.chain.from_iterable(entries))))
+            if size >= wanted.bytes_max:
+                rest = ((family, start, end), *rest)
+                break
+            slice_bytes = min(SLICE_BYTES, wanted.bytes_max - size)
+            count = min(2 * count, 1 + slice_bytes * len(entries) // read)
+            yield Step(len(entries), read, (family, start, end))
+        if (file := writer.finish()) is not None:
+            return FileReady(rest, 0, size, file, key=key)
+    return FileReady((), 0)
+
+
+@dataclass(slots=True)
+class _Reader:
+    """What is kept for one peer."""
+
+    place: asyncio.Task[Place]
+    wanted: FileWanted | None = None  # what `making` is for
+    making: asyncio.Task[FileReady] | None = None
+    given: FileReady | None = None
+    has_asked: bool = True  # since the last look
+
+
+class SnapshotSource:
+    """The handlers raise KeyError, TypeError or ValueError for what is no such request."""
+
+    def __init__(self, moving: Moving) -> None:
+        self._moving, self._host = moving, moving.host
+        self._readers: dict[tuple[int, int], _Reader] = {}  # by partition and replica
+        self._names = map(str, itertools.count(1))
+
+    def file_asked(self, request: Request) -> None:
+        wanted = FileWanted.from_json(orjson.loads(request.body))
+        self._moving.files.answer_later(request, self._file(request.partition_id, wanted))
+
+    def end_asked(self, request: Request) -> None:
+        at_least = int(orjson.loads(request.body)["at_least"])
+        self._moving.files.answer_later(request, self._end(request.partition_id, at_least))
+
+    def log_asked(self, request: Request) -> None:
+        members = orjson.loads(request.body)
+        entries = self._log(request.partition_id, int(members["since"]), int(members["until"]))
+        self._moving.files.answer_later(request, entries)
+
+    def forget(self, partition_id: int, replica_id: int) -> None:
+        """That peer fetches no more files."""
+        if (reader := self._readers.pop((partition_id, replica_id), None)) is not None:
+            self._withdraw(reader)
+            _abandon(reader.making)
+            reader.place.add_done_callback(self._clear)
+
+    def stop(self) -> None:
+        for key in tuple(self._readers):
+            self.forget(*key)
+
+    async def _file(self, partition_id: int, wanted: FileWanted) -> bytes:
+        hosted = await self._whole(partition_id, wanted.since)
+        if wanted.since < hosted.log.first_index() - 1:
+            raise TransferFailed(LOG_IS_GONE)
+        key = partition_id, wanted.replica_id
+        if (before := self._readers.get(key)) is not None and before.wanted != wanted:
+            self.forget(*key)
+        reader = self._readers.get(key) or self._new_reader(hosted, wanted)
+        assert reader.making is not None
+        self._withdraw(reader)
+        making, reader.wanted = reader.making, None
+        await asyncio.wait([making])
+        if self._readers.get(key) is not reader:
+            raise TransferFailed("it was asked anew meanwhile")
+        if making.exception() is not None or (ready := making.result()).file is None:
+            self.forget(*key)
+            ready = making.result()
+        else:
+            offered = self._moving.files.offer(
+                reader.place.result(), ready.file.name, ready.file.size_bytes
+            )
+            reader.given = ready = replace(ready, token=offered.token)
+            self._make(reader, hosted, replace(wanted, rest=ready.rest))
+        return with_checksum(orjson.dumps(ready.to_json()))
+
+    def _new_reader(self, hosted: HostedPartition, wanted: FileWanted) -> _Reader:
+        if len(self._readers) >= READERS_MAX:
+            raise TransferFailed("it is busy with other snapshots")
+        assert hosted.state is not None
+        place = self._moving.walker.staging.new_place(hosted.state.descriptor.table_identifier)
+        key = hosted.partition_id, wanted.replica_id
+        reader = self._readers[key] = _Reader(self._host.loop.create_task(place))
+        self._make(reader, hosted, wanted)
+        self._host.loop.call_later(LOOK_SECONDS, self._look, key, reader)
+        return reader
+
+    def _make(self, reader: _Reader, hosted: HostedPartition, wanted: FileWanted) -> None:
+        reader.wanted, reader.has_asked = wanted, True
+        reader.making = self._host.loop.create_task(self._made(reader, hosted, wanted))
+
+    async def _made(
+        self, reader: _Reader, hosted: HostedPartition, wanted: FileWanted
+    ) -> FileReady:
+        moving, walker, is_same = self._moving, self._moving.walker, self._same(hosted)
+        place = await asyncio.shield(reader.place)
+        if self._host.space is Space.EXHAUSTED:
+            raise TransferFailed("its disk is full")
+        bytes_max = min(wanted.bytes_max, moving.file_bytes())
+        wanted = replace(wanted, rest=_owned(hosted, wanted.rest), bytes_max=bytes_max)
+        if not wanted.rest:
+            is_same()
+            return FileReady((), hosted.log.applied)
+        portion = partial(write_file, place, next(self._names), hosted.partition_id, wanted)
+        # The view that is open will do if nothing was applied since, or it is of this snapshot.
+        for mark in (hosted.whole_since, walker.mark()):
+            ready = await walker.read(portion, mark, JOB_BYTES, WorkClass.REPAIR, moving.clients)
+            is_same()
+            if ready is not None:
+                return replace(ready, newest=hosted.log.applied)
+        raise StorageFailed(f"its store lacks entry {wanted.since} of the log")
+
+    async def _end(self, partition_id: int, at_least: int) -> bytes:
+        hosted = await self._whole(partition_id, at_least)
+        snapshot = self._host.guard(hosted, hosted.log.snapshot)
+        if snapshot is None or hosted.state is None:
+            raise TransferFailed("it has no state to give")
+        end = End(hosted.state, snapshot, hosted.log.newest_timestamp)
+        return with_checksum(orjson.dumps(end.to_json()))
+
+    async def _log(self, partition_id: int, since: int, until: int) -> bytes:
+        hosted = await self._whole(partition_id, until)
+        is_same, size = self._same(hosted), self._host.settings.snapshot_chunk_bytes
+        keys = entry_key(partition_id, since + 1), entry_key(partition_id, until + 1)
+        await background.load_range(self._host.store, "log", *keys)
+        await running_scheduler().next_slice(WorkClass.REPAIR)
+        is_same()
+        if since < hosted.log.first_index() - 1:
+            raise TransferFailed(LOG_IS_GONE)
+        read = partial(hosted.log.entries, since + 1, until + 1, min(size, LOG_BYTES_MAX))
+        if not (entries := self._host.guard(hosted, read)):
+            raise TransferFailed("its log cannot be read")
+        content = encode_entries([each.data if each.kind is NORMAL else b"" for each in entries])
+        await self._moving.limit.take(len(content))
+        return with_checksum(content)
+
+    async def _whole(self, partition_id: int, index: int) -> HostedPartition:
+        """The replica here, with its whole state of that index or a later one."""
+        for _ in range(BEHIND_LOOKS):
+            hosted = self._host.partitions.get(partition_id)
+            if hosted is None or hosted.rebuilding or hosted.stopped or hosted.state is None:
+                raise TransferFailed("it has no whole replica")
+            if hosted.log.applied >= index:
+                return hosted
+            await asyncio.sleep(BEHIND_SECONDS)
+        raise TransferFailed("its replica is behind")
+
+    def _same(self, hosted: HostedPartition) -> Callable[[], None]:
+        """What raises TransferFailed unless the replica has had its whole state all the while."""
+        raft = hosted.raft
+
+        def check() -> None:
+            is_here = self._host.partitions.get(hosted.partition_id) is hosted
+            if not is_here or hosted.rebuilding or hosted.raft is not raft:
+                raise TransferFailed("it has no whole replica any more")
+
+        return check
+
+    def _withdraw(self, reader: _Reader) -> None:
+        given, reader.given = reader.given, None
+        if given is not None and given.file is not None:
+            self._moving.files.withdraw(given.offered)
+            self._moving.walker.staging.remove(reader.place.result(), given.file.name)
+
+    def _clear(self, place: asyncio.Task[Place]) -> None:
+        with contextlib.suppress(StorageFailed, asyncio.CancelledError):
+            self._moving.walker.staging.clear(place.result())
+
+    def _look(self, key: tuple[int, int], reader: _Reader) -> None:
+        if self._readers.get(key) is not reader:
+            return
+        is_fetching = reader.given and self._moving.files.was_asked(reader.given.offered)
+        if reader.has_asked or is_fetching or reader.wanted is None:
+            reader.has_asked = False
+            self._host.loop.call_later(LOOK_SECONDS, self._look, key, reader)
+        else:
+            self.forget(*key)
+
+
+def _owned(hosted: HostedPartition, ranges: Sequence[OwnedRange]) -> tuple[OwnedRange, ...]:
+    """What a split or a deletion has taken away meanwhile need not be sent."""
+    assert hosted.state is not None
+    return tuple(overlap(ranges, hosted.state.content_ranges()))
+
+
+def _abandon(making: asyncio.Task[FileReady] | None) -> None:
+    if making is not None and not making.cancel() and not making.cancelled():
+        making.exception()  # Nobody is left to hear of it.

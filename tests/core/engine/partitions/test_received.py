@@ -1,0 +1,34 @@
+"""How far a snapshot by files has come."""
+
+from stator_core.engine.partitions import received
+from stator_core.engine.partitions.received import Received, Replay, overlap, replay_of
+from stator_core.model.formats.entry_format import EntryKind
+
+REST = (("items", b"b", b"f"), ("indexes", b"b", b"f"))
+
+
+def test_the_newest_index_never_goes_back():
+    """A later file may come from a source that is behind the first."""
+    files = Received(5, 5, REST).with_file(REST[1:], 9, 100).with_file((), 7, 10)
+
+    assert files == Received(5, 9, (), 110)
+    assert [files.replayed(each).newest for each in (8, 12)] == [9, 12]
+
+
+def test_only_the_kinds_that_are_listed_spare_a_new_beginning():
+    assert replay_of(EntryKind.MERGE) is replay_of(99) is Replay.BEGIN_ANEW
+    assert replay_of(EntryKind.SPLIT) is Replay.PASS
+
+
+def test_ranges_overlap_within_a_family():
+    others = [("items", b"a", b"c"), ("items", b"f", b"g"), ("changes", b"a", b"z")]
+
+    assert overlap(REST, others) == [("items", b"b", b"c")]
+
+
+def test_it_is_stored_in_version_1_and_another_version_counts_as_nothing():
+    stored = {"version": 1, "rest": [["items", "62", "66"]], "since": 5, "newest": 9, "bytes": 3}
+
+    assert received.to_json(Received(5, 9, REST[:1], 3)) == stored
+    assert received.from_json(stored) == Received(5, 9, REST[:1], 3)
+    assert received.from_json({"version": 2}) is None
