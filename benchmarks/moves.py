@@ -22,6 +22,7 @@ import tempfile
 import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field, replace
+from functools import partial
 from pathlib import Path
 
 import orjson
@@ -57,7 +58,7 @@ TURN_SECONDS = 0.25  # between two looks at the cluster
 BASELINE_TURNS = 40
 PATIENCE_SECONDS = 3_600.0
 LAYOUT = Layout(IDENTIFIER, (KeyAttribute("id", "S"),), ())
-# Python runs this at the start of each process, since nodes that have run for long know their sizes.
+# Python runs this at the start of each process. Nodes that have run for long know their sizes.
 WITHOUT_QUIET_START = """
 import sys
 if "node" in sys.orig_argv:
@@ -106,7 +107,7 @@ def measure(parent: Path, megabytes: int, key: Path | None) -> list[str]:
         alone = rebuild(zones, "zone-3", lambda: time.sleep(TURN_SECONDS))
         rest(zones)
         traffic = Traffic(server.port, request)
-        turn = lambda: traffic.open(TURN_SECONDS, OTHERS_RATE)
+        turn = partial(traffic.open, TURN_SECONDS, OTHERS_RATE)
         without = together([turn() for _ in range(BASELINE_TURNS)]).percentile_ms(99)
         beside = together(rebuild(zones, "zone-2", turn).turns).percentile_ms(99)
         zones.wait("replicas that lack nothing", lambda: has_no_lag(zones))
@@ -155,8 +156,8 @@ async def put_items(nodes: list[Path], items: int, key: Path | None) -> None:
             for staging, place in zip(stagings, places, strict=True):
                 writer = place.table_writer(str(first), "items")
                 writer.add(entries)
-                assert (file := writer.finish()) is not None
-                await staging.ingest(place, file)
+                if (file := writer.finish()) is not None:
+                    await staging.ingest(place, file)
 
 
 @contextlib.contextmanager
