@@ -26,13 +26,14 @@ from stator_node.engine.cluster import metrics
 from stator_node.engine.cluster.agreed_clock import AgreedClock
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.cluster.view import RESOURCES
+from stator_node.engine.disk_reads.misses import Misses
 from stator_node.engine.disk_reads.waiting import ThreadedReads
 from stator_node.engine.object_store.bucket import Store
 from stator_node.engine.object_store.store import open_store
 from stator_node.engine.storage import node_identity
 from stator_node.engine.storage.folder import DataFolder, FolderRefused
 from stator_node.engine.storage.folder_staging import FolderStaging
-from stator_node.engine.storage.memory_budget import node_budget
+from stator_node.engine.storage.memory_budget import MemoryBudget, node_budget
 from stator_node.engine.storage.node_identity import NodeIdentity
 from stator_node.engine.storage.overwritten import WatchedItemStore
 from stator_node.engine.storage.queued_store import QueuedStore
@@ -50,8 +51,9 @@ from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import Address
 from stator_node.engine.transport.seeds import Seeds
 from stator_node.engine.transport.tls_files import TlsRefused, for_connecting
+from stator_node.features.encryption.opening import Encryption
 from stator_node.health import Health
-from stator_node.interfaces import Clock, StorageFailed
+from stator_node.interfaces import Clock, ItemStore, StorageFailed
 from stator_node.movable_clock import MovableClock
 from stator_node.printing import announce, host_and_port
 from stator_node.processes import damaged_files, process
@@ -147,16 +149,8 @@ async def _serve_folder(
     except (FolderRefused, StorageFailed, TlsRefused) as error:
         folder.close()
         raise CannotStart(str(error)) from error
-    misses = encryption.misses_over(RocksMisses(rocks))
-    disk_reads = ThreadedReads(asyncio.get_running_loop(), misses)
-    disk_reads.serve(store)
-    disk_reads.serve(unwatched)  # The encryption of plain data has only this one.
-    walker = WorkerWalker(store, rocks, budget, encryption.for_worker)
-    # Snapshots have a worker of their own, since a count or a scrub keeps one for minutes.
-    mover = WorkerWalker(store, rocks, budget, encryption.for_worker, MOVER_SCRATCH)
-    walker.staging = mover.staging = staging = FolderStaging(
-        store, queued, encryption.for_staging()
-    )
+    disk_reads = _disk_reads(encryption.misses_over(RocksMisses(rocks)), store, unwatched)
+    workers = _Workers(store, queued, budget, encryption)
     try:
         objects, agreed = open_store(settings.store), AgreedClock(SystemClock(), folder.folder_id)
         clock: Clock = MovableClock(agreed) if settings.test_clock else agreed
@@ -170,10 +164,9 @@ async def _serve_folder(
             settings.tls,
             ttl_round_seconds=settings.ttl_round_seconds,
             enforce_capacity=settings.enforce_capacity,
-            walker=walker,
+            walker=workers.walker,
         )
-        node.host.moving.walker = mover
-        walker.written = mover.written = partial(_synced, node)
+        workers.serve(node)
         node.host.moving.limit.bytes_per_second = settings.move_bytes_per_second
         keep_time(node, agreed)
         node.requests.reported[RESOURCES] = ResourceUse(folder.path, clock).report
@@ -195,12 +188,38 @@ async def _serve_folder(
         where = host_and_port(settings.host, settings.port)
         raise CannotStart(f"cannot listen on {where}: {error}") from error
     finally:
-        walker.close()
-        mover.close()
-        staging.close()
+        workers.close()
         disk_reads.close()
         store.close()
         folder.close()
+
+
+def _disk_reads(misses: Misses, store: ItemStore, unwatched: ItemStore) -> ThreadedReads:
+    disk_reads = ThreadedReads(asyncio.get_running_loop(), misses)
+    disk_reads.serve(store)
+    disk_reads.serve(unwatched)  # The encryption of plain data has only this one.
+    return disk_reads
+
+
+class _Workers:
+    """Snapshots have a worker process of their own: a count or a scrub keeps one for minutes."""
+
+    def __init__(
+        self, store: ItemStore, below: QueuedStore, budget: MemoryBudget, encryption: Encryption
+    ) -> None:
+        parts = store, below.database, budget, encryption.for_worker
+        self.walker, self._mover = WorkerWalker(*parts), WorkerWalker(*parts, MOVER_SCRATCH)
+        self._staging = FolderStaging(store, below, encryption.for_staging())
+        self.walker.staging = self._mover.staging = self._staging
+
+    def serve(self, node: Node) -> None:
+        node.host.moving.walker = self._mover
+        self.walker.written = self._mover.written = partial(_synced, node)
+
+    def close(self) -> None:
+        self.walker.close()
+        self._mover.close()
+        self._staging.close()
 
 
 def _damage_watch(node: Node, folder: Path) -> damaged_files.DamageWatch:

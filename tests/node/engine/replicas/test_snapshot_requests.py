@@ -36,7 +36,7 @@ class Links:
 def replica(*, is_known: bool) -> Any:
     """The part of a hosted partition that is looked at."""
     state = SimpleNamespace(descriptor=DESCRIPTOR) if is_known else None
-    return SimpleNamespace(partition_id=7, replica_id=4, state=state)
+    return SimpleNamespace(partition_id=7, replica_id=4, state=state, received=None)
 
 
 def test_every_other_member_is_asked_and_again_after_a_while() -> None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from dataclasses import astuple
+from dataclasses import astuple, replace
 
 import orjson
 
@@ -11,7 +11,7 @@ from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.supervisor.status import partitions_of
 from stator_node.engine.transport.frame_format import Status
 from support import virtual_hosts
-from support.small_cluster import SmallCluster
+from support.small_cluster import FAST, SmallCluster
 
 
 def test_a_report_tells_of_every_replica_and_of_followers_where_it_leads() -> None:
@@ -160,8 +160,12 @@ def test_a_replica_that_waits_for_a_snapshot_does_not_count_as_a_copy() -> None:
 
 
 def test_a_snapshot_comes_no_faster_than_the_disk_takes_it() -> None:
+    """By items. A file is on the disk before the next one is asked for."""
+
     async def run() -> None:
-        async with SmallCluster() as cluster:
+        async with SmallCluster(
+            settings=replace(FAST, snapshot_files_from_bytes=1 << 30)
+        ) as cluster:
             await cluster.create_table()
             pod = next(each for each in cluster.pods if each is not cluster.leader())
             for number in range(16):
