@@ -131,6 +131,10 @@ CASES: dict[str, tuple[dict[str, str], dict[str, str]]] = {
     "StatorPoolNotReady": ({READY: "1x20 0x40"}, {READY: "0x5 1x55"}),
     **{f"Stator{each.value}": problem_cases(each) for each in Cause},
     "StatorReplicasLacking": ({REPLICATED: "0x60"}, {REPLICATED: "-1x60"}),
+    "StatorRepairSlow": (
+        {'stator_under_replicated_seconds{namespace="music"}': "0+60x60"},
+        {'stator_under_replicated_seconds{namespace="music"}': "0+60x39 0+60x20"},
+    ),
     "StatorSupervisorSilent": ({REPLICATED: "-1x60"}, {REPLICATED: "0x60"}),
     "StatorNoStandby": (
         {STANDBY: "0x60", REPLICATED: "1x60"},

@@ -37,13 +37,14 @@ class SurveyedPool:
                 ends = (HASH_SPACE * each // partitions for each in (part, part + 1))
                 nodes = tuple(f"{zone}-{own % pods}" for zone in ZONES)
                 self.hold(table, partition(table, own, *ends, nodes=nodes))
-        supervisor = SimpleNamespace(
+        self.supervisor = supervisor = SimpleNamespace(
             membership=SimpleNamespace(
                 states=lambda: dict.fromkeys(self.view.nodes, NodeState.ALIVE), replaced=()
             ),
             served_names=lambda: self.names,
             awaited_nodes=list,
             reasons=(),
+            lacking_copies=SimpleNamespace(seconds=None),
         )
         self.overview = PoolOverview(self.view, supervisor, self.clock)
 
@@ -55,6 +56,14 @@ class SurveyedPool:
             said["operations_per_second"] = 0 if place else descriptor.partition_id
             replica = ReportedReplica(member.node_id, said, descriptor, table, 0.0)
             self.view.nodes[member.node_id].replicas[descriptor.partition_id] = replica
+
+    def fill(self, node_id: str, partition_id: int, **receiving) -> None:
+        """This replica waits for a snapshot, or with `receiving` gets one."""
+        node = self.view.nodes[node_id]
+        node.report.setdefault("rebuilding", []).append(partition_id)
+        said = node.replicas[partition_id].said
+        said |= {"rebuilding": True} | ({"receiving": receiving} if receiving else {})
+        said |= {"descriptor": {"table_name": self.names[0]}, "table": {"status": "ACTIVE"}}
 
     async def answer(self, **members) -> bytes:
         return await wait(self.overview.describe(members, None))

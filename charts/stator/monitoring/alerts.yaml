@@ -103,6 +103,13 @@ groups:
         annotations:
           summary: Partitions of pool {{ $labels.namespace }}/{{ $labels.name }} lack a replica.
           description: The next loss may stop their writes. Replicas are usually made anew in minutes.
+      - alert: StatorRepairSlow
+        expr: max by (namespace, stator_dev_pool) (stator_under_replicated_seconds) > 1800
+        labels:
+          severity: critical
+        annotations:
+          summary: Data in namespace {{ $labels.namespace }} has had fewer than three copies for over half an hour.
+          description: The next loss may stop its writes. `kubectl stator status` shows each move's rate and time left, or what the repair waits for.
       - alert: StatorSupervisorSilent
         expr: >-
           max by (namespace, name)

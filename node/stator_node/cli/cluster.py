@@ -29,7 +29,7 @@ from stator_node.engine.transport.frame_format import Hello, Status
 from stator_node.engine.transport.links import Address, Answer, Links
 from stator_node.engine.transport.tls_files import TlsRefused, for_connecting
 from stator_node.pending import wait
-from stator_node.printing import aligned, host_and_port
+from stator_node.printing import aligned, duration, host_and_port
 from stator_node.processes import cluster_file
 from stator_node.processes.cluster_file import ClusterFile, ClusterFileRefused
 
@@ -184,7 +184,7 @@ def status_tables(status: Any, place: str = "ADDRESS") -> str:
     """Nodes, partitions, and why nothing more is done. `place`: what nodes' addresses are."""
     reasons = "".join(f"{reason}\n" for reason in status["reasons"])
     parts = [f"Cluster {status['cluster_id']}\n", _problems(status), _nodes(status, place)]
-    parts += [partition_tables(status), _system(status), reasons]
+    parts += [partition_tables(status), _system(status), _lacking(status), _moves(status), reasons]
     return "\n".join(part for part in parts if part)
 
 
@@ -232,6 +232,36 @@ def _system(status: Any) -> str:
     leader = zones.get(system["leader"], system["leader"] or "nobody")
     members = ", ".join(map(_member, system["replicas"]))
     return f"Control store: epoch {status['epoch']}, led by {leader}; replicas (lag): {members}\n"
+
+
+def _lacking(status: Any) -> str:
+    if (seconds := status.get("under_replicated_seconds")) is None:
+        return ""
+    return f"Some data has had fewer than three copies for {duration(seconds)}.\n"
+
+
+def _moves(status: Any) -> str:
+    """How far each copy is; empty without any. The supervisor of a release tells none."""
+    rows = [
+        (
+            move["table"] or "the control store",
+            f"{move['partition_id']}",
+            move["from_node_id"] or "-",
+            move["to_node_id"],
+            *_progress(move),
+        )
+        for move in status.get("moves", ())
+    ]
+    headings = ("MOVE OF", "PARTITION", "FROM", "TO", "COPIED", "RATE", "TIME LEFT")
+    return aligned([headings, *rows]) if rows else ""
+
+
+def _progress(move: Any) -> tuple[str, str, str]:
+    if move["bytes"] is None:
+        return "-", "-", "-"
+    left = "-" if move["seconds_left"] is None else duration(move["seconds_left"])
+    copied = f"{size(move['bytes'])} of {size(move['expected_bytes'])}"
+    return copied, f"{size(move['bytes_per_second'])}/s", left
 
 
 def partition_tables(status: Any) -> str:

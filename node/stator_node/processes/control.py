@@ -96,6 +96,7 @@ def cluster_control(
     requests = SupervisorRequests(hello.cluster_id, view, supervisor, clock, operations, account)
     server: FrameServer = FrameServer(hello, requests, tls=for_listening(settings.tls))
     role.add_metrics(lambda: of_ended_nodes(view, supervisor.membership.replaced))
+    role.add_metrics(supervisor.lacking_copies.families)
     role.run(supervisor.run)
     role.at_stop(supervisor.stop)
     role.at_stop(server.stop)

@@ -62,14 +62,14 @@ class Ledger:
         for flight in view.in_flight:
             self._note(flight.action)
 
-    def decision(self) -> Decision:
+    def decision(self, *, lacks_copies: bool) -> Decision:
         if count := len(self.waiting):
             most = self.view.configuration.moves_per_node_max
             text = (
                 f"{count} wait for others to end; a node sends {most} and receives {most} at a time"
             )
             self.skip("moves", text)
-        return Decision(tuple(self.actions), tuple(sorted(set(self.reasons))))
+        return Decision(tuple(self.actions), tuple(sorted(set(self.reasons))), lacks_copies)
 
     def decide(self, action: Action) -> None:
         assert not self.touched & set(partitions_of(action)), "one action per partition"

@@ -28,7 +28,7 @@ from stator_core.engine.placement.types import (
     Specification,
     SplitPartition,
 )
-from stator_core.engine.placement.view import ClusterView, Partition
+from stator_core.engine.placement.view import ClusterView
 
 
 def plan(specification: Specification, observation: Observation, now: float) -> tuple[Action, ...]:
@@ -49,7 +49,8 @@ def decide(specification: Specification, observation: Observation, now: float) -
     ledger = Ledger(view)
     tables = TableRules(view, ledger, _next_partition_id(observation, specification))
     _plan_tables(tables, specification)
-    partitions = _in_order_of_need(view)
+    lacking = _copies_lacking(view)
+    partitions = [view.led[key] for key in sorted(lacking, key=lambda key: (-lacking[key], key))]
     replicas = ReplicaRules(view, ledger, desired_moves(view))
     for partition in partitions:
         if partition.is_moving:
@@ -81,7 +82,7 @@ def decide(specification: Specification, observation: Observation, now: float) -
     replicas.balance(partitions)
     for node in view.nodes.values():
         tables.remove(node)
-    return ledger.decision()
+    return ledger.decision(lacks_copies=any(lacking.values()) or _has_unled_hashes(view))
 
 
 def _plan_tables(tables: TableRules, specification: Specification) -> None:
@@ -101,14 +102,18 @@ def _plan_tables(tables: TableRules, specification: Specification) -> None:
             ledger.skip(partition.subject, "its table is unknown: it is left alone")
 
 
-def _in_order_of_need(view: ClusterView) -> list[Partition]:
-    """The partitions that rules may act on, those with the fewest good copies first."""
-    wanted: list[Partition] = []
-    for partition in view.led.values():
-        table = view.table_of(partition)
-        if table is not None and table.status != "DELETING":
-            wanted.append(partition)
-    return sorted(wanted, key=lambda p: (len(view.good_voters(p)), p.partition_id))
+def _copies_lacking(view: ClusterView) -> dict[int, int]:
+    """The ids of the partitions that rules may act on, and how many good copies each lacks."""
+    return {
+        key: max(0, table.replication - len(view.good_voters(partition)))
+        for key, partition in view.led.items()
+        if (table := view.table_of(partition)) is not None and table.status != "DELETING"
+    }
+
+
+def _has_unled_hashes(view: ClusterView) -> bool:
+    made = (key for key, table in view.tables.items() if table.status in ("ACTIVE", "UPDATING"))
+    return any(view.map_of(identifier).gaps() for identifier in made)
 
 
 def _next_partition_id(observation: Observation, specification: Specification) -> int:

@@ -337,5 +337,8 @@ class Reason:
 
 @dataclass(frozen=True, slots=True)
 class Decision:
+    """`lacks_copies`: some partition has too few good copies, or no leader to tell."""
+
     actions: tuple[Action, ...]
     reasons: tuple[Reason, ...]
+    lacks_copies: bool = False

@@ -27,7 +27,8 @@ class SupervisorRecord:
 
     `replaced`: nodes that a person, or an empty folder, gave up. `members`: by node, its `host`,
     `port`, `zone` and `pod`; one that is away is awaited, also by a supervisor that begins anew.
-    `leaving`: deleted tables whose partitions may be thrown away.
+    `leaving`: deleted tables whose partitions may be thrown away. `lacking_since`: see
+    `lacking_copies.py`; a release passes over it.
     """
 
     next_partition_id: int = FIRST_PARTITION_ID
@@ -36,6 +37,7 @@ class SupervisorRecord:
     replaced: set[str] = field(default_factory=set)
     members: dict[str, dict[str, Any]] = field(default_factory=dict)
     leaving: set[int] = field(default_factory=set)
+    lacking_since: float | None = None
 
     def operation(self) -> Operation:
         """What stores it."""
@@ -47,6 +49,7 @@ class SupervisorRecord:
                 "replaced": sorted(self.replaced),
                 "members": self.members,
                 **({"leaving": sorted(self.leaving)} if self.leaving else {}),
+                **({} if self.lacking_since is None else {"lacking_since": self.lacking_since}),
             }
         )
         return "meta", RECORD_KEY, log_format.with_checksum(RECORD_KEY, content)
@@ -70,4 +73,5 @@ def read(store: ItemStore) -> SupervisorRecord | None:
         set(members["replaced"]),
         members.get("members", {}),
         set(members.get("leaving", ())),
+        members.get("lacking_since"),
     )

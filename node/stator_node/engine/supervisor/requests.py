@@ -157,6 +157,8 @@ class SupervisorRequests:
             "nodes": cluster_status.nodes_of(self._view, states, self._clock.monotonic()),
             "partitions": cluster_status.partitions_of(self._view, self._clock.now()),
             "system": next(iter(cluster_status.system_of(self._view, self._clock.now())), None),
+            "moves": cluster_status.moves_of(self._view),
+            "under_replicated_seconds": self._supervisor.lacking_copies.seconds,
             "supervisor": self._view.links.hello.sender_id,
             "epoch": self._supervisor.leadership.epoch,
             "reasons": [f"{each.subject}: {each.text}" for each in reasons],

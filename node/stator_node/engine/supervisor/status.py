@@ -7,6 +7,7 @@ current: its replicas have no lag, and it leads nothing.
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterable
 from typing import Any
 
@@ -14,7 +15,7 @@ from stator_core.clock import milliseconds_of
 from stator_core.engine.partitions import descriptor as partition_descriptor
 from stator_core.engine.partitions.descriptor import HashRange, PartitionDescriptor, Role
 from stator_core.engine.partitions.state import index_consumer
-from stator_core.engine.placement.types import NodeState
+from stator_core.engine.placement.types import NodeState, Receiving
 from stator_core.engine.system.records import SYSTEM_IDENTIFIER, SYSTEM_PARTITION
 from stator_core.model.keys import key_format
 from stator_core.model.tables.status import DELETED, DELETED_MARK
@@ -89,6 +90,48 @@ def _lines(view: ClusterView, now: float, replicas: Iterable[ReportedReplica]) -
 def system_of(view: ClusterView, now: float) -> list[Report]:
     """The line of the system partition, if any node has reported it."""
     return partitions_with(view, now, (SYSTEM_IDENTIFIER,))
+
+
+def moves_of(view: ClusterView) -> list[Report]:
+    """A line for each replica that gets a snapshot or waits for one, by table and partition.
+
+    Its figures are None until bytes arrive, and on a node of a release.
+    """
+    lines = []
+    for node in view.fresh():
+        for partition_id in node.report.get("rebuilding", ()):
+            own = node.replicas.get(partition_id)
+            hint = view.hints.leader_of(partition_id)
+            leader = None if hint is None else view.nodes.get(hint.node_id)
+            known = own or (None if leader is None else leader.replicas.get(partition_id))
+            if known is None:
+                continue  # It never had a state, and its partition is gone or has no leader.
+            said = None if own is None else own.said.get("receiving")
+            receiving = None if said is None else Receiving(**said)
+            sender = "" if receiving is None else receiving.sender
+            lines.append(
+                {
+                    "partition_id": partition_id,
+                    "table": "" if partition_id == SYSTEM_PARTITION else _name(known.said),
+                    "from_node_id": sender or (None if leader is None else leader.node_id),
+                    "to_node_id": node.node_id,
+                    **_progress(receiving),
+                }
+            )
+    return sorted(lines, key=lambda line: (line["table"], line["partition_id"]))
+
+
+def _progress(receiving: Receiving | None) -> Report:
+    """No time is left to tell while nothing arrives, or once the sender's estimate is passed."""
+    if receiving is None:
+        return dict.fromkeys(("bytes", "expected_bytes", "bytes_per_second", "seconds_left"))
+    left, rate = receiving.expected_bytes - receiving.bytes, receiving.bytes_per_second
+    return {
+        "bytes": receiving.bytes,
+        "expected_bytes": receiving.expected_bytes,
+        "bytes_per_second": rate,
+        "seconds_left": math.ceil(left / rate) if left > 0 and rate else None,
+    }
 
 
 def _name(replica: Report) -> str:

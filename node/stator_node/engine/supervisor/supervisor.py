@@ -45,6 +45,7 @@ from stator_node.engine.cluster.view import ClusterView
 from stator_node.engine.supervisor import record as supervisor_record
 from stator_node.engine.supervisor.actions import ClusterActions
 from stator_node.engine.supervisor.descriptions import Descriptions
+from stator_node.engine.supervisor.lacking_copies import LackingCopies
 from stator_node.engine.supervisor.maintenance import Merges, Scrubs, clear_empty
 from stator_node.engine.supervisor.membership import Membership
 from stator_node.engine.supervisor.record import SupervisorRecord
@@ -101,6 +102,7 @@ class Supervisor:
         self.gone: set[int] = set()  # identifiers of tables of which nothing is left
         self._record = supervisor_record.read(store) or SupervisorRecord()
         self.membership = Membership(self._record, store, view, self._actions, clock)
+        self.lacking_copies = LackingCopies(self._record, store, clock)
         self.warming = Warming(catalog, view, self.membership, configuration)
         self.descriptions = Descriptions(catalog, view, self._actions, self.ready)
         self.merges = Merges(view, self._actions, clock)
@@ -138,6 +140,7 @@ class Supervisor:
         await self.membership.introduce(self.leadership.epoch)
         if (why := self.leadership.why_away()) is not None:
             self.reasons = (Reason("nothing is changed", why),)
+            self.lacking_copies.note(is_lacking=True)  # The system partition does, at least.
             return
         await clear_empty(self._catalog, self._view, self._actions)
         facts = self._facts()
@@ -147,6 +150,7 @@ class Supervisor:
         self.descriptions.let_deleted_go(self.gone)
         deleted_tables.announce_gone(self._view, self._catalog, self._record.leaving)
         self.membership.forget_emptied()
+        self.lacking_copies.save()
         if is_idle:
             return
         self._idle_until, self._idle_with = 0.0, facts
@@ -190,6 +194,7 @@ class Supervisor:
 
     def _follow(self, decision: Decision, began: float, *, may_idle: bool = True) -> None:
         self.reasons = decision.reasons
+        self.lacking_copies.note(is_lacking=decision.lacks_copies)
         self._take_on([each for each in decision.actions if type(each) not in self._done_at_once])
         for action in decision.actions:
             self._begin(action)

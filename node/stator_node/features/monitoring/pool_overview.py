@@ -35,7 +35,7 @@ from stator_node.scheduler import running_scheduler
 Members = dict[str, Any]
 
 SHAPE: Final = Structure("StatorDescribePoolInput", {"TableName": STRING, "Offset": INTEGER})
-PAGE: Final = 50  # of tables, of a table's partitions, of troubled ones, problems and reasons
+PAGE: Final = 50  # of tables, of a table's partitions, troubled ones, moves, problems and reasons
 HOTTEST: Final = 5
 NODES_MAX: Final = 300
 COPIES: Final = 3
@@ -135,6 +135,7 @@ class PoolOverview:
         worst = heapq.nsmallest(PAGE, troubled, key=lambda it: (STATES.index(it.state), it.name))
         warm = (each for each in partitions if each.name and each.heat)
         reasons = *supervisor.awaited_nodes(), *supervisor.reasons
+        moves = status.moves_of(view)
         summary = {
             "Replicated": True,
             "ObservedAt": now,
@@ -148,6 +149,9 @@ class PoolOverview:
             "Problems": [_problem(each) for each in problems[:PAGE]],
             "Troubled": _lines(worst, zones),
             "Hottest": _lines(heapq.nlargest(HOTTEST, warm, key=lambda each: each.heat), zones),
+            "UnderReplicatedSeconds": supervisor.lacking_copies.seconds,
+            "MoveCount": len(moves),
+            "Moves": [_move(each, zones) for each in moves[:PAGE]],
             "Reasons": [f"{each.subject}: {each.text}" for each in reasons[:PAGE]],
         }
         return Survey(summary, tables, by_table, zones)
@@ -180,7 +184,8 @@ def _partition(replicas: list[ReportedReplica], answering: set[str]) -> Partitio
     heard = [each for each in replicas if each.node_id in answering]
     leaders = [each for each in heard if each.said["leads"]]
     newest = max(leaders or heard or replicas, key=lambda it: (it.said["term"], it.said["applied"]))
-    descriptor, there = newest.descriptor, {each.said["replica_id"] for each in heard}
+    descriptor = newest.descriptor
+    there = {each.said["replica_id"] for each in heard if not each.said.get("rebuilding")}
     if not leaders:
         state = NO_LEADER
     elif sum(each.replica_id in there for each in descriptor.voters) < COPIES:
@@ -217,6 +222,21 @@ def _problem(problem: PartProblem) -> Members:
     }
 
 
+def _move(line: Members, zones: dict[str, str]) -> Members:
+    return {
+        "PartitionId": line["partition_id"],
+        "Name": line["table"],
+        "FromNodeId": line["from_node_id"],
+        "FromZone": zones.get(line["from_node_id"], ""),
+        "ToNodeId": line["to_node_id"],
+        "ToZone": zones.get(line["to_node_id"], ""),
+        "Bytes": line["bytes"],
+        "ExpectedBytes": line["expected_bytes"],
+        "BytesPerSecond": line["bytes_per_second"],
+        "SecondsLeft": line["seconds_left"],
+    }
+
+
 def _is_well(node: Members) -> bool:
     return node["State"] == "ALIVE" and not node["Causes"]
 
@@ -248,6 +268,7 @@ def _line(partition: Partition, zones: dict[str, str]) -> Members:
     newest = partition.newest
     copies = [each.said for each in partition.heard if not each.said.get("rebuilding")]
     applied = {each["replica_id"]: each["applied"] for each in copies}
+    filled = {each.said["replica_id"] for each in partition.heard} - applied.keys()
     is_led = newest.said["leads"] and bool(partition.heard)
     replicas = [
         {
@@ -255,6 +276,7 @@ def _line(partition: Partition, zones: dict[str, str]) -> Members:
             "Zone": zones.get(member.node_id, ""),
             "Leads": is_led and member.node_id == newest.node_id,
             "Learns": member.role is Role.LEARNER,
+            "Fills": member.replica_id in filled,
             "Lag": None if at is None else max(0, newest.said["last"] - at),
         }
         for member in newest.descriptor.replicas

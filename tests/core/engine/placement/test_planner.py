@@ -87,3 +87,22 @@ def test_what_is_not_done_is_explained() -> None:
     assert ("partition 1 of Table2", "waits: one change of a partition at a time") in [
         (reason.subject, reason.text) for reason in reasons
     ]
+
+
+def test_a_plan_tells_whether_any_partition_lacks_a_good_copy() -> None:
+    def lacks() -> bool:
+        return decide(world.specification(), world.observation(), world.now).lacks_copies
+
+    world = World(SIX)
+    (group,) = world.table("a1 b1 c1")
+    world.tables[2] = TableSpecification("New", 2, "CREATING")
+    world.fail("c2")
+    assert not lacks()
+
+    group.rebuilding.add(3)
+    assert lacks()
+    group.rebuilding.clear()
+    world.fail("c1")
+    assert lacks()
+    world.fail("b1")
+    assert lacks(), "without a leader too"

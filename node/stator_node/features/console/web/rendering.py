@@ -12,6 +12,7 @@ import orjson
 import xxhash
 
 from stator_node.features.console.web.visit import url
+from stator_node.printing import duration
 
 STATIC: Final = Path(__file__).parents[1] / "static"
 _CONTENTS: Final = b"".join(each.read_bytes() for each in sorted(STATIC.iterdir()))
@@ -30,6 +31,7 @@ def environment() -> jinja2.Environment:
     )
     made.globals |= {"url": url, "static": STATIC_URL}
     made.filters |= {"size": size, "number": number, "moment": moment, "indented": indented}
+    made.filters["duration"] = duration
     return made
 
 

@@ -71,6 +71,27 @@ def test_a_problem_is_shown_with_its_part_and_the_pool_is_not_called_whole():
     assert "<b>3 MB" not in shown.html
 
 
+def test_copies_that_are_being_made_show_their_bytes_rate_and_time_left():
+    healing = SurveyedPool(tables=1, partitions=3)
+    figures = {"bytes": 1 << 30, "expected_bytes": 3 << 30, "sender": "z1-0"}
+    healing.fill("z3-0", 100, **figures, bytes_per_second=10 << 20)
+    healing.fill("z3-0", 101, **figures, bytes_per_second=0)
+    healing.fill("z3-0", 102)
+    healing.supervisor.lacking_copies.seconds = 3_725.0
+
+    async def answer(members):
+        return web.Response(body=await healing.answer(**members))
+
+    text = shown_of(answer).text
+
+    assert (
+        "3 partitions lack a copy. Some data has had fewer than three copies for 1 h 2 min" in text
+    )
+    assert "100 z1 z3 1.0 GB of 3.0 GB 10.0 MB/s 3 min 25 s" in text
+    assert "101 z1 z3 1.0 GB of 3.0 GB 0 bytes/s \N{EN DASH}" in text
+    assert text.count("z3 is being filled") >= 3 and "silent" not in text
+
+
 def test_a_supervisor_that_is_away_is_asked_again():
     async def answer(_):
         return web.json_response({"__type": "ServiceUnavailable", "message": "Away."}, status=503)
