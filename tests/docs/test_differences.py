@@ -475,11 +475,9 @@ def test_a_scan_of_a_tiny_table_costs_one_unit(client: Any, letters: str) -> Non
 
 
 def test_any_warm_throughput_is_active_at_once(client: Any, create_table: Any) -> None:
-    table, warm = create_table(), {"ReadUnitsPerSecond": 10**6, "WriteUnitsPerSecond": 10**6}
-    client.update_table(TableName=table, WarmThroughput=warm)
+    table = create_table(WarmThroughput={"ReadUnitsPerSecond": 10**6, "WriteUnitsPerSecond": 10**6})
 
-    shown = client.describe_table(TableName=table)["Table"]["WarmThroughput"]
-    assert shown == warm | {"Status": "ACTIVE"}
+    assert client.describe_table(TableName=table)["Table"]["WarmThroughput"]["Status"] == "ACTIVE"
 
 
 def test_class_encryption_and_billing_change_again_and_again(

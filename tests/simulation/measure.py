@@ -61,12 +61,26 @@ def measure_refill(pods: int) -> dict[str, str]:
         done = refill.refill(world, refill.last_zone(world), is_shared=is_shared)
         speeds.append(f"{done.times_four_moves:.1f}")
     return {
+        "storage pods": f"{pods}",
         "pods that send a lost pod's replicas at once": f"{of_pod.senders}",
         "a lost pod's copies, times as fast as by four moves": f"{of_pod.times_four_moves:.1f}",
-        "a lost zone's (25)": speeds[0],
+        "a lost zone's (aim at 100 pods: 25)": speeds[0],
         "the same if one move alone takes all that a pod can send or receive": speeds[1],
         "seconds of processor for a plan while a zone is refilled": f"{plan_seconds:.2f}",
     }
+
+
+def report(section: Section, said: list[str], runs: list[tuple], *, is_written: bool) -> None:
+    """A column for each run: a function and its arguments."""
+    found = []
+    for run in runs:
+        with ProcessPoolExecutor(1) as process:  # Its memory goes with it.
+            found.append(process.submit(*run).result())
+    first, *rows = ([name, *(each[name] for each in found)] for name in found[0])
+    lines = [*said, *table(first, rows)]
+    print("\n".join(lines))
+    if is_written:
+        section.write(lines)
 
 
 def main() -> None:
@@ -74,25 +88,26 @@ def main() -> None:
     parser.add_argument("--pods", type=int, action="append", help="printed only; may be repeated")
     parser.add_argument("--gateways", type=int, help="0.3 for each pod")
     parser.add_argument("--seconds", type=float, default=REST_SECONDS, help="of rest")
-    parser.add_argument("--refill", action="store_true", help="only that, and printed only")
-    options, section = parser.parse_args(), Section("A large pool", "make bench-large-pool")
-    found = []
-    for pods in options.pods or PODS:
-        size = Size(pods, options.gateways or round(0.3 * pods), 25 * pods)
-        parts = [] if options.refill else [(measure, size, options.seconds)]
-        found.append({} if parts else {"storage pods": f"{pods}"})
-        for part in (*parts, (measure_refill, pods)):
-            with ProcessPoolExecutor(1) as process:  # Its memory goes with it.
-                found[-1] |= process.submit(*part).result()
-    first, *rows = ([name, *(each[name] for each in found)] for name in found[0])
-    lines = [
-        "Simulated: every process plays its whole role over empty tables, and takes as long as it",
-        "took this machine. Real ones also pay for system calls, TLS, RocksDB and their start.",
-        *table(first, rows),
+    parser.add_argument("--refill", action="store_true", help="only how lost copies are made anew")
+    options = parser.parse_args()
+    counts, is_written = options.pods or PODS, not (options.pods or options.gateways)
+    if not options.refill:
+        sizes = [Size(pods, options.gateways or round(0.3 * pods), 25 * pods) for pods in counts]
+        said = [
+            "Simulated: every process plays its whole role over empty tables, and takes as long as",
+            "it took this machine. Real ones also pay for system calls, TLS, RocksDB and their",
+            "start.",
+        ]
+        runs = [(measure, size, options.seconds) for size in sizes]
+        report(Section("A large pool", "make bench-large-pool"), said, runs, is_written=is_written)
+    command = "PYTHONPATH=tests:benchmarks python -m simulation.measure --refill"
+    said = [
+        "The real planner over a model: a copy takes 100 s, a plan is made every 5 s, and each",
+        "lost pod is replaced by an empty one. There are 200 partitions for each pod, and 20 where",
+        "a zone's refill is timed. Four moves are taken to follow each other without a pause.",
     ]
-    print("\n".join(lines))
-    if not (options.pods or options.gateways or options.refill):
-        section.write(lines)
+    runs = [(measure_refill, pods) for pods in counts]
+    report(Section("Repairs in a large pool", command), said, runs, is_written=is_written)
 
 
 if __name__ == "__main__":
