@@ -1,10 +1,11 @@
-"""`make bench-large-restore`: gigabytes from the archive alone, and what other tables feel of it.
+"""`make bench-large-restore`: gigabytes from the archive or a bucket, and what other tables feel.
 
-    python benchmarks/large_restore.py [--megabytes N]... [--zones N]... [--program STATOR]...
+    python benchmarks/large_restore.py [--megabytes N]... [--case NAME]... [--program STATOR]...
+                                       [--no-beside] [--no-verify]
 
 A server archives an empty table, whose base is then replaced: writing gigabytes through the API
 would take longer than all restores. Prints as it goes. Without options it writes
-docs/performance.md. Three zones need five times the table's size on the disk.
+docs/performance.md. Three zones need six times the table's size on the disk.
 """
 
 from __future__ import annotations
@@ -12,29 +13,24 @@ from __future__ import annotations
 import argparse
 import asyncio
 import contextlib
+import gzip
 import itertools
+import os
 import secrets
 import statistics
+import subprocess
 import tempfile
 import time
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
+from typing import NamedTuple
 
 import orjson
 
-from backups import (
-    BESIDE_RATE,
-    Rewriting,
-    call,
-    catch_up,
-    pids,
-    processor_seconds,
-    sized,
-    switch_on,
-)
+from backups import BESIDE_RATE, Rewriting, call, catch_up, sized, switch_on
 from clusters import ZONES, stator_single, stator_zones
 from performance_page import Section, table
+from processor_time import children_of
 from servers import SIGNER, STATOR, Server
 from stator_core.engine.partitions.state import place_key
 from stator_core.features.backups.archive import objects
@@ -50,68 +46,100 @@ from workloads import create_table, key_of
 
 ITEM_BYTES = 1000
 MEGABYTES = (500, 5000)
+BUCKET, IMPORTED_FILES = "imports", 4
 LOOK_SECONDS = 0.5
 CHECKED_ITEMS = 200
-TURNS, TURN_SECONDS, WARM_UP_SECONDS = 3, 8.0, 3.0
-COLUMNS = ("", "MB", "seconds", "MB for a second of processor", "supervisor", "each node, seconds")
-BESIDE = ("", "p99 alone, ms", "p99 beside it, ms", "ratio (aim: 1.5)", "restore, MB a second")
+WARM_UP_SECONDS, ALONE_SECONDS, BESIDE_SECONDS, TURNS = 3.0, 10.0, 4.0, 2
+COLUMNS = ("", "MB", "seconds", "MB for a second of processor", "aim", "greatest process, MB")
+BESIDE = ("", "p99 alone, ms", "p99 beside it, ms", "ratio (aim: 2)", "MB a second")
+
+
+class Case(NamedTuple):
+    shown: str
+    zones: int
+    aim: str = ""
+    is_encrypted: bool = False
+    is_import: bool = False
+
+
+CASES = {
+    "one": Case("a restore in one process", 1, "60"),
+    "zones": Case("a restore on three zones", ZONES, "30"),
+    "encrypted": Case("the same with encryption", ZONES, "15", is_encrypted=True),
+    "import": Case("an import on three zones", ZONES, "15", is_import=True),
+}
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description="A large restore")
+    parser = argparse.ArgumentParser(description="Large restores and imports")
     parser.add_argument("--megabytes", type=int, action="append", help="of the table")
-    parser.add_argument("--zones", type=int, action="append", choices=(1, ZONES))
+    parser.add_argument("--case", action="append", choices=CASES)
     parser.add_argument("--program", type=Path, action="append", help="another `stator`")
+    parser.add_argument("--no-beside", action="store_true", help="not what other tables feel")
+    parser.add_argument("--no-verify", action="store_true", help="not `stator verify`")
     parser.add_argument("--folder", type=Path, help="where data folders are made")
     options = parser.parse_args()
     section, rows, beside = Section("A large restore", "make bench-large-restore"), [], []
-    sizes = options.megabytes or MEGABYTES
+    sizes, cases = options.megabytes or MEGABYTES, [CASES[each] for each in options.case or CASES]
     for megabytes in sizes:
         with tempfile.TemporaryDirectory(prefix="stator-bench-", dir=options.folder) as name:
             parent, count = Path(name), megabytes * 10**6 // ITEM_BYTES
-            archive(parent, count)
-            for zones, program in itertools.product(
-                options.zones or (1, ZONES), options.program or [STATOR]
-            ):
-                kind = "one process" if zones == 1 else "three zones"
-                with started(parent, zones, program) as server:
-                    rows.append([kind, f"{megabytes:,}", *restore(server, zones, count)])
-                print(program, *rows[-1], sep=" | ", flush=True)
-                if megabytes == min(sizes):
-                    with started(parent, zones, program) as server:
-                        beside.append([kind, *beside_a_restore(server)])
+            make_sources(parent, count, cases)
+            for case, program in itertools.product(cases, options.program or [STATOR]):
+                with started(parent, case, program) as server:
+                    rows.append([case.shown, f"{megabytes:,}", *alone(server, case, count)])
+                    print(program, *rows[-1], sep=" | ", flush=True)
+                    if not options.no_verify:
+                        verify(server, case, count)
+                if megabytes == min(sizes) and not options.no_beside:
+                    with started(parent, case, program) as server:
+                        beside.append([case.shown, *beside_others(server, case, count)])
                     print(program, *beside[-1], sep=" | ", flush=True)
-    if not (options.megabytes or options.zones or options.program):
+    if not any(value for name, value in vars(options).items() if name != "folder"):
         section.write(
             [
-                "Items of 1 KB, from a compressed and encrypted archive on the data's disk. The",
-                "aims are 60 MB for a second of processor in one process and 25 on three zones,",
-                "and under 5% for the supervisor, whose process is also the gateway.",
-                *table([*COLUMNS, "greatest process, MB"], rows),
-                f"Another table takes {BESIDE_RATE} PutItem a second, in turns of",
-                f"{TURN_SECONDS:g} s with and without a restore.",
+                "Items of 1 KB. The archive is compressed, encrypted and on the data's disk. The",
+                f"import reads {IMPORTED_FILES} files of unsorted DynamoDB JSON in gzip. Processor",
+                "time is that of all processes, with their workers. Afterwards `stator verify`",
+                "finds all items in each node's folder.",
+                *table(COLUMNS, rows),
+                f"Another table takes {BESIDE_RATE} PutItem a second, in turns with and without.",
                 *table(BESIDE, beside),
             ]
         )
 
 
 @contextlib.contextmanager
-def started(parent: Path, zones: int, program: Path = STATOR) -> Iterator[Server]:
-    server = stator_single() if zones == 1 else stator_zones()
-    store = f"--archive={(parent / 'archive').as_uri()}", f"--archive-keys={parent}/keys"
-    server.words = [str(program.absolute()), *server.words[1:], *store]
+def started(parent: Path, case: Case, program: Path = STATOR) -> Iterator[Server]:
+    server = stator_single() if case.zones == 1 else stator_zones()
+    more = [f"--archive={(parent / 'archive').as_uri()}", f"--archive-keys={parent}/keys"]
+    more += [f"--encryption-key={parent}/keys"] if case.is_encrypted else []
+    server.words = [str(program.absolute()), *server.words[1:], *more]
     with tempfile.TemporaryDirectory(dir=parent) as folder:
         try:
             server.start(Path(folder))
+            assert server.folder is not None
+            (buckets := server.folder / "data" / "buckets").mkdir(exist_ok=True)
+            (buckets / BUCKET).symlink_to(parent / BUCKET)
             yield server
         finally:
             server.stop()
 
 
+def make_sources(parent: Path, count: int, cases: list[Case]) -> None:
+    (parent / "keys").write_text(secrets.token_hex(32))
+    (parent / BUCKET).mkdir()
+    if not all(case.is_import for case in cases):
+        archive(parent, count)
+    for first in range(IMPORTED_FILES if any(case.is_import for case in cases) else 0):
+        with gzip.open(parent / BUCKET / f"{first}.json.gz", "wb", compresslevel=1) as file:
+            for number in range(first, count, IMPORTED_FILES):
+                file.write(orjson.dumps({"Item": sized(number, ITEM_BYTES)}) + b"\n")
+
+
 def archive(parent: Path, count: int) -> None:
     """Of a table `source` with so many items."""
-    (parent / "keys").write_text(secrets.token_hex(32))
-    with started(parent, 1) as server:
+    with started(parent, Case("", 1)) as server:
         create_table(server.port, SIGNER, "source")
         switch_on(server, "source")
         catch_up(server, "source")
@@ -141,53 +169,103 @@ async def replace_base(store: EncryptedObjects, count: int) -> None:
     await store.put(name, objects.encode_base(name, slices))
 
 
-def progress(server: Server, target: str) -> Any:
-    """Of the restore to that table, which the first call begins."""
-    asked = {"SourceTableName": "source", "TargetTableName": target, "ClientToken": target}
-    return call(server, "StatorRestore", **asked, UseLatestRestorableTime=True)["Restore"]
+class Filling:
+    """A restore or import to a new table."""
+
+    def __init__(self, server: Server, case: Case, target: str) -> None:
+        self._server, self._case, self._target = server, case, target
+        self.items = 0
+        self.is_done()
+
+    def is_done(self) -> bool:
+        """The first call begins it."""
+        if self._case.is_import:
+            created = {
+                "TableName": self._target,
+                "BillingMode": "PAY_PER_REQUEST",
+                "KeySchema": [{"AttributeName": "id", "KeyType": "HASH"}],
+                "AttributeDefinitions": [{"AttributeName": "id", "AttributeType": "S"}],
+            }
+            shown = call(
+                self._server,
+                "ImportTable",
+                ClientToken=self._target,
+                S3BucketSource={"S3Bucket": BUCKET},
+                InputFormat="DYNAMODB_JSON",
+                InputCompressionType="GZIP",
+                TableCreationParameters=created,
+            )["ImportTableDescription"]
+            status, self.items = shown["ImportStatus"], shown.get("ImportedItemCount", 0)
+        else:
+            names = {"TargetTableName": self._target, "ClientToken": self._target}
+            asked = {"SourceTableName": "source", "UseLatestRestorableTime": True}
+            shown = call(self._server, "StatorRestore", **names, **asked)["Restore"]
+            status, self.items = shown["Status"], shown["Items"]
+        assert status in ("IN_PROGRESS", "COMPLETED"), shown
+        return bool(status == "COMPLETED")
 
 
-def restore(server: Server, zones: int, count: int) -> list[str]:
-    before, began = processor_seconds(server, zones), time.perf_counter()
-    while (shown := progress(server, "restored"))["Status"] == "IN_PROGRESS":
+def alone(server: Server, case: Case, count: int) -> list[str]:
+    assert server.process is not None
+    pid, memory = server.process.pid, 0.0
+    before, began = processor_seconds(pid), time.perf_counter()
+    filling = Filling(server, case, "filled")
+    while not filling.is_done():
         time.sleep(LOOK_SECONDS)
-    took, after = time.perf_counter() - began, processor_seconds(server, zones)
-    assert (shown["Status"], shown["Items"]) == ("COMPLETED", count), shown
+        memory = max(memory, greatest_megabytes(pid))
+    took, used = time.perf_counter() - began, processor_seconds(pid) - before
+    assert filling.items == count, filling.items
     for number in range(0, count, count // CHECKED_ITEMS):
-        asked = {"TableName": "restored", "Key": {"id": key_of(number)}, "ConsistentRead": True}
+        asked = {"TableName": "filled", "Key": {"id": key_of(number)}, "ConsistentRead": True}
         assert call(server, "GetItem", **asked)["Item"] == sized(number, ITEM_BYTES)
-    used = [now - then for now, then in zip(after, before, strict=True)]
-    first, *nodes = used
-    return [
-        f"{took:.0f}",
-        f"{count * ITEM_BYTES / 1e6 / sum(used):.1f}",
-        f"{first / sum(used):.1%}" if nodes else "",
-        ", ".join(f"{each:.0f}" for each in nodes or used),
-        f"{max(map(greatest_megabytes, pids(server, zones))):.0f}",
-    ]
+    return [f"{took:.0f}", f"{count * ITEM_BYTES / 1e6 / used:.1f}", case.aim, f"{memory:.0f}"]
+
+
+def processor_seconds(pid: int) -> float:
+    """So far, of a process and all below it, also of those that have ended."""
+    try:
+        stat = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+    except OSError:
+        return 0.0
+    own = sum(map(int, stat[11:15])) / os.sysconf("SC_CLK_TCK")
+    return own + sum(map(processor_seconds, children_of(pid)))
 
 
 def greatest_megabytes(pid: int) -> float:
-    return int(Path(f"/proc/{pid}/status").read_text().partition("VmHWM:")[2].split()[0]) / 1000
+    """The most memory that a process, or one below it, has had so far."""
+    try:
+        own = Path(f"/proc/{pid}/status").read_text().partition("VmHWM:")[2].split()[0]
+    except (OSError, IndexError):  # It has ended.
+        return 0.0
+    return max([int(own) / 1000, *map(greatest_megabytes, children_of(pid))])
 
 
-def beside_a_restore(server: Server) -> list[str]:
+def verify(server: Server, case: Case, count: int) -> None:
+    """It ends the server."""
+    assert server.folder is not None
+    server.end()
+    key = [each for each in server.words if each.startswith("--encryption-key")]
+    words = [server.words[0], "verify", str(server.folder / "data"), *key]
+    said = subprocess.run(words, capture_output=True, text=True, check=False)
+    assert not said.returncode, said.stdout + said.stderr
+    assert said.stdout.count(f" {count} items,") == case.zones, said.stdout
+    left = [*server.folder.glob("data/**/kept/*"), *server.folder.glob("data/**/staging/*")]
+    assert not left, left
+
+
+def beside_others(server: Server, case: Case, count: int) -> list[str]:
     """Turns with and without alternate, since the machine's speed may change."""
-    other, alone, beside, rates = Rewriting(server, "other"), [], [], []
+    other, without, within, seconds = Rewriting(server, "other"), [], [], 0.0
     for target in (f"beside{number}" for number in range(TURNS)):
         other.at_rate(WARM_UP_SECONDS)
-        alone += other.at_rate(TURN_SECONDS)
-        progress(server, target)
-        other.at_rate(WARM_UP_SECONDS)
-        before = progress(server, target)["Bytes"]
-        beside += other.at_rate(TURN_SECONDS)
-        rates.append((progress(server, target)["Bytes"] - before) / 1e6 / TURN_SECONDS)
-        with contextlib.suppress(RuntimeError):  # It has ended.
-            call(server, "StatorCancelRestore", TableName=target)
-        while progress(server, target)["Status"] == "IN_PROGRESS":
-            time.sleep(LOOK_SECONDS)
-    without, within = (statistics.quantiles(each, n=100)[98] / 1e6 for each in (alone, beside))
-    return [f"{each:.1f}" for each in (without, within, within / without, statistics.mean(rates))]
+        without += other.at_rate(ALONE_SECONDS)
+        began, filling = time.perf_counter(), Filling(server, case, target)
+        while not filling.is_done():
+            within += other.at_rate(BESIDE_SECONDS)
+        seconds += time.perf_counter() - began
+    before, now = (statistics.quantiles(each, n=100)[98] / 1e6 for each in (without, within))
+    rate = TURNS * count * ITEM_BYTES / 1e6 / seconds
+    return [f"{each:.1f}" for each in (before, now, now / before, rate)]
 
 
 if __name__ == "__main__":
