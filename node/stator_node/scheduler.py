@@ -143,9 +143,16 @@ class Batches:
         self._clients = clients
         self._began_at: float | None = None  # The first batch has waited for its source too.
 
+    @property
+    def is_at_full_speed(self) -> bool:
+        return self._clients is None
+
+    @property
+    def are_clients_served(self) -> bool:
+        return self._clients is not None and self._clients.are_served
+
     def is_full(self, items: int, size: int) -> bool:
-        beside_clients = self._clients is not None and self._clients.are_served
-        return is_batch(items, size, beside_clients=beside_clients)
+        return is_batch(items, size, beside_clients=self.are_clients_served)
 
     async def give_way(self) -> None:
         """Call it after each batch. The next one begins on return."""

@@ -46,7 +46,7 @@ from stator_node.features.backups.archive import (
 )
 from stator_node.features.backups.archive.reader import Reader
 from stator_node.features.backups.archive.wiring import cluster_archive_manager
-from stator_node.features.backups.jobs import table_loader, tasks
+from stator_node.features.backups.jobs import run_sinks, table_loader, tasks
 from stator_node.interfaces import StorageFailed
 from support import virtual_time
 from support.memory_store import MemoryBucket, at_once
@@ -75,6 +75,10 @@ SMALLER = (
     (timeline_maintenance, "BASE_WEIGHT_MIN", 3000),
     (table_loader, "WRITER_ITEMS", 2),
     (table_loader, "PARTITIONS_MAX", 2),
+    (run_sinks, "TABLE_BYTES_MIN", 1),
+    (run_sinks, "RUN_BYTES", 1),
+    (run_sinks, "CHUNK_BYTES", 1000),
+    (state, "CHANGES_BYTES", 200),
     (state, "BATCH_ITEMS", 1),
     (scheduling, "BATCH_ITEMS", 2),
     (tasks, "STEP_BYTES", 1),

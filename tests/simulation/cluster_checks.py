@@ -123,7 +123,7 @@ def check_stored(cluster: ClusterWorld, used: list[Key], items: dict[str, Any]) 
     """All but the history."""
     _check_scans(used, items)
     found = replicas_of(cluster)
-    _check_equal(found)
+    check_equal(found)
     _check_once(cluster, used, items, found)
     _check_indexes(found)
 
@@ -173,7 +173,7 @@ def _check_scans(used: list[Key], items: dict[str, Any]) -> None:
             raise PromiseBroken(f"table {table.name}: scanned {scanned}, read {read}")
 
 
-def _check_equal(found: Replicas) -> None:
+def check_equal(found: Replicas) -> None:
     """Byte for byte, in all that they own; and the same state and configuration."""
     for partition_id, replicas in found.items():
         first_node, first = replicas[0]

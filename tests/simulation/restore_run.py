@@ -1,6 +1,6 @@
 """The end of a seed of `archive_run.py`: a real restore by the storage nodes, under faults.
 
-Every other one is into a table with indexes. The others store their items unparsed.
+Every other one is into a table with indexes, through the log. The others are by table files.
 """
 
 from __future__ import annotations
@@ -23,6 +23,7 @@ from stator_node.engine.supervisor.table_work import ClusterTableWork
 from stator_node.engine.tables.lifecycle import TableLifecycle
 from stator_node.features.backups.jobs.item_sinks import ClusterSink
 from stator_node.features.backups.jobs.service import BackupService
+from stator_node.features.encryption.key_layout import ENCRYPTED
 from stator_node.pending import wait
 from support.memory_store import MemoryStore, at_once
 
@@ -95,6 +96,15 @@ class RestoreRun:
             wanted = [item for item in then if not of or "value" in item]
             if sorted(found, key=by_key) != sorted(wanted, key=by_key):
                 raise PromiseBroken(f"the copy {of} is filled with {found}, not with {wanted}")
+        self.bank.need(self._files_left)
+        self.bank.need(lambda: cluster_checks.why_not_calm(self.cluster))
+        cluster_checks.check_equal(cluster_checks.replicas_of(self.cluster))
+
+    def _files_left(self):
+        disks = (self.world.nodes[name].disk for name in self.cluster.identities)
+        bounds = (b"kept/", b"kept0"), (ENCRYPTED + b"kept/", ENCRYPTED + b"kept0")
+        left = [key for disk in disks for each in bounds for key, _ in disk.cursor("meta", *each)]
+        return f"table files stay behind: {left}" if left else ""
 
     async def _scan(self, of):
         body, found = {"TableName": COPY, **of}, []

@@ -8,7 +8,7 @@ from simulation import archive_run
 from simulation.world import SimulationFailed
 from stator_core.engine.partitions import archive_spans
 from stator_node.features.backups.archive import reader, walk
-from stator_node.features.backups.jobs import item_sinks
+from stator_node.features.backups.jobs import item_sinks, run_entries
 from support.variants import thorough_but
 
 pytestmark = pytest.mark.long
@@ -16,6 +16,10 @@ pytestmark = pytest.mark.long
 
 async def only_segments(self, name, records, hand_over=walk.Walk._hand_over):
     await hand_over(self, name, records if "/changes/" in name else ())
+
+
+async def not_ingested(*_):
+    return True
 
 
 # What is replaced and by what, and the harm that it does.
@@ -29,6 +33,7 @@ MISTAKES = {
     ),
     "a bundle is not read": (walk.Walk, "_hand_over", only_segments, "is restored"),
     "a batch is lost": (item_sinks.ClusterSink, "_parts", lambda *_: (), "is filled with"),
+    "a file is not ingested": (run_entries, "ingest_kept", not_ingested, "is filled with|differ"),
 }
 
 

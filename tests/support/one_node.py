@@ -10,6 +10,7 @@ from typing import Any
 
 import orjson
 
+from stator_core.engine.scheduling import Clients
 from stator_core.model.tables.table import Table
 from stator_node.engine.commit.group_commit import GroupCommit
 from stator_node.engine.commit.replica import Replica
@@ -18,11 +19,14 @@ from stator_node.engine.local.router import Router
 from stator_node.engine.local.streams import LocalStreams
 from stator_node.engine.local.table_work import LocalTableWork
 from stator_node.engine.operations.streams import StreamOperations
+from stator_node.engine.storage.range_walks import Walker
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle
 from stator_node.engine.tables.statistics import TableCounter
 from stator_node.features.backups.archive.wiring import local_archive_manager
 from stator_node.features.backups.jobs.item_sinks import LocalSink
+from stator_node.features.backups.jobs.run_files import RunFiles
+from stator_node.features.backups.jobs.run_sinks import LocalRunSink
 from stator_node.features.backups.jobs.service import BackupService
 from stator_node.interfaces import Caller
 from stator_node.memory import ManualClock
@@ -67,7 +71,10 @@ class Node:
         sink = LocalSink(self.replica, lambda: self.free_bytes, self.catalog.serving)
         parts = self.store, self.catalog, self.life, sink, self.archive_manager
         scan = lambda body, caller: self.router.execute("Scan", body, caller)
-        own = {"consumed": self.replica.meters.consumed}
+        self.walker = walker = Walker(self.store)
+        by_files = walker.staging, RunFiles(walker, Clients(float)), lambda: self.free_bytes
+        run_sink = LocalRunSink(self.replica, *by_files, self.catalog.tables.get)
+        own = {"consumed": self.replica.meters.consumed, "run_sink": run_sink}
         self.backups = BackupService(*parts, self.object_store, self.clock, scan, **own)
         self.backing_up = loop.create_task(self.backups.run())
         self.router = Router(

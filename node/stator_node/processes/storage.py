@@ -66,6 +66,7 @@ from stator_node.roles.storage import StorageRole
 logger = logging.getLogger(__name__)
 
 MOVER_SCRATCH = "snapshot-worker"
+MOVER_IDLE_SECONDS = 30.0  # It makes the files of restores too, which come many seconds apart.
 LEFTOVER_SECONDS = 0.1
 PROBE_SECONDS = (
     5.0  # An idle node syncs this often, so it learns of a hanging disk before a client.
@@ -211,6 +212,7 @@ class _Workers:
         self.walker, self._mover = WorkerWalker(*parts), WorkerWalker(*parts, MOVER_SCRATCH)
         self._staging = FolderStaging(store, below, encryption.for_staging())
         self.walker.staging = self._mover.staging = self._staging
+        self._mover.idle_seconds = MOVER_IDLE_SECONDS
 
     def serve(self, node: Node) -> None:
         node.host.moving.walker = self._mover

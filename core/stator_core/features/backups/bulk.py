@@ -27,11 +27,14 @@ SizedItem = tuple[bytes, bytes, int]
 
 
 def encode(items: Iterable[SizedItem]) -> bytes:
-    pack, parts = _HEAD.pack, [VERSION]
-    for key, payload, size in items:
-        head = pack(len(key) - IDENTIFIER_BYTES, len(payload), size)
-        parts += (head, key[IDENTIFIER_BYTES:], payload)
-    return b"".join(parts)
+    return b"".join([VERSION, *map(encode_item, items)])
+
+
+def encode_item(item: SizedItem) -> bytes:
+    """What one more item adds to a batch."""
+    key, payload, size = item
+    head = _HEAD.pack(len(key) - IDENTIFIER_BYTES, len(payload), size)
+    return head + key[IDENTIFIER_BYTES:] + payload
 
 
 def decode(identifier: int, batch: bytes) -> list[SizedItem]:
@@ -50,11 +53,17 @@ def decode(identifier: int, batch: bytes) -> list[SizedItem]:
     return items
 
 
+def entries_of(items: Iterable[SizedItem], stamp: int) -> list[tuple[bytes, bytes]]:
+    """The stored keys and values of a table that `is_plain`. Items with a size are not parsed."""
+    encoded = item_format.encode
+    return [
+        (key, encoded(key, payload, size or item_size(orjson.loads(payload)), stamp))
+        for key, payload, size in items
+    ]
+
+
 def plain_writes(identifier: int, items: Iterable[SizedItem], stamp: int) -> list[StoredWrite]:
-    """What stores items of any table in one that `is_plain`. Those with a size are not parsed."""
-    prefix, encoded = identifier.to_bytes(IDENTIFIER_BYTES, "big"), item_format.encode
-    writes: list[StoredWrite] = []
-    for key, payload, known in items:
-        own, size = prefix + key[IDENTIFIER_BYTES:], known or item_size(orjson.loads(payload))
-        writes.append(("items", own, encoded(own, payload, size, stamp)))
-    return writes
+    """What stores items of any table in one that `is_plain`."""
+    prefix = identifier.to_bytes(IDENTIFIER_BYTES, "big")
+    own = ((prefix + key[IDENTIFIER_BYTES:], payload, size) for key, payload, size in items)
+    return [("items", key, value) for key, value in entries_of(own, stamp)]

@@ -15,7 +15,7 @@ as one with a flipped bit.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from struct import Struct
 from typing import Final, NamedTuple
 
@@ -117,6 +117,27 @@ def payloads_of(found: Sequence[tuple[bytes, bytes]]) -> list[bytes]:
             payload_of(key, stored)  # It says what is wrong.
         payloads.append(stored[HEADER_BYTES:])
     return payloads
+
+
+def moved(
+    found: Iterable[tuple[bytes, bytes]], identifier: bytes, timestamp: int
+) -> list[tuple[bytes, bytes]]:
+    """Stored items as if they were written at `timestamp` to another table. Raises Damaged.
+
+    The work of `payload_and_size` and `encode` without a call for each item: for a restore.
+    """
+    entries, digest, skipped = [], xxh3_64_digest, len(identifier)
+    head = _pack(VERSION, 0, timestamp, 0, 0)[: _SIZE_AT - _CHECKSUM_BYTES]
+    for key, stored in found:
+        if (
+            digest(key + stored[_CHECKSUM_BYTES:]) != stored[:_CHECKSUM_BYTES]
+            or len(stored) < HEADER_BYTES
+            or stored[_CHECKSUM_BYTES] != VERSION
+        ):
+            payload_of(key, stored)  # It says what is wrong.
+        own, checked = identifier + key[skipped:], head + stored[_SIZE_AT:]
+        entries.append((own, digest(own + checked) + checked))
+    return entries
 
 
 def size_of(stored: bytes) -> int:

@@ -114,6 +114,7 @@ class PartitionHost:
         self._peer_nodes: dict[tuple[int, int], str] = {}  # (partition, replica): node
         self._state_asking = SnapshotRequests(links, self._peer_nodes)
         self._stopped = False
+        self.is_started = False
         self.is_ending = False  # what is led here is handed over, and nothing is to be led again
         self.space = Space.AMPLE  # of its own disk
         self.is_unfit = False  # it has a problem with which it should not lead
@@ -151,6 +152,7 @@ class PartitionHost:
     def start(self) -> None:
         """Take up the replicas that the disk holds. Raises log_format.LogDamaged."""
         self.lives.take_up()
+        self.is_started = True
         self._tick()
 
     def stop(self) -> None:
@@ -418,7 +420,7 @@ class PartitionHost:
 
     def _press(self, hosted: HostedPartition, held: int) -> None:
         """A merge waits for its right side, since so many milliseconds."""
-        if held < HELD_MILLISECONDS_MAX:
+        if held < HELD_MILLISECONDS_MAX or hosted.ingestions:
             self.process_soon(hosted)
         else:
             self.guard(hosted, lambda: self.rebuild(hosted))

@@ -83,6 +83,7 @@ class HostedPartition:
         self.lacks_room = False  # It stands still, as it is, until its disk has room again.
         self.bundled = 0  # The archive has its changes up to here, though its cursor is behind.
         self.on_stored: dict[str, Callable[[list[Operation]], None]] = {}  # by feature
+        self.ingestions = 0  # of table files under way: the entry that names one waits for it
         self.writing = 0  # Ready writes under way
         self.range_since: int | None = (
             None  # when its range last changed, if since this process started

@@ -4,6 +4,7 @@
     FOLDER/LOCK       locked (flock) by the process that has the folder open; holds its process id
     FOLDER/rocksdb/   the database (`rocksdb.py`)
     FOLDER/keys/      the wrapped data keys of an encrypted folder (`encryption/key_files.py`)
+    FOLDER/kept/      table files that a log entry may name (`kept_files.py`)
     FOLDER/staging/   table files on their way into the database (`folder_staging.py`)
     FOLDER/worker/    there for a moment, when a worker process starts (`worker_walks.py`)
 

@@ -37,6 +37,7 @@ from stator_node.interfaces import Family, ItemStore, KeyRange, StorageFailed
 
 STAGING: Final = "staging"
 RETRY_SECONDS: Final = 0.01
+FIRST_LEVEL_FILES_MAX: Final = 10  # RocksDB compacts from 4 on, and slows writes from 20 on.
 
 
 class Sealer(Protocol):
@@ -150,6 +151,9 @@ class FolderStaging:
             self.clear(place)
             raise
         return place
+
+    def is_behind(self) -> bool:
+        return self._database.first_level_files("items") >= FIRST_LEVEL_FILES_MAX
 
     def remove(self, place: Place, name: str) -> None:
         assert isinstance(place, FolderPlace)

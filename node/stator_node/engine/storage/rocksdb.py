@@ -390,6 +390,12 @@ class RocksItemStore:
             raise StorageFailed(str(error)) from error
         return Ingestion.DONE
 
+    def first_level_files(self, family: Family) -> int:
+        """How many table files wait for their first compaction. Raises StorageFailed."""
+        if self._database is None:
+            raise StorageFailed(CLOSED)
+        return int(self._families[family].property_value("rocksdb.num-files-at-level0"))
+
     def _is_flushing(self) -> bool:
         if self._database is None:
             return False

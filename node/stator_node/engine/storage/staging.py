@@ -70,6 +70,9 @@ class Staging(Protocol):
     async def new_place(self, table_identifier: int) -> Place:
         """Raises StorageFailed."""
 
+    def is_behind(self) -> bool:
+        """Whether more files that overlap would soon stall all writes. Raises StorageFailed."""
+
     def remove(self, place: Place, name: str) -> None:
         """Have a file deleted soon, if it is there. Its name must not be used again."""
 
@@ -100,6 +103,9 @@ class MemoryStaging:
     async def new_place(self, table_identifier: int) -> Place:
         self.places.append(place := MemoryPlace(self))
         return place
+
+    def is_behind(self) -> bool:
+        return False
 
     def remove(self, place: Place, name: str) -> None:
         assert isinstance(place, MemoryPlace)

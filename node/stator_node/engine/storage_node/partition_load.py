@@ -55,6 +55,7 @@ RESAMPLE_SECONDS_PER_ENTRY = 0.000_1
 RESAMPLE_SECONDS_MIN, RESAMPLE_SECONDS_MAX = 4.0, 60.0
 WALK_RESTS = 2  # times as long as a walk took, before the next one of the partition
 FILLING_WALK_RESTS = 100  # the same while a restore or import outdates each walk at once
+FILLING_REST_SECONDS_MIN = 60.0  # A walk also takes the worker from the making of table files.
 KEEP_SECONDS = 10.0  # between two records of what samples make of a partition
 UNREADABLE_SECONDS = 60.0
 FREE_BYTES_UNKNOWN = 1 << 40
@@ -328,7 +329,8 @@ class PartitionLoads:
         count = await self._walker.recent(counted.job(size_bytes))
         ended = self._clock.monotonic()
         rests = FILLING_WALK_RESTS if load.was_being_filled else WALK_RESTS
-        load.walk_at = ended + rests * (ended - began)
+        least = FILLING_REST_SECONDS_MIN if load.was_being_filled else 0.0
+        load.walk_at = ended + max(least, rests * (ended - began))
         if counted != load.counted:
             return
         load.walk, load.walked_index = Walk(count.found, sample.estimate, ended), applied

@@ -121,6 +121,8 @@ class TableCounter:
                 samples[(index or table).identifier] = await sampled.sample_in_turns(self._store)
             self._show(table, counted, samples)
             counted.looked = counted.sampled = moment
+        if table.is_being_filled:
+            return  # A restore or import would outdate a walk at once.
         for index in (None, *table.indexes):
             identifier = (index or table).identifier
             sample = counted.samples.get(identifier)

@@ -17,6 +17,7 @@ if TYPE_CHECKING:
     from stator_node.engine.operations.streams import StreamOperation
     from stator_node.features.backups.archive.archive_manager import ArchiveManager
     from stator_node.features.backups.jobs.item_sinks import ItemSink
+    from stator_node.features.backups.jobs.run_sinks import RunSink
     from stator_node.features.backups.jobs.service import BackupService
     from stator_node.roles.control import ControlRole
     from stator_node.roles.storage import StorageRole
@@ -48,9 +49,12 @@ class Backups(Feature):
         parts = role.store, role.catalog, role.life, sink, archive, objects, role.clock, scan
         if isinstance(role.data, LocalData):
             consumed, walker = role.data.meters.consumed, role.data.walker
-            self.service = BackupService(*parts, scratch, consumed=consumed, walker=walker)
+            self.service = BackupService(
+                *parts, scratch, consumed=consumed, walker=walker, run_sink=_run_sink(role)
+            )
         else:
-            self.service = BackupService(*parts, scratch, view=role.data.view)
+            view = role.data.view
+            self.service = BackupService(*parts, scratch, view=view, run_sink=_run_sink(role))
         if settings.store is not None:
             self._add_pool_records(role, archive, is_named=not settings.store.makes_keys)
         role.operations |= self.service.operations()
@@ -83,6 +87,7 @@ class Backups(Feature):
         node = role.node
         node.items.register(fill_requests.kinds(node.room_bytes))
         bulk_requests.register(node)
+        task_requests.register_runs(node, role.folder)
         objects = role.objects and WatchedStore(role.objects, role.problems)
         if objects is not None:
             task_requests.register(node, objects, role.folder)
@@ -97,6 +102,22 @@ def _pool_problems(role: ControlRole) -> list[PartProblem]:
     from stator_node.engine.supervisor.pool_problems import pool_problems
 
     return pool_problems(role.view) if role.view else of_process("local", "", role.problems)
+
+
+def _run_sink(role: ControlRole) -> RunSink | None:
+    from stator_core.engine.scheduling import Clients
+    from stator_node.features.backups.jobs.run_files import RunFiles
+    from stator_node.features.backups.jobs.run_sinks import ClusterRunSink, LocalRunSink
+    from stator_node.roles.control import LocalData
+
+    if not isinstance(data := role.data, LocalData):
+        return ClusterRunSink(data.partition_calls)
+    if (walker := data.walker) is None:
+        return None
+    files = RunFiles(walker, Clients(data.meters.consumed))
+    return LocalRunSink(
+        data.replica, walker.staging, files, data.room_bytes, role.catalog.tables.get
+    )
 
 
 def _by_data(

@@ -190,7 +190,7 @@ def encode(name: str, head: object, entries: Iterable[Entry] = ()) -> bytes:
     return b"".join([_checksum(name, parts), *parts])
 
 
-def _checksum(name: str, parts: Iterable[bytes]) -> bytes:
+def _checksum(name: str, parts: Iterable[bytes | memoryview]) -> bytes:
     checksum = xxh3_64(name.encode())
     for part in parts:  # Megabytes: they are not copied for it.
         checksum.update(part)
@@ -198,19 +198,21 @@ def _checksum(name: str, parts: Iterable[bytes]) -> bytes:
 
 
 def read(name: str, stored: bytes) -> tuple[Any, Iterator[Entry]]:
-    content = stored[_CHECKSUM_BYTES:]
-    if _checksum(name, (content,)) != stored[:_CHECKSUM_BYTES]:
+    if _checksum(name, (memoryview(stored)[_CHECKSUM_BYTES:],)) != stored[:_CHECKSUM_BYTES]:
         raise NotRestorable(f"{name} is damaged: its checksum does not match")
-    version, head_bytes = _HEAD.unpack_from(content)
+    version, head_bytes = _HEAD.unpack_from(stored, _CHECKSUM_BYTES)
     if version != VERSION:
         raise NotRestorable(f"{name} has format version {version}, this code reads {VERSION}")
-    end = _HEAD.size + head_bytes
-    return orjson.loads(content[_HEAD.size : end]), _entries(content, end)
+    head_at = _CHECKSUM_BYTES + _HEAD.size
+    end = head_at + head_bytes
+    return orjson.loads(stored[head_at:end]), _entries(stored, end)
 
 
 def _entries(content: bytes, position: int) -> Iterator[Entry]:
-    while position < len(content):
-        key_bytes, value_bytes = _ENTRY.unpack_from(content, position)
-        value_at = position + _ENTRY.size + key_bytes
+    unpack, head_bytes, end = _ENTRY.unpack_from, _ENTRY.size, len(content)
+    while position < end:
+        key_bytes, value_bytes = unpack(content, position)
+        key_at = position + head_bytes
+        value_at = key_at + key_bytes
         position = value_at + value_bytes
-        yield content[value_at - key_bytes : value_at], content[value_at:position]
+        yield content[key_at:value_at], content[value_at:position]

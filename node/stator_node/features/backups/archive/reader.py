@@ -10,6 +10,7 @@ Everything here raises NotRestorable, StoreFailed, and OSError for the scratch f
 from __future__ import annotations
 
 import io
+import shutil
 import tempfile
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import ExitStack, asynccontextmanager, closing, contextmanager
@@ -33,6 +34,7 @@ from stator_core.model.keys.key_format import segment_bounds
 from stator_node.engine.object_store.bucket import ReadableObjects
 from stator_node.engine.object_store.retries import RetriedObjects
 from stator_node.features.backups.archive.changed_items import (
+    SPARED_MEBIBYTES,
     Changed,
     ChangedItems,
     EncryptedChangedItems,
@@ -178,6 +180,11 @@ class Reader:
             return io.BytesIO()
         self._scratch.mkdir(parents=True, exist_ok=True)
         return tempfile.TemporaryFile(dir=self._scratch)
+
+    def has_scratch_room(self) -> bool:
+        """Whether more may be written to a scratch file, whose disk may hold tables too."""
+        scratch = self._scratch
+        return scratch is None or shutil.disk_usage(scratch).free >= SPARED_MEBIBYTES << 20
 
     async def _base_for(self, moment: Moment) -> retention.Base:
         base = retention.base_for(await self._numbers(objects.bases_of(moment.line)), moment.stamp)

@@ -9,21 +9,25 @@ import asyncio
 import heapq
 import itertools
 from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable, Iterator
+from contextlib import aclosing
 from functools import partial
+from operator import itemgetter
 
 from stator_core.engine.partitions.state import place_key
-from stator_core.features.backups.archive import objects
-from stator_core.features.backups.archive.objects import Entry, Slice
-from stator_core.features.backups.archive.timelines import NotRestorable
+from stator_core.engine.scheduling import WorkClass
+from stator_core.features.backups import bulk, runs
+from stator_core.features.backups.archive.objects import Slice
 from stator_core.features.backups.bulk import SizedItem
-from stator_core.model.formats import item_format
+from stator_core.features.backups.runs import Piece
 from stator_core.model.keys.key_format import identifier_of, segment_bounds
 from stator_node.features.backups.archive.changed_items import ChangedItems
+from stator_node.scheduler import running_scheduler
 
 BATCH_ITEMS = 32
 BATCH_BYTES = 32 << 10
+CHANGES_BYTES = 4 << 20  # in one piece
 
-Get = Callable[[], Awaitable[bytes]]
+Retried = Callable[[Callable[[], Awaitable[bytes]]], Awaitable[bytes]]
 
 
 def share_bounds(identifier: int, share: int, shares: int) -> tuple[bytes, bytes]:
@@ -51,9 +55,32 @@ class State:
         self._undone = undone
 
     async def items(
-        self, start: bytes = b"", retried: Callable[[Get], Awaitable[bytes]] = lambda get: get()
+        self, start: bytes = b"", retried: Retried = lambda get: get()
     ) -> AsyncGenerator[list[SizedItem]]:
         """Small batches, from a key on. Meanwhile the next slice is fetched, through `retried`."""
+        async with aclosing(self._of_base(start, retried)) as found:
+            async for base in found:
+                changed = self._changed(base.start, base.end)
+                for batch in _batches(runs.overlaid(changed, runs.items_of(base))):
+                    yield batch
+
+    async def pieces(self, start: bytes, retried: Retried) -> AsyncGenerator[Piece]:
+        """The same as the pieces of a run, in which only the changed items have been touched."""
+        scheduler = running_scheduler()
+        async with aclosing(self._of_base(start, retried)) as found:
+            async for base in found:
+                low, batches, size = base.start, list[bytes](), 0
+                for changed in _batches(self._changed(base.start, base.end)):
+                    batches.append(bulk.encode(changed))
+                    if (size := size + len(batches[-1])) >= CHANGES_BYTES:
+                        high = changed[-1][0] + b"\x00"
+                        yield base._replace(start=low, end=high, batches=tuple(batches))
+                        low, batches, size = high, [], 0
+                    await scheduler.give_way(WorkClass.JOBS, len(changed))
+                if low < base.end:
+                    yield base._replace(start=low, batches=tuple(batches))
+
+    async def _of_base(self, start: bytes, retried: Retried) -> AsyncGenerator[Piece]:
         start = max(start, self.start)
         slices = [each for each in self._slices if start < each.end]
         fetches = (asyncio.ensure_future(retried(partial(self._get, each.name))) for each in slices)
@@ -61,41 +88,21 @@ class State:
         try:
             for part in slices:
                 assert fetch is not None
-                stored = objects.read_slice(part.name, await fetch)
+                stored = await fetch
                 fetch = next(fetches, None)
-                bounds = max(start, part.start), min(self.end, part.end)
-                try:
-                    for batch in _batches(self._merged(stored, *bounds)):
-                        yield batch
-                except item_format.Damaged as error:
-                    raise NotRestorable(f"{part.name} is damaged: {error}") from None
+                yield Piece(max(start, part.start), min(self.end, part.end), (), part.name, stored)
         finally:
             if fetch is not None and not fetch.cancel() and not fetch.cancelled():
                 fetch.exception()  # Else asyncio logs it.
 
-    def _merged(self, stored: Iterable[Entry], start: bytes, end: bytes) -> Iterator[SizedItem]:
-        opened = item_format.payload_and_size
-        base = ((key, *opened(key, value)) for key, value in stored if start <= key < end)
-        changed = heapq.merge(
+    def _changed(self, start: bytes, end: bytes) -> Iterator[SizedItem]:
+        """The items that are not as the base has them. One that did not exist then has no JSON."""
+        ranked = heapq.merge(
             ((each.key, 0, each.new) for each in self._done.between(start, end)),
             ((each.key, 1, each.old) for each in self._undone.between(start, end)),
         )
-        if (first := next(changed, None)) is None:
-            return base
-        return _first_of_each_key(itertools.chain((first,), changed), base)
-
-
-def _first_of_each_key(
-    changed: Iterator[tuple[bytes, int, bytes]], base: Iterator[SizedItem]
-) -> Iterator[SizedItem]:
-    ranked = heapq.merge(
-        ((key, rank, item, 0) for key, rank, item in changed),
-        ((key, 2, item, size) for key, item, size in base),
-    )
-    for key, candidates in itertools.groupby(ranked, lambda each: each[0]):
-        _, _, item, size = next(candidates)
-        if item:
-            yield key, item, size
+        for key, candidates in itertools.groupby(ranked, itemgetter(0)):
+            yield key, next(candidates)[2], 0
 
 
 def _batches(items: Iterable[SizedItem]) -> Iterator[list[SizedItem]]:

@@ -18,6 +18,7 @@ from stator_core.engine.scheduling import WorkClass
 from stator_core.features.access.authorization.requester import Requester
 from stator_core.model.tables.table import Table, to_json
 from stator_node.engine.object_store.bucket import AccessRefused, Listed, StoreFailed
+from stator_node.features.backups.jobs import run_sinks
 from stator_node.features.backups.jobs.context import BackupContext
 from stator_node.features.backups.jobs.jobs import Job
 from stator_node.features.backups.jobs.tasks import Step
@@ -33,6 +34,10 @@ OBJECTS_MAX: Final = 50_000
 ERRORS_IN_BUCKET_MAX: Final = 100_000
 ERRORS_IN_OWN_LOG_MAX: Final = 100
 AUTHORIZED_IN_A_TURN: Final = 20
+FILE_BYTES_MIN = 1 << 20  # that an object gives each partition, on average
+# The more a task gathers, the fewer files overlap, and the less is compacted.
+SPILL_RUNS_MIN: Final = 8
+SPILL_BYTES_MAX: Final = 1 << 30
 
 
 @dataclass(slots=True)
@@ -86,16 +91,28 @@ class ImportRun:
         self._bucket = context.store.bucket(self._source["S3Bucket"])
         self._requester = requester_of(job)
         self._shares = Progress.of(job)
+        self._spill_bytes = 0
 
     async def run(self) -> None:
         """Each attempt lists anew, and authorizes all that it will read before it reads any."""
         found = await self._listed()
         count = self._context.filling.divide(self._job, size=sum(each.size for each in found))
         self._shares = self._shares or [*map(Progress, first_names(found, count))]
+        self._spill_bytes = self._worth_spilling(found)
         remaining = [self._remaining(found, share) for share in range(len(self._shares))]
         names = (each.name for some in remaining for each in some)
         await authorize_reading(self._requester, self._source["S3Bucket"], names)
         await side_by_side(self._read(*each) for each in enumerate(remaining))
+
+    def _worth_spilling(self, found: list[Listed]) -> int:
+        """How much a task gathers for table files. 0: these would be small, and are not made."""
+        size, table = sum(each.size for each in found), self._context.filling.table_of(self._job)
+        if table is None or not self._context.workers.suit_files(table, size):
+            return 0
+        partitions = 1 if self._context.workers.view is None else table.partitions_on_creation
+        if size < len(found) * partitions * FILE_BYTES_MIN:  # A task reads one object.
+            return 0
+        return min(SPILL_BYTES_MAX, max(partitions, SPILL_RUNS_MIN) * run_sinks.RUN_BYTES)
 
     async def _listed(self) -> list[Listed]:
         bucket, prefix = self._source["S3Bucket"], self._source.get("S3KeyPrefix", "")
@@ -117,6 +134,7 @@ class ImportRun:
     async def _read(self, share: int, objects: list[Listed]) -> None:
         done, table = self._shares[share], self._table
         facts = {"work": "import", "shown": self._job.facts["shown"], "table": to_json(table)}
+        facts["spill_bytes"] = self._spill_bytes
         for name, size in objects:
             if name != done.name:
                 done.bytes_before += done.size

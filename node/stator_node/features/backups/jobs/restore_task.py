@@ -1,6 +1,6 @@
 """The task of a restore or rehearsal: copies a share of a moment from the archive to the new table.
 
-facts      table, moment, share: [its number, of how many], is_at_full_speed
+facts      table, moment, share: [its number, of how many], is_at_full_speed, by_files
 progress   items, size, is_done, position: the source's stored key to go on from, in hexadecimal
 """
 
@@ -13,16 +13,50 @@ from functools import partial
 from stator_core.engine.scheduling import WorkClass
 from stator_core.features.backups.archive.timelines import Moment
 from stator_core.features.backups.bulk import SizedItem
+from stator_core.features.backups.runs import Piece
 from stator_core.model.tables.table import from_json
-from stator_node.features.backups.jobs import tasks
+from stator_node.features.backups.jobs import run_sinks, tasks
 from stator_node.features.backups.jobs.jobs import Job, with_retries
 from stator_node.features.backups.jobs.tasks import Json, Step, TaskContext
 from stator_node.scheduler import Batches
 
 
-async def steps(context: TaskContext, task: Job, progress: Json) -> AsyncGenerator[Step]:
-    table, retried = from_json(task.facts["table"]), partial(with_retries, task)
+def steps(context: TaskContext, task: Job, progress: Json) -> AsyncGenerator[Step]:
     batches = Batches(WorkClass.JOBS, None if task.facts["is_at_full_speed"] else context.clients)
+    return (_by_files if task.facts.get("by_files") else _by_items)(
+        context, task, progress, batches
+    )
+
+
+async def _by_files(
+    context: TaskContext, task: Job, progress: Json, batches: Batches
+) -> AsyncGenerator[Step]:
+    """Each run is a step."""
+    table, retried = from_json(task.facts["table"]), partial(with_retries, task)
+    sinks, items, size = (context.run_sink, context.sink), progress["items"], progress["size"]
+    run: list[Piece] = []
+    async with (
+        context.reader.state(Moment(*task.facts["moment"]), *task.facts["share"]) as state,
+        aclosing(state.pieces(bytes.fromhex(progress["position"]), retried)) as pieces,
+    ):
+        async for piece in pieces:
+            run.append(piece.for_table(table.identifier))
+            if piece.end == state.end or sum(each.size for each in run) >= run_sinks.RUN_BYTES:
+                written = await run_sinks.write_run(sinks, table, run, batches, retried)
+                items, size, run = items + written.items, size + written.size, []
+                if piece.end < state.end:
+                    yield Step(progress_of(items, size, False, piece.end.hex()))
+                batches.begin()
+            else:
+                await batches.give_way()
+    assert not run, "the slices of a base cover all keys"
+    yield Step(progress_of(items, size, True))
+
+
+async def _by_items(
+    context: TaskContext, task: Job, progress: Json, batches: Batches
+) -> AsyncGenerator[Step]:
+    table, retried = from_json(task.facts["table"]), partial(with_retries, task)
     items, size = progress["items"], progress["size"]
     told, batch_size = size, 0
     batch: list[SizedItem] = []

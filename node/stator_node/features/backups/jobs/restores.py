@@ -224,7 +224,8 @@ class Restores:
             if not facts["shares"] or any(len(each) == 3 for each in facts["shares"]):
                 facts["shares"] = [(0, 0, False, "")] * count  # Releases keep no positions.
             shares = range(len(facts["shares"]))
-            await side_by_side(self._copy(job, table, reader, share) for share in shares)
+            by_files = self._context.workers.suit_files(table, size)
+            await side_by_side(self._copy(job, table, reader, each, by_files) for each in shares)
 
     async def _reader_of(self, job: Job) -> Reader:
         """Once the archive has all of the source."""
@@ -239,11 +240,14 @@ class Restores:
             await self._context.until_whole(job, facts["pin"])
         return reader
 
-    async def _copy(self, job: Job, table: Table, reader: Reader, share: int) -> None:
+    async def _copy(
+        self, job: Job, table: Table, reader: Reader, share: int, by_files: bool
+    ) -> None:
         shares = job.facts["shares"]
         of = share, len(shares)
         facts = {"work": KIND, "table": to_json(table), "moment": job.facts["moment"], "share": of}
         facts["is_at_full_speed"] = job.facts.get("is_at_full_speed", False)
+        facts["by_files"] = by_files
         remote = reader if job.facts.get("remote_arn") else None
         task = Task(share, facts, table.identifier, segment_bounds(*of)[0], remote)
 

@@ -36,6 +36,7 @@ from stator_node.features.backups.jobs.other_regions import RemoteSources, Share
 from stator_node.features.backups.jobs.pool_restores import PoolRestores
 from stator_node.features.backups.jobs.rehearsals import Rehearsals
 from stator_node.features.backups.jobs.restores import Restores
+from stator_node.features.backups.jobs.run_sinks import RunSink
 from stator_node.features.backups.jobs.stator_operations import StatorOperations
 from stator_node.features.backups.jobs.table_backups import TableBackups
 from stator_node.features.backups.jobs.table_loader import TableLoader
@@ -73,6 +74,7 @@ class BackupService:
         view: ClusterView | None = None,
         consumed: Callable[[], float] = float,
         walker: Walker | None = None,
+        run_sink: RunSink | None = None,
     ) -> None:
         """Before `TableLifecycle.resume`. `records` holds the catalog. `store` None: no archive.
 
@@ -91,7 +93,8 @@ class BackupService:
         if archive_manager is not None and store is not None:
             reader = reader_of(store, scratch, records)
             clients, walker = Clients(consumed), walker or Walker(records)
-            own = TaskRunner(TaskContext(store, reader, sink, walker, clients, clients), WORKS)
+            context = TaskContext(store, reader, sink, walker, clients, clients, run_sink)
+            own = TaskRunner(context, WORKS)
             workers = Workers(own, view)
             working = self.jobs, TableLoader(catalog, lifecycle, sink, workers), workers
             parts = catalog, lifecycle, archive_manager, store, reader, *working, clock

@@ -24,6 +24,7 @@ from stator_node.engine.storage.range_walks import Walker
 from stator_node.features.backups.archive.reader import Reader
 from stator_node.features.backups.jobs.item_sinks import ItemSink
 from stator_node.features.backups.jobs.jobs import Job, with_retries
+from stator_node.features.backups.jobs.run_sinks import RunSink
 
 STEP_BYTES = 4 << 20  # as a slice of a base
 ANSWER_SECONDS = 1.0
@@ -41,6 +42,7 @@ class TaskContext:
     clients: Clients
     # For a task that writes to a table in use: it must not take its own writes for clients'.
     metered_clients: Clients
+    run_sink: RunSink | None = None
 
 
 class Step(NamedTuple):

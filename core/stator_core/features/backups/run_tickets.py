@@ -1,0 +1,158 @@
+"""Decides when a partition's log may name a staged table file, and when that file may be deleted.
+
+A task asks the leader for a *ticket*, has every replica stage a file under the ticket's name, and
+gives the ticket back. The leader then proposes an entry of kind INGEST, whose body is an `Ingest`
+in JSON, version 1. A replica ingests its file when it applies that entry.
+
+The promise: a replica that applies the entry has the file. A replica without it must be rebuilt
+from its peers, and if all were without it, the partition would never serve again. It holds because
+
+- the leader takes a ticket back only in the term, and with the range and replicas, that it was
+  given for, and the task gives it back only when all those replicas have the file durably;
+- the leader takes a ticket back once, so no file is named twice;
+- no clock deletes a file. Only an applied entry does, which shows that no later one can name it.
+
+A replica that is added later begins with a snapshot that has the items.
+"""
+
+from __future__ import annotations
+
+from dataclasses import asdict, astuple, dataclass
+from typing import Final, NamedTuple
+
+import orjson
+
+from stator_core.engine.partitions.descriptor import PartitionDescriptor
+from stator_core.engine.partitions.state import PartitionState
+from stator_core.model.formats.entry_format import EntryRefused
+
+VERSION: Final = 1
+# After so long a leader no longer takes a ticket back, so that its files can go.
+TICKET_SECONDS = 600.0
+
+
+class Name(NamedTuple):
+    """Of a staged file. A leader counts the tickets of its term."""
+
+    partition_id: int
+    term: int
+    number: int
+
+    @property
+    def text(self) -> str:
+        return "-".join(map(str, self))
+
+    @classmethod
+    def from_text(cls, text: str) -> Name | None:
+        parts = text.split("-")
+        is_name = len(parts) == len(cls._fields) and all(map(str.isdecimal, parts))
+        return cls(*map(int, parts)) if is_name else None
+
+
+@dataclass(frozen=True, slots=True)
+class Ticket:
+    """For items with the hashes [start, end). They get `stamp`, and go to these nodes."""
+
+    name: Name
+    start: int
+    end: int
+    nodes: tuple[str, ...]
+    stamp: int
+
+    def to_json(self) -> bytes:
+        hashes = [f"{each:x}" for each in (self.start, self.end)]
+        return orjson.dumps([list(self.name), *hashes, self.nodes, self.stamp])
+
+    @classmethod
+    def from_json(cls, encoded: bytes) -> Ticket:
+        name, start, end, nodes, stamp = orjson.loads(encoded)
+        return cls(Name(*name), int(start, 16), int(end, 16), tuple(nodes), stamp)
+
+
+@dataclass(frozen=True, slots=True)
+class Ingest:
+    """It names a file. No later entry of its term names one with a number below `open_from`."""
+
+    term: int
+    number: int
+    open_from: int
+    range_epoch: int
+
+    def to_json(self) -> bytes:
+        return orjson.dumps({"version": VERSION} | asdict(self))
+
+    @classmethod
+    def from_json(cls, body: bytes) -> Ingest:
+        """Raises EntryRefused."""
+        try:
+            members = orjson.loads(body)
+            if (version := members.pop("version")) != VERSION:
+                raise ValueError(f"it has version {version}, this code reads {VERSION}")
+            found = cls(**members)
+            return cls(*map(int, astuple(found)))
+        except (ValueError, TypeError, KeyError, AttributeError) as error:
+            raise EntryRefused(f"an entry that names a table file: {error}") from None
+
+    def takes_effect(self, state: PartitionState) -> bool:
+        """Not once clients may write, nor for keys that another partition may hold by now."""
+        is_same_range = state.descriptor.range_epoch == self.range_epoch
+        return is_same_range and state.frozen_for is None and takes_files(state)
+
+
+def takes_files(state: PartitionState) -> bool:
+    """Nothing may follow from the writes of a file: no index entry and no change record."""
+    return state.table.is_being_filled and state.table.is_plain
+
+
+def may_be_named(name: Name, state: PartitionState, last: Ingest | None) -> bool:
+    """Whether an entry that takes effect may still name this file.
+
+    `state` is that of the replica's applied index. `last` is any INGEST up to there.
+    """
+    if not state.table.is_being_filled:
+        return False
+    if last is None or last.term != name.term:
+        return last is None or last.term < name.term
+    return name.number >= last.open_from and name.number != last.number
+
+
+class _Open(NamedTuple):
+    until: float
+    range_epoch: int
+    replica_ids: frozenset[int]
+
+
+class Tickets:
+    """Those of one leader in one term."""
+
+    def __init__(self, partition_id: int, term: int) -> None:
+        self._partition_id = partition_id
+        self.term = term
+        self._given = 0
+        self._open: dict[int, _Open] = {}
+
+    def give(self, descriptor: PartitionDescriptor, stamp: int, now: float) -> Ticket:
+        self._given += 1
+        until = now + TICKET_SECONDS
+        self._open[self._given] = _Open(until, descriptor.range_epoch, _replica_ids(descriptor))
+        nodes = tuple(each.node_id for each in descriptor.replicas)
+        held = descriptor.range
+        name = Name(self._partition_id, self.term, self._given)
+        return Ticket(name, held.start, held.end, nodes, stamp)
+
+    def take_back(self, name: Name, descriptor: PartitionDescriptor, now: float) -> Ingest | None:
+        """The entry to propose. None: the ticket is not valid, and never will be."""
+        self._open = {number: each for number, each in self._open.items() if now < each.until}
+        if name[:2] != (self._partition_id, self.term) or name.number not in self._open:
+            return None
+        given = self._open.pop(name.number)
+        if given.range_epoch != descriptor.range_epoch:
+            return None
+        if not _replica_ids(descriptor) <= given.replica_ids:
+            return None
+        open_from = min(self._open, default=self._given + 1)
+        return Ingest(self.term, name.number, open_from, given.range_epoch)
+
+
+def _replica_ids(descriptor: PartitionDescriptor) -> frozenset[int]:
+    return frozenset(each.replica_id for each in descriptor.replicas)

@@ -1,0 +1,185 @@
+"""The runs in which a large restore or import gives items to a table, version 1.
+
+A *run* holds what one table file is made of. It is a sequence of *pieces* with ascending ranges of
+keys. A piece has a slice of the archive as it was read, and batches of `bulk.py` that lie over it.
+So whoever puts a run together touches no item of the slice. Only a worker does.
+
+    version u8 | for each piece:  head length u32 | head, JSON | slice | batches
+    head       start and end in hexadecimal, the slice's name, the lengths of slice and batches
+
+Integers are big-endian. Golden bytes in tests/core/features/backups/test_runs.py pin the layout: DO
+NOT CHANGE IT, make a version 2. Invariant: a run and a stamp give the same entries on every node.
+"""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from typing import Final, NamedTuple
+
+import orjson
+
+from stator_core.engine.partitions.state import place_key
+from stator_core.features.backups import bulk
+from stator_core.features.backups.archive import objects
+from stator_core.features.backups.archive.timelines import NotRestorable
+from stator_core.features.backups.bulk import SizedItem
+from stator_core.model.formats import item_format
+from stator_core.model.keys.key_format import HASH_SPACE, IDENTIFIER_BYTES, identifier_of
+
+VERSION: Final = b"\x01"
+_LENGTH_BYTES: Final = 4
+
+# Bytes that follow each other. They are megabytes, so they are not joined before they must be.
+Segments = Sequence[bytes]
+
+
+class Piece(NamedTuple):
+    """The items with the stored keys [start, end) of a table.
+
+    The slice, which may be of another table, has items in order. Those of `batches` come in any
+    order, and replace earlier ones with their key. One without JSON takes the item away.
+    """
+
+    start: bytes
+    end: bytes
+    batches: tuple[bytes, ...] = ()
+    slice_name: str = ""
+    slice: bytes = b""
+
+    @property
+    def size(self) -> int:
+        return len(self.slice) + sum(map(len, self.batches))
+
+    def for_table(self, identifier: int) -> Piece:
+        """The same items under the keys of another table."""
+        prefix = identifier.to_bytes(IDENTIFIER_BYTES, "big")
+        is_last = identifier_of(self.end) != identifier_of(self.start)
+        end = place_key(identifier, HASH_SPACE) if is_last else prefix + self.end[IDENTIFIER_BYTES:]
+        return self._replace(start=prefix + self.start[IDENTIFIER_BYTES:], end=end)
+
+
+Run = Sequence[Piece]
+
+
+def within(run: Run, start: bytes, end: bytes) -> list[Piece]:
+    """The part of a run that has the keys [start, end)."""
+    bounded = (each._replace(start=max(start, each.start), end=min(end, each.end)) for each in run)
+    return [each for each in bounded if each.start < each.end]
+
+
+def encode(run: Run) -> list[bytes]:
+    segments = [VERSION]
+    for piece in run:
+        parts = piece.slice, *piece.batches
+        head = orjson.dumps(
+            [piece.start.hex(), piece.end.hex(), piece.slice_name, *map(len, parts)]
+        )
+        segments += (len(head).to_bytes(_LENGTH_BYTES, "big") + head, *filter(None, parts))
+    return segments
+
+
+def decode(segments: Segments) -> Iterator[Piece]:
+    """One piece at a time, however the bytes were cut on their way. Raises ValueError."""
+    rest = _Rest(segments)
+    if (version := rest.take(len(VERSION))) != VERSION:
+        raise ValueError(f"a run has version {version.hex()}, this code reads {VERSION.hex()}")
+    while rest:
+        head = rest.take(int.from_bytes(rest.take(_LENGTH_BYTES), "big"))
+        start, end, name, *lengths = orjson.loads(head)
+        stored, *batches = map(rest.take, lengths)
+        yield Piece(bytes.fromhex(start), bytes.fromhex(end), tuple(batches), name, stored)
+
+
+class _Rest:
+    """The bytes that have not been taken yet."""
+
+    def __init__(self, segments: Segments) -> None:
+        self._segments = [each for each in reversed(segments) if each]
+
+    def __bool__(self) -> bool:
+        return bool(self._segments)
+
+    def take(self, count: int) -> bytes:
+        parts = []
+        while count:
+            if not self._segments:
+                raise ValueError("a run ends within a piece")
+            part = self._segments.pop()
+            if len(part) > count:
+                self._segments.append(part[count:])
+                part = part[:count]
+            parts.append(part)
+            count -= len(part)
+        return b"".join(parts)
+
+
+def items_of(piece: Piece) -> Iterator[SizedItem]:
+    """In the order of their keys, each once. Raises NotRestorable, ValueError."""
+    identifier, start, end = identifier_of(piece.start), piece.start, piece.end
+    newer = {
+        item[0]: item
+        for batch in piece.batches
+        for item in bulk.decode(identifier, batch)
+        if start <= item[0] < end
+    }
+    older = _of_slice(piece) if piece.slice else iter(())
+    return overlaid(map(newer.__getitem__, sorted(newer)), older)
+
+
+def entries_of(piece: Piece, stamp: int, count: int) -> Iterator[list[objects.Entry]]:
+    """What stores `items_of` in a table that `is_plain`, at most `count` at a time."""
+    if piece.batches or not piece.slice:
+        items = items_of(piece)
+        while some := list(itertools.islice(items, count)):
+            yield bulk.entries_of(some, stamp)
+        return
+    start, end, prefix = piece.start, piece.end, piece.start[:IDENTIFIER_BYTES]
+    stored = objects.read_slice(piece.slice_name, piece.slice)
+    with _as_not_restorable(piece):
+        while entries := item_format.moved(itertools.islice(stored, count), prefix, stamp):
+            if start <= entries[0][0] and entries[-1][0] < end:
+                yield entries
+            else:
+                yield [each for each in entries if start <= each[0] < end]
+
+
+def overlaid(newer: Iterator[SizedItem], older: Iterator[SizedItem]) -> Iterator[SizedItem]:
+    """Both are in order. A newer item replaces an older one, or takes it away if it has no JSON."""
+    first = next(newer, None)
+    return older if first is None else _overlaid(first, newer, older)
+
+
+def _overlaid(
+    first: SizedItem, newer: Iterator[SizedItem], older: Iterator[SizedItem]
+) -> Iterator[SizedItem]:
+    old = next(older, None)
+    for new in itertools.chain((first,), newer):
+        while old is not None and old[0] <= new[0]:
+            if old[0] < new[0]:
+                yield old
+            old = next(older, None)
+        if new[1]:
+            yield new
+    if old is not None:
+        yield old
+        yield from older
+
+
+def _of_slice(piece: Piece) -> Iterator[SizedItem]:
+    start, end, prefix = piece.start, piece.end, piece.start[:IDENTIFIER_BYTES]
+    opened = item_format.payload_and_size
+    with _as_not_restorable(piece):
+        for key, stored in objects.read_slice(piece.slice_name, piece.slice):
+            if start <= (own := prefix + key[IDENTIFIER_BYTES:]) < end:
+                payload, size = opened(key, stored)
+                yield own, payload, size
+
+
+@contextmanager
+def _as_not_restorable(piece: Piece) -> Iterator[None]:
+    try:
+        yield
+    except item_format.Damaged as error:
+        raise NotRestorable(f"{piece.slice_name} is damaged: {error}") from None

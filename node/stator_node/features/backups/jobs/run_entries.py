@@ -1,0 +1,203 @@
+"""Proposes and applies the log entries that name table files, and deletes files that none can name.
+
+`backups/run_tickets.py` has the rules. To apply such an entry, a replica
+
+1. holds the entry back, and makes all before it durable, so that no older write comes again;
+2. ingests its file, which is durable at once;
+3. counts the entry as applied, in the same turn;
+4. deletes the file when that is durable. After a crash until then, it ingests the file again.
+
+A replica whose file is missing or damaged is rebuilt from its peers.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from functools import partial
+from typing import Final
+
+import orjson
+
+from stator_core.engine.partitions.state import PartitionState, place_key
+from stator_core.errors import ResourceNotFoundException
+from stator_core.features.backups.run_tickets import (
+    Ingest,
+    Name,
+    Tickets,
+    may_be_named,
+    takes_files,
+)
+from stator_core.model.formats.entry_format import EntryKind
+from stator_core.raft.refusals import Refusal
+from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.commit.committed import Batch
+from stator_node.engine.commit.raft_commit import OutcomeUnknown
+from stator_node.engine.commit.replica import Replica
+from stator_node.engine.operations.fence import Fence
+from stator_node.engine.operations.items import Answer
+from stator_node.engine.replicas.host import PartitionHost
+from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.storage.kept_files import KeptFiles, ingest_kept
+from stator_node.engine.storage.staging import Staging, TableFile
+from stator_node.engine.storage_node.partition_requests import OfBytes, RequestKinds
+from stator_node.features.backups.jobs.run_sinks import INGESTED
+from stator_node.interfaces import StorageDamaged, StorageFailed
+from stator_node.pending import Pending, Tasks, rest, wait
+
+logger = logging.getLogger(__name__)
+
+ANSWER_SECONDS: Final = 4.0  # A task waits a little longer.
+RETRY_SECONDS: Final = 1.0
+LOOK_SECONDS: Final = 1.0  # at the files, while there are any
+
+
+class RunEntries:
+    """Of one node."""
+
+    def __init__(self, host: PartitionHost, staging: Staging, kept: KeptFiles) -> None:
+        self._host = host
+        self._staging = staging
+        self._kept = kept
+        self._proposed: dict[Name, Pending[bytes]] = {}
+        self._ingesting: set[tuple[HostedPartition, Name]] = set()
+        self._ingested: Name | None = None  # only while its entry is applied
+        self._last: dict[int, Ingest] = {}  # by partition: the newest that was applied
+        self._tasks = Tasks()
+        self.news = asyncio.Event()  # There is a new file, or one may be needless.
+
+    def kinds(self) -> RequestKinds:
+        """For `PartitionRequests.register`."""
+        return RequestKinds(self._of, writes=(OperationCode.RUN_TICKET, OperationCode.RUN_INGEST))
+
+    def _of(self, hosted: HostedPartition, replica: Replica, fence: Fence) -> dict[int, OfBytes]:
+        tickets, now = Tickets(hosted.partition_id, 0), self._host.clock.monotonic
+
+        def state() -> PartitionState:
+            nonlocal tickets
+            if hosted.state is None or not takes_files(hosted.state):
+                raise ResourceNotFoundException("The table is not being filled")
+            if tickets.term != hosted.raft.term:
+                tickets = Tickets(hosted.partition_id, hosted.raft.term)
+            return hosted.state
+
+        def give(body: bytes) -> Answer:
+            descriptor = state().descriptor
+            fence.check_held(place_key(descriptor.table_identifier, int(body, 16)))
+            return tickets.give(descriptor, replica.write_view().stamp(), now()).to_json()
+
+        def take_back(body: bytes) -> Answer:
+            descriptor, name = state().descriptor, Name(*orjson.loads(body))
+            entry = tickets.take_back(name, descriptor, now())
+            return b"" if entry is None or hosted.is_closed else self._propose(hosted, name, entry)
+
+        return {OperationCode.RUN_TICKET: give, OperationCode.RUN_INGEST: take_back}
+
+    def _propose(self, hosted: HostedPartition, name: Name, entry: Ingest) -> Answer:
+        try:
+            hosted.propose_change(EntryKind.INGEST, entry.to_json())
+        except Refusal:
+            return b""
+        self._proposed[name] = answer = Pending[bytes]()
+        self._host.loop.call_later(ANSWER_SECONDS, self._give_up, name)
+        return answer
+
+    def _give_up(self, name: Name) -> None:
+        if (answer := self._proposed.pop(name, None)) is not None:
+            answer.fail(OutcomeUnknown())
+
+    def apply(self, hosted: HostedPartition, _stamp: int, body: bytes, batch: Batch) -> bool:
+        """A `context.Applier`."""
+        assert hosted.state is not None
+        entry = Ingest.from_json(body)
+        name = Name(hosted.partition_id, entry.term, entry.number)
+        takes_effect = entry.takes_effect(hosted.state)
+        if takes_effect and self._ingested != name:
+            if (hosted, name) not in self._ingesting:
+                self._ingesting.add((hosted, name))
+                self._tasks.start(self._ingest(hosted, name))
+            return False
+        batch.when_stored = partial(self._applied, name, entry, INGESTED if takes_effect else b"")
+        return True
+
+    def _applied(self, name: Name, entry: Ingest, outcome: bytes, _index: int) -> None:
+        self._last[name.partition_id] = entry
+        self.news.set()
+        if (answer := self._proposed.pop(name, None)) is not None:
+            answer.resolve(outcome)
+
+    async def _ingest(self, hosted: HostedPartition, name: Name) -> None:
+        """It begins when the entries before its own are stored."""
+        host, applied, raft, said = self._host, hosted.log.applied, hosted.raft, ""
+
+        def is_next() -> bool:
+            is_here = host.partitions.get(hosted.partition_id) is hosted and not hosted.stopped
+            is_same = hosted.raft is raft and hosted.log.applied == applied
+            return is_here and is_same and not hosted.rebuilding
+
+        hosted.ingestions += 1
+        try:
+            await self._durable()
+            while is_next():
+                try:
+                    assert hosted.state is not None
+                    asked = hosted.state.table.identifier, _file_of(hosted.state, name), is_next
+                    if await ingest_kept(self._staging, self._kept, *asked):
+                        self._ingested = name
+                        host.guard(hosted, hosted.process)
+                        return
+                except StorageDamaged as error:
+                    if is_next():
+                        logger.error("partition %d: %s", hosted.partition_id, error)
+                        host.guard(hosted, host.rebuild, hosted)
+                except StorageFailed as error:
+                    if said != (said := str(error)):
+                        logger.warning("partition %d waits: %s", hosted.partition_id, error)
+                    await asyncio.sleep(RETRY_SECONDS)
+        finally:
+            hosted.ingestions -= 1
+            self._ingested = None
+            self._ingesting.discard((hosted, name))
+
+    async def run(self) -> None:
+        """Delete needless files. Cancelling it ends all work."""
+        try:
+            while True:
+                if not self._kept.names:
+                    self._last.clear()
+                    await self.news.wait()
+                await rest(self.news, LOOK_SECONDS)
+                if needless := [each for each in self._kept.names if not self._is_needed(each)]:
+                    await self._durable()  # A crash must not undo what has made them needless.
+                    await self._remove(sorted(needless))
+        finally:
+            self._tasks.cancel()
+
+    def _is_needed(self, text: str) -> bool:
+        if not self._host.is_started:
+            return True  # Its replicas are not known yet.
+        if (name := Name.from_text(text)) is None:
+            return False
+        hosted = self._host.partitions.get(name.partition_id)
+        if hosted is None or hosted.state is None:
+            return False
+        return may_be_named(name, hosted.state, self._last.get(name.partition_id))
+
+    async def _remove(self, names: list[str]) -> None:
+        try:
+            for name in names:
+                await self._kept.remove(name)
+        except (OSError, StorageFailed) as error:
+            logger.warning("a needless table file stays for now: %s", error)
+
+    async def _durable(self) -> None:
+        synced: Pending[None] = Pending()
+        self._host.sync.append((), partial(synced.resolve, None))
+        await wait(synced)
+
+
+def _file_of(state: PartitionState, name: Name) -> TableFile:
+    """With the partition's first and last hash: the file's own keys must not be stored plain."""
+    identifier, held = state.descriptor.table_identifier, state.descriptor.range
+    first, last = (place_key(identifier, each) for each in (held.start, held.end - 1))
+    return TableFile(name.text, "items", first, last, 0)

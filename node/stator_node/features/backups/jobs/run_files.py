@@ -1,0 +1,61 @@
+"""Makes the table file of a run, in the worker process if there is one.
+
+The worker imports this module, so it imports little.
+"""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import Final, NamedTuple
+
+from stator_core.engine.scheduling import Clients, WorkClass
+from stator_core.features.backups import runs
+from stator_core.features.backups.runs import Segments
+from stator_core.model.formats.item_format import HEADER_BYTES
+from stator_node.engine.storage.range_walks import Step, Steps, Walker
+from stator_node.engine.storage.staging import MemoryStaging, Place, TableFile
+
+STEP_ITEMS: Final = 64
+JOB_BYTES: Final = 1 << 40  # Only a job that is worth a worker makes files.
+
+
+class Made(NamedTuple):
+    items: int
+    size: int  # of their JSON
+    file: TableFile | None  # None: the run has no item
+
+
+class RunFiles:
+    """Of one process, whose `clients` its worker gives way to."""
+
+    def __init__(self, walker: Walker, clients: Clients) -> None:
+        self._walker = walker
+        self._clients = clients
+
+    def obstacle(self) -> str | None:
+        """Why this process makes and takes no files at present."""
+        walker = self._walker
+        if not (walker.has_worker(JOB_BYTES) or isinstance(walker.staging, MemoryStaging)):
+            return "it has no worker process"  # Its loop would wait for the disk at a file's end.
+        # A file would put a second form of a key beside the plain one (`encryption/store.py`).
+        if "items" in getattr(walker.store, "plain", ()):
+            return "its folder is being encrypted"
+        return None
+
+    async def make(
+        self, place: Place, name: str, run: Segments, stamp: int, *, is_at_full_speed: bool
+    ) -> Made:
+        """Raises StorageFailed, OSError, NotRestorable, and ValueError for what is no run."""
+        clients = Clients(float) if is_at_full_speed else self._clients
+        portion = partial(file_of, place, name, run, stamp)
+        return await self._walker.compute(portion, JOB_BYTES, WorkClass.JOBS, clients)
+
+
+def file_of(place: Place, name: str, run: Segments, stamp: int) -> Steps[Made]:
+    writer, items, size = place.table_writer(name, "items"), 0, 0
+    for piece in runs.decode(run):
+        for entries in runs.entries_of(piece, stamp, STEP_ITEMS):
+            writer.add(entries)
+            items, size = items + len(entries), size + sum([len(value) for _, value in entries])
+            yield Step(STEP_ITEMS)
+    return Made(items, size - items * HEADER_BYTES, writer.finish())

@@ -1,0 +1,294 @@
+"""Gives the runs of a large restore or import to a table as table files.
+
+    RUN_TICKET   to a leader: a hash, in hexadecimal. Answer: a `Ticket` for its partition
+    RUN_STAGE    to each node of the ticket: the steps of `backups/run_messages.py`
+    RUN_INGEST   to the leader: the ticket's name. Answer: INGESTED, or nothing
+
+One replica's node builds the file, and the others get a copy. Each folder has its own data keys, so
+a node that encrypts gets the run instead, and builds its own. `backups/run_tickets.py` says why all
+replicas stay equal. Unless every replica takes its file, the items go through the log.
+
+Invariant: a run that is written to a new table twice does no harm.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Callable, Iterator
+from functools import partial
+from typing import Any, Final, NamedTuple, Protocol
+
+import orjson
+from xxhash import xxh3_64
+
+from stator_core.engine.partitions.state import place_key
+from stator_core.errors import ResourceNotFoundException
+from stator_core.features.backups import run_messages, runs
+from stator_core.features.backups.bulk import SizedItem
+from stator_core.features.backups.run_messages import Built, Stage
+from stator_core.features.backups.run_tickets import Ticket
+from stator_core.features.backups.runs import Run
+from stator_core.model.keys.key_format import hash_of
+from stator_core.model.tables.table import Table
+from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster.partition_call import PartitionCalls
+from stator_node.engine.commit.replica import Replica
+from stator_node.engine.storage.staging import Staging
+from stator_node.engine.transport.frame_format import Status
+from stator_node.engine.transport.links import Links
+from stator_node.features.backups.jobs.item_sinks import ItemSink, Retried, check_disk_space
+from stator_node.features.backups.jobs.run_files import RunFiles
+from stator_node.pending import side_by_side, wait
+from stator_node.scheduler import Batches
+
+logger = logging.getLogger(__name__)
+
+RUNS: Final = "runs"  # in the report of every node that answers these requests
+INGESTED: Final = b"ingested"
+TABLE_BYTES_MIN = 32 << 20  # Less takes the log less time than workers take to start.
+RUN_BYTES = 32 << 20
+CHUNK_BYTES = 512 << 10
+CHUNK_DIVISOR: Final = 4  # A chunk is so many times smaller beside clients, who wait behind it.
+TICKETS_MAX: Final = 3  # for one run: a split or a new leader makes a ticket void
+REQUEST_SECONDS: Final = 10.0
+FILE_SECONDS: Final = 120.0  # to build or fetch: workers give way, and bytes may be limited
+LATE_SECONDS: Final = 2.0  # for a replica that has not heard of its partition yet
+TURN_SECONDS: Final = 120.0  # for a node that is busy with other files
+LOOK_SECONDS: Final = 0.1
+
+
+class Written(NamedTuple):
+    """So many items, with `size` bytes of JSON, up to the stored key `end`."""
+
+    end: bytes
+    items: int
+    size: int
+
+
+class RunSink(Protocol):
+    async def write(self, table: Table, run: Run, batches: Batches) -> Written | None:
+        """The beginning of a run, durable on return. None: that cannot be done by a file now.
+
+        Raises DynamoDBError, StorageFailed, OSError and NotRestorable.
+        """
+
+
+async def write_run(
+    sinks: tuple[RunSink | None, ItemSink],
+    table: Table,
+    run: Run,
+    batches: Batches,
+    retried: Retried,
+) -> Written:
+    """All of a run: by files, or else as batches of items."""
+    by_files, by_items = sinks
+    end, items, size = run[-1].end, 0, 0
+    while run:
+        done = by_files and await retried(partial(by_files.write, table, run, batches))
+        done = done or await _write_items(by_items, table, run, batches, retried)
+        run, items, size = runs.within(run, done.end, end), items + done.items, size + done.size
+    return Written(end, items, size)
+
+
+async def _write_items(
+    sink: ItemSink, table: Table, run: Run, batches: Batches, retried: Retried
+) -> Written:
+    batch: list[SizedItem] = []
+    items = size = written = 0
+    batches.begin()
+    for piece in run:
+        for item in runs.items_of(piece):
+            batch.append(item)
+            items, size = items + 1, size + len(item[1])
+            if batches.is_full(len(batch), size - written):
+                await retried(partial(sink.write, table, batch))
+                batch, written = [], size
+                await batches.give_way()
+    if batch:
+        await retried(partial(sink.write, table, batch))
+    return Written(run[-1].end, items, size)
+
+
+class LocalRunSink:
+    """One process has no log to keep in step, so it ingests a file as soon as that is made."""
+
+    def __init__(
+        self,
+        replica: Replica,
+        staging: Staging,
+        files: RunFiles,
+        room_bytes: Callable[[], int],
+        find: Callable[[str], Table | None],
+    ) -> None:
+        self._replica = replica
+        self._staging = staging
+        self._files = files
+        self._room_bytes = room_bytes
+        self._find = find
+
+    async def write(self, table: Table, run: Run, batches: Batches) -> Written | None:
+        if self._files.obstacle():
+            return None
+        while self._staging.is_behind():  # noqa: ASYNC110  # RocksDB tells nobody.
+            await asyncio.sleep(LOOK_SECONDS)
+        check_disk_space(self._room_bytes())
+        commit, stamp = self._replica.commit, self._replica.write_view().stamp()
+        # Any group stores a mark above that stamp, so that stamps keep growing after a restart.
+        await wait(commit.answer_after(commit.stage_together(()), b""))
+        place = await self._staging.new_place(table.identifier)
+        try:
+            asked = place, "run", runs.encode(run), stamp
+            items, size, file = await self._files.make(
+                *asked, is_at_full_speed=batches.is_at_full_speed
+            )
+            is_wanted = partial(self._is_being_filled, table)
+            if file is not None and not await self._staging.ingest(place, file, is_wanted):
+                raise ResourceNotFoundException("The table is not being filled")
+        finally:
+            self._staging.clear(place)
+        writes = self._replica.writes
+        writes[table.identifier] = writes.get(table.identifier, 0) + items
+        return Written(run[-1].end, items, size)
+
+    def _is_being_filled(self, table: Table) -> bool:
+        now = self._find(table.name)
+        return now is not None and now.identifier == table.identifier and now.is_being_filled
+
+
+class NotStaged(Exception):
+    """A node has not done a step; the text says which, and why."""
+
+
+class ClusterRunSink:
+    def __init__(self, partition_calls: PartitionCalls) -> None:
+        self._calls = partition_calls
+        self._links = partition_calls.view.links
+        self._obstacle = ""  # the last that was logged
+
+    async def write(self, table: Table, run: Run, batches: Batches) -> Written | None:
+        place = hash_of(run[0].start)
+        ask = partial(self._calls.send, table.identifier, (place,))
+        for _ in range(TICKETS_MAX):
+            ticket = Ticket.from_json(await wait(ask(OperationCode.RUN_TICKET, b"%x" % place)))
+            end = min(run[-1].end, place_key(table.identifier, ticket.end))
+            staging = _Staging(self._links, ticket, batches)
+            try:
+                built = await staging.stage(runs.within(run, run[0].start, end))
+            except NotStaged as error:
+                if self._obstacle != str(error):
+                    logger.warning("items for table %s go through the log: %s", table.name, error)
+                self._obstacle = str(error)
+                return None
+            self._obstacle, name = "", orjson.dumps(list(ticket.name))
+            if not built.items or await wait(ask(OperationCode.RUN_INGEST, name)) == INGESTED:
+                return Written(end, built.items, built.size)
+        return None
+
+
+class _Staging:
+    """Has all nodes of one ticket stage their file. Everything raises NotStaged."""
+
+    def __init__(self, links: Links, ticket: Ticket, batches: Batches) -> None:
+        self._links = links
+        self._ticket = ticket
+        self._batches = batches
+
+    async def stage(self, run: Run) -> Built:
+        """On return every node has the file, or there are no items and none has."""
+        nodes, own = self._ticket.nodes, self._links.hello.sender_id
+        if away := [each for each in nodes if not self._links.is_up(each)]:
+            raise NotStaged(f"node {away[0]} cannot be reached")
+        built = None
+        try:
+            is_plain = await self._open()
+            plain = sorted(filter(is_plain.get, nodes), key=lambda each: each != own)
+            builders = [*plain[:1], *(each for each in nodes if not is_plain[each])]
+            first = await self._build(builders, run, offers=len(plain) > 1)
+            if first.offered is not None:
+                fetch = self._message(Stage.FETCH, holder=plain[0], offered=first.offered)
+                await self._ask_all(plain[1:], fetch, FILE_SECONDS)
+                await self._ask(plain[0], self._message(Stage.CLOSE))
+            built = first
+        finally:
+            # Only here: once the ticket is given back, an entry may name the file.
+            for node_id in () if built and built.items else nodes:
+                body = run_messages.encode(Stage.DROP, self._ticket.name)
+                self._links.request(node_id, 0, OperationCode.RUN_STAGE, 0, body, REQUEST_SECONDS)
+        return built
+
+    async def _open(self) -> dict[str, bool]:
+        """Wait for a turn at each node. Returns whether each stores plain values."""
+        now, body = asyncio.get_running_loop().time, self._message(Stage.OPEN)
+        began = now()
+        while True:
+            is_plain = {}
+            try:
+                # In one order, or two tasks might each hold the turn that the other waits for.
+                for node_id in sorted(self._ticket.nodes):
+                    answer = orjson.loads(await self._ask(node_id, body))
+                    if "waits_for" in answer:
+                        break
+                    is_plain[node_id] = answer["is_plain"]
+                else:
+                    return is_plain
+            except NotStaged:
+                if now() - began > LATE_SECONDS:
+                    raise
+            else:
+                if now() - began > TURN_SECONDS:
+                    raise NotStaged(f"node {node_id} still waits for {answer['waits_for']}")
+            await asyncio.sleep(LOOK_SECONDS)
+
+    async def _build(self, nodes: list[str], run: Run, *, offers: bool) -> Built:
+        """Returns what the first has built. Only a plain file is offered."""
+        checksum, offset = xxh3_64(), 0
+        self._batches.begin()
+        for chunk in self._chunks(runs.encode(run)):
+            checksum.update(chunk)
+            await self._ask_all(nodes, self._message(Stage.RUN, chunk, offset=offset))
+            offset += len(chunk)
+            await self._batches.give_way()
+        body = self._message(
+            Stage.BUILD,
+            stamp=self._ticket.stamp,
+            checksum=checksum.intdigest(),
+            is_at_full_speed=self._batches.is_at_full_speed,
+            offers=offers,
+        )
+        return Built(*orjson.loads((await self._ask_all(nodes, body, FILE_SECONDS))[0]))
+
+    def _chunks(self, segments: runs.Segments) -> Iterator[bytes]:
+        parts: list[memoryview] = []
+        room = self._chunk_bytes()
+        for segment in segments:
+            rest = memoryview(segment)
+            while len(rest) >= room:
+                yield b"".join([*parts, rest[:room]])
+                rest, parts, room = rest[room:], [], self._chunk_bytes()
+            parts.append(rest)
+            room -= len(rest)
+        yield b"".join(parts)
+
+    def _chunk_bytes(self) -> int:
+        return CHUNK_BYTES // (CHUNK_DIVISOR if self._batches.are_clients_served else 1)
+
+    def _message(self, step: Stage, content: bytes = b"", **members: Any) -> bytes:
+        return run_messages.encode(step, self._ticket.name, content, **members)
+
+    async def _ask_all(
+        self, nodes: list[str], body: bytes, seconds: float = REQUEST_SECONDS
+    ) -> list[bytes]:
+        return await side_by_side(self._ask(each, body, seconds) for each in nodes)
+
+    async def _ask(self, node_id: str, body: bytes, seconds: float = REQUEST_SECONDS) -> bytes:
+        asked = self._links.request(node_id, 0, OperationCode.RUN_STAGE, 0, body, seconds)
+        try:
+            async with asyncio.timeout(seconds):  # A request to this node itself has no other.
+                answer = await wait(asked)
+        except TimeoutError:
+            raise NotStaged(f"node {node_id} does not answer") from None
+        if answer.status is not Status.RESULT:
+            reason = answer.body[:200].decode("utf-8", "replace") or "it does not answer"
+            raise NotStaged(f"node {node_id}: {reason}")
+        return answer.body

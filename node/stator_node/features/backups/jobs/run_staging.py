@@ -1,0 +1,210 @@
+"""Answers RUN_STAGE: builds or fetches a table file, and keeps it for a log entry.
+
+The steps are those of `backups/run_messages.py`. A run is held in memory, so that no disk sees its
+plain values, and so only a few are taken at a time. Invariant: a file is kept only if all of its
+bytes have arrived as they were sent. A step that fails ends its transfer, as does a silent sender.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable
+from typing import Any, Final
+
+import orjson
+from xxhash import xxh3_64
+
+from stator_core.engine.hanging_disk import OVERDUE_SECONDS
+from stator_core.errors import DynamoDBError
+from stator_core.features.backups import run_messages
+from stator_core.features.backups.archive.timelines import NotRestorable
+from stator_core.features.backups.run_messages import Built, Message, Stage
+from stator_core.features.backups.run_tickets import Name, takes_files
+from stator_node.engine.replicas.file_transport import OfferedFile, TransferFailed
+from stator_node.engine.replicas.host import PartitionHost
+from stator_node.engine.storage.kept_files import KeptFiles
+from stator_node.engine.storage.staging import Place
+from stator_node.engine.transport.frame_format import Status
+from stator_node.engine.transport.server import Request
+from stator_node.features.backups.jobs.item_sinks import check_disk_space
+from stator_node.features.backups.jobs.run_files import RunFiles
+from stator_node.interfaces import StorageFailed
+from stator_node.pending import Tasks
+
+TRANSFERS_MAX = 4
+SILENT_SECONDS: Final = 30.0
+GIVEN_UP: Final = "it has given the transfer up"
+_FAILURES: Final = (
+    *(ValueError, KeyError, OSError, StorageFailed),
+    *(DynamoDBError, NotRestorable, TransferFailed),
+)
+
+
+class _Transfer:
+    def __init__(self, table_identifier: int) -> None:
+        self.table_identifier = table_identifier
+        self.turn = asyncio.Lock()  # Its steps are taken one after the other.
+        self.expiry: asyncio.TimerHandle | None = None
+        self.run: list[bytes] = []
+        self.size, self.checksum = 0, xxh3_64()  # of the run so far
+        self.place: Place | None = None
+        self.offered: OfferedFile | None = None
+
+
+class RunStaging:
+    """Of one node. `on_kept` is called when there is a new file."""
+
+    def __init__(
+        self,
+        host: PartitionHost,
+        kept: KeptFiles,
+        room_bytes: Callable[[], int],
+        on_kept: Callable[[], None],
+    ) -> None:
+        self._host = host
+        self._staging, self._transport = host.moving.walker.staging, host.moving.files
+        self._kept = kept
+        self._files = RunFiles(host.moving.walker, host.moving.clients)
+        self._room_bytes = room_bytes
+        self._on_kept = on_kept
+        self._transfers: dict[Name, _Transfer] = {}
+        self._answering = Tasks()
+
+    def receive(self, request: Request) -> None:
+        """Raises ValueError."""
+        self._answering.start(self._answer(request, run_messages.decode(request.body)))
+
+    def stop(self) -> None:
+        self._answering.cancel()
+        for name in tuple(self._transfers):
+            self._end(name)
+
+    async def _answer(self, request: Request, message: Message) -> None:
+        try:
+            request.answer(Status.RESULT, await self._take(message))
+        except _FAILURES as error:
+            request.answer(Status.UNAVAILABLE, str(error).encode())
+
+    async def _take(self, message: Message) -> bytes:
+        step, name, _, _ = message
+        if step is Stage.OPEN:
+            return orjson.dumps(self._open(name))
+        if step in (Stage.CLOSE, Stage.DROP):
+            await self._end_in_turn(name)
+            if step is Stage.DROP:
+                await self._kept.remove(name.text)
+            return b""
+        # Its turn may have run out while another node built the file, which needs no memory here.
+        if step is Stage.FETCH and name not in self._transfers:
+            self._transfers[name] = _Transfer(self._table_of(name))
+        if (transfer := self._transfers.get(name)) is None:
+            raise ValueError(GIVEN_UP)
+        async with transfer.turn:
+            if self._transfers.get(name) is not transfer:
+                raise ValueError(GIVEN_UP)
+            goes_on = False
+            try:
+                take = {Stage.RUN: self._add, Stage.BUILD: self._build, Stage.FETCH: self._fetch}
+                answer = await take[step](transfer, message)
+                goes_on = step is Stage.RUN or transfer.offered is not None
+                return answer
+            finally:
+                self._expire_later(name) if goes_on else self._end(name)
+
+    def _open(self, name: Name) -> dict[str, Any]:
+        identifier = self._table_of(name)
+        if name not in self._transfers:
+            if len(self._transfers) >= TRANSFERS_MAX:
+                return {"waits_for": "other files"}
+            if self._staging.is_behind():
+                return {"waits_for": "its compactions"}
+            self._transfers[name] = _Transfer(identifier)
+        self._expire_later(name)
+        return {"is_plain": not self._staging.is_sealed}
+
+    def _table_of(self, name: Name) -> int:
+        """Raises ValueError or ServiceUnavailable unless a file can be taken for the partition."""
+        hosted = self._host.partitions.get(name.partition_id)
+        if hosted is None or hosted.stopped or hosted.state is None:
+            raise ValueError(f"no replica of partition {name.partition_id} runs there")
+        if hosted.rebuilding:  # Its snapshot would have to begin again after each file.
+            raise ValueError(f"its replica of partition {name.partition_id} is being rebuilt")
+        if not takes_files(hosted.state):
+            raise ValueError("the table is not being filled")
+        if self._host.sync.times.waited_seconds >= OVERDUE_SECONDS:
+            raise ValueError("a sync of its disk is overdue")
+        if obstacle := self._files.obstacle():
+            raise ValueError(obstacle)
+        check_disk_space(self._room_bytes())
+        return hosted.state.descriptor.table_identifier
+
+    async def _add(self, transfer: _Transfer, message: Message) -> bytes:
+        if message.members["offset"] != transfer.size:
+            raise ValueError("this is not the chunk that comes next")
+        transfer.run.append(message.content)
+        transfer.checksum.update(message.content)
+        transfer.size += len(message.content)
+        return b""
+
+    async def _build(self, transfer: _Transfer, message: Message) -> bytes:
+        _, name, members, _ = message
+        if members["checksum"] != transfer.checksum.intdigest():
+            raise ValueError("the bytes that have arrived are not those that were sent")
+        place = await self._new_place(transfer)
+        asked, transfer.run = (place, name.text, transfer.run, members["stamp"]), []
+        made = await self._files.make(*asked, is_at_full_speed=members["is_at_full_speed"])
+        if made.file is not None:
+            await self._keep(place, name)
+            if members["offers"] and not place.is_sealed:
+                transfer.offered = self._transport.offer(place, name.text, made.file.size_bytes)
+        return orjson.dumps(Built(made.items, made.size, transfer.offered), default=list)
+
+    async def _fetch(self, transfer: _Transfer, message: Message) -> bytes:
+        _, name, members, _ = message
+        if self._staging.is_sealed:
+            raise ValueError("its folder is encrypted, and takes no plain file")
+        place, offered = await self._new_place(transfer), OfferedFile(*members["offered"])
+        await self._transport.fetch(members["holder"], offered, place, name.text)
+        await self._keep(place, name)
+        return b""
+
+    async def _new_place(self, transfer: _Transfer) -> Place:
+        if transfer.place is not None:
+            raise ValueError("the file has been made already")
+        transfer.place = await self._staging.new_place(transfer.table_identifier)
+        return transfer.place
+
+    async def _keep(self, place: Place, name: Name) -> None:
+        await self._kept.keep(place, name.text)
+        self._on_kept()
+
+    def _expire_later(self, name: Name) -> None:
+        if (transfer := self._transfers.get(name)) is not None:
+            if transfer.expiry is not None:
+                transfer.expiry.cancel()
+            transfer.expiry = self._host.loop.call_later(SILENT_SECONDS, self._expire, name)
+
+    def _expire(self, name: Name) -> None:
+        transfer = self._transfers[name]
+        if transfer.turn.locked() or (
+            transfer.offered is not None and self._transport.was_asked(transfer.offered)
+        ):
+            self._expire_later(name)
+        else:
+            self._end(name)
+
+    async def _end_in_turn(self, name: Name) -> None:
+        """After the step that is under way."""
+        if (transfer := self._transfers.get(name)) is not None:
+            async with transfer.turn:
+                self._end(name)
+
+    def _end(self, name: Name) -> None:
+        if (transfer := self._transfers.pop(name, None)) is None:
+            return
+        if transfer.expiry is not None:
+            transfer.expiry.cancel()
+        if transfer.offered is not None:
+            self._transport.withdraw(transfer.offered)
+        if transfer.place is not None:
+            self._staging.clear(transfer.place)
