@@ -24,6 +24,7 @@ VARIABLES = {"$namespace": "a", "$pool": "one", "$table": "Small", "$__rate_inte
 NAME = re.compile(r"\bstator_(?!dev_|operator_|storage_)\w+")
 UNSCRAPED = (
     "core/stator_core/exposition.py",
+    "node/stator_node/engine/supervisor/lacking_copies.py",
     "node/stator_node/features/access/accounts/account_cache.py",
     "node/stator_node/features/global_tables/membership/service.py",
     "node/stator_node/features/global_tables/replication/senders.py",
@@ -147,7 +148,7 @@ def test_every_query_finds_something_in_real_scrapes(promtool, tmp_path, scraped
 
 @pytest.mark.parametrize("file", sorted(each.name for each in MONITORING.iterdir()))
 def test_every_metric_that_is_named_is_one_that_the_product_gives(scraped, file):
-    """Metrics of Regions, of a gateway's account and of a cut page are in the source alone."""
+    """Metrics of Regions, supervisors, accounts and a cut page are in the source alone."""
     given = {each.partition("{")[0] for each in scraped}
     for module in UNSCRAPED:
         source = (CHART.parents[1] / module).read_text()
