@@ -12,6 +12,7 @@ from stator_node.engine.supervisor import supervisor
 from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.engine.transport.links import Address
 from support import virtual_hosts
+from support.restoring import Restoring
 from support.small_cluster import CONFIGURATION, Pod, SmallCluster
 
 
@@ -200,5 +201,21 @@ def test_a_table_is_made_while_a_zone_is_away_and_that_gets_its_copy_later(monke
                 lambda: 2 in away.partitions and away.partitions[2].log.applied >= applied
             )
             assert away.partitions[2].state.table.status == "ACTIVE"
+
+    virtual_hosts.run(run())
+
+
+@pytest.mark.long
+def test_a_restore_begun_just_after_a_zone_died_does_not_wait_for_it(monkeypatch) -> None:
+    monkeypatch.setattr("support.small_cluster.CONFIGURATION", supervisor.Configuration())
+
+    async def run() -> None:
+        async with SmallCluster() as cluster:
+            music = await Restoring(cluster).make_music()
+            await cluster.pods[0].kill()
+            await asyncio.sleep(3)
+            async with asyncio.timeout(10):
+                await music.restore(BackupArn=music.arn)
+                await music.check_copy()
 
     virtual_hosts.run(run())
