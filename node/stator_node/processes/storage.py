@@ -67,6 +67,7 @@ logger = logging.getLogger(__name__)
 
 MOVER_SCRATCH = "snapshot-worker"
 MOVER_IDLE_SECONDS = 30.0  # It makes the files of restores too, which come many seconds apart.
+MOVER_READ_AHEAD_BYTES = 512 << 10
 LEFTOVER_SECONDS = 0.1
 PROBE_SECONDS = (
     5.0  # An idle node syncs this often, so it learns of a hanging disk before a client.
@@ -210,6 +211,7 @@ class _Workers:
     ) -> None:
         parts = store, below.database, budget, encryption.for_worker
         self.walker, self._mover = WorkerWalker(*parts), WorkerWalker(*parts, MOVER_SCRATCH)
+        self._mover.read_ahead_bytes = MOVER_READ_AHEAD_BYTES
         self._staging = FolderStaging(store, below, encryption.for_staging())
         self.walker.staging = self._mover.staging = self._staging
         self._mover.idle_seconds = MOVER_IDLE_SECONDS

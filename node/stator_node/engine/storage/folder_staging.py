@@ -12,6 +12,7 @@ import asyncio
 import itertools
 import os
 import shutil
+import zlib
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
@@ -19,7 +20,7 @@ from functools import partial
 from pathlib import Path
 from typing import IO, Final, Protocol
 
-from rocksdict import Cache, SstFileWriter
+from rocksdict import Cache, DBCompressionType, SstFileWriter
 
 from stator_node.engine.storage.memory_budget import DEFAULT_BYTES, MemoryBudget
 from stator_node.engine.storage.overwritten import WatchedItemStore
@@ -38,6 +39,8 @@ from stator_node.interfaces import Family, ItemStore, KeyRange, StorageFailed
 STAGING: Final = "staging"
 RETRY_SECONDS: Final = 0.01
 FIRST_LEVEL_FILES_MAX: Final = 10  # RocksDB compacts from 4 on, and slows writes from 20 on.
+SAMPLE_BYTES: Final = 64 << 10
+COMPRESSED_SHARE_MAX: Final = 0.8
 
 
 class Sealer(Protocol):
@@ -91,35 +94,59 @@ class FolderPlace:
 class _Writer:
     def __init__(self, path: Path, family: Family, sealer: Sealer | None) -> None:
         self._path, self._family, self._sealer = path, family, sealer
-        self._file = SstFileWriter(family_options(Cache(0), MemoryBudget.of(DEFAULT_BYTES)))
+        self._file: SstFileWriter | None = None  # It is opened once there is a sample.
+        self._sample: Entries = []
+        self._sample_bytes = 0
         self._keys: tuple[bytes, bytes] | None = None  # the first and the last
 
     def add(self, entries: Entries) -> None:
         if not entries:
             return
-        stored = entries if self._sealer is None else self._sealer.add(entries)
-        try:
-            if self._keys is None:
-                self._file.open(str(self._path))
-            self._put(stored)
-        except Exception as error:  # rocksdict raises bare Exception with RocksDB's text.
-            raise StorageFailed(str(error)) from error
         self._keys = (self._keys or entries[0])[0], entries[-1][0]
+        if self._sealer is not None:
+            self._put(self._sealer.add(entries))
+        elif self._file is not None:
+            self._put(entries)
+        else:
+            self._sample += entries
+            self._sample_bytes += sum([len(key) + len(value) for key, value in entries])
+            if self._sample_bytes >= SAMPLE_BYTES:
+                self._put([])
 
     def finish(self) -> TableFile | None:
         if self._keys is None:
             return None
+        file = self._put([] if self._sealer is None else self._sealer.rest())
         try:
-            self._put([] if self._sealer is None else self._sealer.rest())
-            self._file.finish()
+            file.finish()
             return TableFile(self._path.name, self._family, *self._keys, self._path.stat().st_size)
         except Exception as error:
             raise StorageFailed(str(error)) from error
 
-    def _put(self, stored: Entries) -> None:
-        file = self._file
-        for key, value in stored:
-            file[key] = value
+    def _put(self, stored: Entries) -> SstFileWriter:
+        try:
+            if (file := self._file) is None:
+                options = family_options(Cache(0), MemoryBudget.of(DEFAULT_BYTES))
+                if not _is_worth_compressing(self._sample):
+                    options.set_compression_type(DBCompressionType.none())
+                file = self._file = SstFileWriter(options)
+                file.open(str(self._path))
+                stored, self._sample = self._sample + stored, []
+            for key, value in stored:
+                file[key] = value
+        except Exception as error:  # rocksdict raises bare Exception with RocksDB's text.
+            raise StorageFailed(str(error)) from error
+        return file
+
+
+def _is_worth_compressing(sample: Entries) -> bool:
+    """To try LZ4 on every block in vain takes twice as long as all the rest of writing a file.
+
+    Deflate with fixed codes and a block's window finds the repeats that LZ4 would, and few more.
+    """
+    content = b"".join(itertools.chain.from_iterable(sample))[:SAMPLE_BYTES]
+    deflate = zlib.compressobj(1, wbits=-12, strategy=zlib.Z_FIXED)
+    return len(deflate.compress(content) + deflate.flush()) < COMPRESSED_SHARE_MAX * len(content)
 
 
 class FolderStaging:

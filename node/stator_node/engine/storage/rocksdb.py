@@ -264,6 +264,7 @@ class RocksItemStore:
         self._waiting = _write_options(no_slowdown=False)
         self._at_once = _write_options(no_slowdown=True)
         self.deletions = dict.fromkeys(FAMILIES, 0)  # of keys and ranges, since the process began
+        self.read_ahead_bytes = 0  # for a store whose cursors all walk far, and only once
         self._database: Any = None  # None: closed
         self._handles: dict[Family, Any] = {}
         self._families: dict[Family, Any] = {}
@@ -350,6 +351,9 @@ class RocksItemStore:
             raise StorageFailed(CLOSED)
         options = ReadOptions()
         options.set_iterate_upper_bound(end)
+        if self.read_ahead_bytes:
+            options.set_readahead_size(self.read_ahead_bytes)
+            options.fill_cache(False)
         try:
             iterator = self._families[family].iter(options)
         except Exception as error:

@@ -54,6 +54,7 @@ class Order:
     node_pid: int
     database: Path | None  # None: no view is needed
     scratch: Path
+    read_ahead_bytes: int = 0
 
 
 @dataclass(frozen=True)
@@ -125,6 +126,7 @@ def _work(incoming: IO[bytes], outgoing: IO[bytes]) -> NoReturn:
     _end_before(order.node_pid)
     if order.database is not None:
         view = StillView(order.database, order.scratch)
+        view.read_ahead_bytes = order.read_ahead_bytes
         send(outgoing, Opened(frozenset(view.table_files())))
         keys: Keys = pickle.load(incoming)
         store = view if keys.decrypting is None else keys.decrypting(view)

@@ -248,7 +248,7 @@ class PartitionLoads:
         assert hosted.state is not None
         if hosted.rebuilding:  # A walk that is under way may miss items.
             load.was_being_filled, load.sample_at = True, 0.0
-        if load.sample is None or not hosted.state.table.is_being_filled:
+        if load.sample is None or not (hosted.state.table.is_being_filled or hosted.received):
             await self._sample(hosted, load)
         if not load.is_kept and self._clock.monotonic() >= load.keep_at:
             self._keep(hosted, load)
@@ -304,6 +304,8 @@ class PartitionLoads:
         """
         load.is_busy = load.round_index not in (None, hosted.log.applied)
         load.round_index = hosted.log.applied
+        if hosted.received is not None:  # It would read each file that has just arrived.
+            return
         if self._is_walk_due(load, hosted.log.applied):
             load.sample_at = 0.0  # Later estimates are scaled by this one, so it must be fresh.
         await self._sample(hosted, load)

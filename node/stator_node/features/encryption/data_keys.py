@@ -55,11 +55,26 @@ class DataKeySet:
     def encrypt(self, value: bytes, place: bytes, nonce: bytes = b"") -> bytes:
         """A `nonce` is random, and drawn for this value alone."""
         if not self._encryptions_left:
-            self._name, self._encryptions_left = self._opening + self._chance(8), ENCRYPTIONS_MAX
-            self._ciphers[self._name] = AESGCM(self._derived(self._name, 32))
+            self._draw_data_key()
         self._encryptions_left -= 1
         name, nonce = self._name, nonce or self._chance(NONCE_BYTES)
         return name + nonce + self._ciphers[name].encrypt(nonce, value, place)
+
+    def encrypt_all(self, entries: list[tuple[bytes, bytes]], tag: bytes) -> list[bytes]:
+        """The work of `encrypt` for values whose places are `tag` and their keys, in one call."""
+        if self._encryptions_left < len(entries):
+            self._draw_data_key()
+        self._encryptions_left -= len(entries)
+        name, drawn = self._name, self._chance(len(entries) * NONCE_BYTES)
+        encrypt = self._ciphers[name].encrypt
+        return [
+            name + (nonce := drawn[at : at + NONCE_BYTES]) + encrypt(nonce, value, tag + key)
+            for at, (key, value) in zip(range(0, len(drawn), NONCE_BYTES), entries, strict=True)
+        ]
+
+    def _draw_data_key(self) -> None:
+        self._name, self._encryptions_left = self._opening + self._chance(8), ENCRYPTIONS_MAX
+        self._ciphers[self._name] = AESGCM(self._derived(self._name, 32))
 
     def decrypt(self, encrypted: bytes, place: bytes) -> bytes:
         """`encrypted` has at least TEXT_AT bytes."""

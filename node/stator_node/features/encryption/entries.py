@@ -12,7 +12,7 @@ from cryptography.exceptions import InvalidTag
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 from stator_core.model.formats.log_format import LogDamaged
-from stator_core.model.keys.key_format import HASH_BYTES, PREFIX_BYTES
+from stator_core.model.keys.key_format import HASH_BYTES, IDENTIFIER_BYTES, PREFIX_BYTES
 from stator_node.features.encryption.data_keys import (
     FOLDER_KEY_SET,
     NONCE_AT,
@@ -40,6 +40,7 @@ Collection = tuple[bytes, bytes, DataKeySet]
 COLLECTIONS_MAX: Final = 16_384  # that are kept: up to 9 MB
 KEPT_KEY_BYTES_MAX: Final = 128
 _SKIP: Final = len(ENCRYPTED)
+_TOKEN_AT: Final = _SKIP + PREFIX_BYTES  # in the stored key of an item
 
 
 class Entries:
@@ -142,6 +143,16 @@ class Entries:
             known = self._collections.get(stored[_SKIP : _SKIP + PREFIX_BYTES])
             if known is not None and stored.startswith(known[1]):
                 return known[0], known[1]
+            # What follows for any family, with fewer calls: a Scan or a snapshot pays for each key.
+            anchor = stored[_SKIP:_TOKEN_AT]
+            key_set = self._open.get(int.from_bytes(anchor[:IDENTIFIER_BYTES], "big"))
+            if key_set is not None and len(stored) > _TOKEN_AT + 1:
+                end = _TOKEN_AT + 2 + (stored[_TOKEN_AT] << 8 | stored[_TOKEN_AT + 1])
+                try:
+                    partition_key = key_set.partition_key(stored[_TOKEN_AT:end], anchor)
+                    return anchor + partition_key, stored[:end]
+                except (InvalidTag, ValueError):
+                    pass
         key = stored[_SKIP:]
         if not (at := anchor_end(family, key)):
             return None

@@ -5,13 +5,12 @@ A worker process does that, with the secret of one key set that its node hands i
 
 from __future__ import annotations
 
-import os
 from dataclasses import dataclass, field
 
 from stator_core.model.keys.key_format import PREFIX_BYTES, successor
 from stator_node.engine.storage.folder_staging import TableSeal
 from stator_node.engine.storage.range_walks import Entries
-from stator_node.features.encryption.data_keys import NONCE_BYTES, DataKeySet
+from stator_node.features.encryption.data_keys import DataKeySet
 from stator_node.features.encryption.key_layout import (
     ENCRYPTED,
     FAMILY_TAGS,
@@ -58,15 +57,11 @@ class _Sealer:
         self._table = seal.number.to_bytes(4, "big")
         self._family = family
         self._waiting: Entries = []
-        self._collection: tuple[bytes, bytes] | None = None  # how its keys begin, plain and stored
 
     def add(self, entries: Entries) -> Entries:
-        family, encrypt = self._family, self._key_set.encrypt
-        tag, nonces = FAMILY_TAGS[family], os.urandom(len(entries) * NONCE_BYTES)
-        sealed = [
-            (self._stored_key(key), encrypt(value, tag + key, nonces[at : at + NONCE_BYTES]))
-            for at, (key, value) in zip(range(0, len(nonces), NONCE_BYTES), entries, strict=True)
-        ]
+        family = self._family
+        values = self._key_set.encrypt_all(entries, FAMILY_TAGS[family])
+        sealed = [*zip(self._stored_keys(entries), values, strict=True)]
         last = entries[-1][0]
         anchor = ENCRYPTED + last[: anchor_end(family, last) or None]
         if self._waiting and self._waiting[-1][0].startswith(anchor):
@@ -79,17 +74,20 @@ class _Sealer:
     def rest(self) -> Entries:
         return sorted(self._waiting)
 
-    def _stored_key(self, key: bytes) -> bytes:
-        if (known := self._collection) is not None and key.startswith(known[0]):
-            return known[1] + key[len(known[0]) :]
-        if not (at := anchor_end(self._family, key)):
-            return ENCRYPTED + key
-        anchor = key[at - PREFIX_BYTES : at]
-        if not anchor.startswith(self._table):
-            raise StorageFailed(f"an entry under {anchor.hex()} is of another table than its file")
-        end = partition_key_end(self._family, key, at)
-        stored = ENCRYPTED + key[:at] + self._key_set.token(key[at : end or None], anchor)
-        if not end:
-            return stored
-        self._collection = key[:end], stored
-        return stored + key[end:]
+    def _stored_keys(self, entries: Entries) -> list[bytes]:
+        family, token, table = self._family, self._key_set.token, self._table
+        found: list[bytes] = []
+        plain, stored = ENCRYPTED, b""  # how the last collection's keys begin; no plain key does so
+        for key, _ in entries:
+            if key.startswith(plain):
+                found.append(stored + key[len(plain) :])
+            elif not (at := anchor_end(family, key)):
+                found.append(ENCRYPTED + key)
+            elif not (anchor := key[at - PREFIX_BYTES : at]).startswith(table):
+                raise StorageFailed(f"an entry under {anchor.hex()} is of another table")
+            elif end := partition_key_end(family, key, at):
+                plain, stored = key[:end], ENCRYPTED + key[:at] + token(key[at:end], anchor)
+                found.append(stored + key[end:])
+            else:
+                found.append(ENCRYPTED + key[:at] + token(key[at:], anchor))
+        return found

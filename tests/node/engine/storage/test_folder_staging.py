@@ -1,13 +1,14 @@
 """Table files that are written beside a database and moved into it."""
 
 import asyncio
+import random
 import shutil
 from functools import partial
 
 import pytest
 
 from stator_core.engine.scheduling import Clients, WorkClass
-from stator_node.engine.storage.folder_staging import FolderStaging
+from stator_node.engine.storage.folder_staging import FolderPlace, FolderStaging
 from stator_node.engine.storage.range_walks import write_table_file
 from stator_node.engine.storage.rocksdb import RocksItemStore
 from stator_node.engine.storage.table_files import damage_of, read_index
@@ -39,6 +40,21 @@ def test_a_worker_writes_a_file_of_the_database_s_own_form_which_is_moved(tmp_pa
             assert not any(place.path.iterdir())
 
     asyncio.run(story())
+
+
+@pytest.mark.parametrize("random_bytes, compression", [(1_000, b"NoCompression"), (600, b"LZ4")])
+def test_only_what_compresses_is_compressed(tmp_path, random_bytes, compression):
+    writer, chance = FolderPlace(tmp_path, None).table_writer("1", "items"), random.Random(1)
+    entries = [(b"%03d" % at, chance.randbytes(random_bytes).ljust(1_000)) for at in range(200)]
+    for at in range(0, 200, 10):
+        writer.add(entries[at : at + 10])
+    writer.finish()
+
+    assert compression in (tmp_path / "1").read_bytes()[-2_000:]
+    store = RocksItemStore(tmp_path / "rocksdb")
+    store.ingest("items", tmp_path / "1")
+    assert [*store.cursor("items", b"", b"z")] == entries
+    store.close()
 
 
 @pytest.mark.parametrize("is_queued", [False, True])
