@@ -142,7 +142,7 @@ fuzz: .venv/installed-fuzz ## coverage-guided fuzzing of the parsers, bounded (S
 	$(BIN)/python tests/fuzz/run.py --seconds $(or $(SECONDS_EACH),30)
 
 # One after the other, also under `make -j`. Each replaces its sections of docs/performance.md.
-BENCHMARKS := headline disk large-pool peers cluster transactions feeds backups bulk-put large-restore triggers vectors cache console fixture migrate regions capacity metrics encryption access kubernetes
+BENCHMARKS := headline disk large-pool peers cluster transactions feeds backups bulk-put large-restore moves triggers vectors cache console fixture migrate regions capacity metrics encryption access kubernetes
 .PHONY: $(addprefix bench-,$(BENCHMARKS))
 
 bench: ## run every benchmark, and write docs/performance.md; the last one needs root

@@ -2,10 +2,12 @@
 
     python benchmarks/moves.py [--megabytes 500 5000] [--keys plain|encrypted] [--folder DIR]
 
+A run of both kinds writes its section of docs/performance.md.
+
 Three zones get one table, as table files. Each item is 1 KB that does not compress, under a
 partition key of its own. Then a node loses its folder twice: alone, for processor time and memory,
 and beside clients, for their latency. Both are measured from the first new replica until all vote.
-Processor time and memory are those of all processes. At the end `stator verify` compares replicas.
+Processor time and memory are those of all processes. At the end all replicas must be equal.
 """
 
 from __future__ import annotations
@@ -26,6 +28,7 @@ from functools import partial
 from pathlib import Path
 
 import orjson
+from xxhash import xxh3_64
 
 import ycsb
 from cluster_events import TABLE, Zones, are_whole
@@ -35,22 +38,25 @@ from disk_run import OTHERS_RATE, Traffic, together
 from disk_table import ITEM_BYTES, switch_stream
 from load import Outcome
 from partitions import split_evenly
-from performance_page import table
+from performance_page import Section, table
 from processor_time import children_of
 from servers import SIGNER, STATOR, Server
 from stator_core.clock import stamp_at
+from stator_core.engine.partitions.state import place_key
 from stator_core.model.formats import item_format
 from stator_core.model.keys.key_format import Layout
 from stator_core.model.tables.table import KeyAttribute
 from stator_core.model.values.item import item_size
 from stator_node.engine.storage.folder import DataFolder
-from stator_node.engine.storage.folder_staging import FolderStaging
+from stator_node.engine.storage.folder_staging import FolderStaging, Sealing
 from stator_node.engine.storage.rocksdb import RocksItemStore
 from stator_node.features.encryption.file_key_source import FileKeySource
 from stator_node.features.encryption.opening import Encryption
+from stator_node.interfaces import ItemStore
 from workloads import SEED, create_table, key_of
 
 COLUMNS = ("MB", "folders", "seconds", "MB for a second of processor", "memory MB", "p99 ms")
+MEGABYTES = [500, 5_000]
 PARTITIONS = 4
 FILE_ITEMS = 50_000
 UPDATES = 0.2  # of the clients' requests
@@ -77,17 +83,29 @@ class Rebuilding:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description="A lost volume is rebuilt")
-    parser.add_argument("--megabytes", type=int, nargs="+", default=[500, 5_000])
+    parser.add_argument("--megabytes", type=int, nargs="+", default=MEGABYTES)
     parser.add_argument("--keys", nargs="+", choices=("plain", "encrypted"))
     parser.add_argument("--folder", type=Path, help="where data folders are made")
     options, rows = parser.parse_args(), []
+    sizes = " ".join(map(str, options.megabytes))
+    given = "" if options.megabytes == MEGABYTES else f' OPTIONS="--megabytes {sizes}"'
+    section = Section("A lost volume", f"make bench-moves{given}")
     for keys in options.keys or ("plain", "encrypted"):
         for megabytes in options.megabytes:
             with tempfile.TemporaryDirectory(prefix="stator-bench-", dir=options.folder) as parent:
                 key = Path(parent, "key") if keys == "encrypted" else None
                 rows.append([f"{megabytes:,}", keys, *measure(Path(parent), megabytes, key)])
             print(" | ".join(rows[-1]), flush=True)
-    print("\n".join(table(COLUMNS, rows)))
+    lines = [
+        f"Three zones, {PARTITIONS} partitions, items of 1 KB that do not compress.",
+        "Processor time and memory are those of all processes. The aims are 100 MB for a second",
+        f"of processor, and 40 encrypted. The p99 is of {OTHERS_RATE} requests a second while it",
+        f"is rebuilt again, {UPDATES:.0%} of them updates; its aim is twice that without.",
+        "",
+        *table(COLUMNS, rows),
+    ]
+    if not options.keys:
+        section.write(lines)
 
 
 def measure(parent: Path, megabytes: int, key: Path | None) -> list[str]:
@@ -113,6 +131,8 @@ def measure(parent: Path, megabytes: int, key: Path | None) -> list[str]:
         zones.wait("replicas that lack nothing", lambda: has_no_lag(zones))
         server.end()
         subprocess.run([STATOR, "verify", zones.data, *flags], check=True, capture_output=True)
+        (found,) = {digest_of(each, key) for each in zones.data.glob("node-*")}
+        assert found[0] == items
     finally:
         server.stop()
     return [
@@ -149,7 +169,7 @@ async def put_items(nodes: list[Path], items: int, key: Path | None) -> None:
         return at, item_format.encode(at, orjson.dumps(item), item_size(item), stamp)
 
     with contextlib.ExitStack() as opened:
-        stagings = [opened.enter_context(staging_of(each, key)) for each in nodes]
+        stagings = [FolderStaging(*opened.enter_context(store_of(each, key))) for each in nodes]
         places = [await each.new_place(IDENTIFIER) for each in stagings]
         for first in range(0, items, FILE_ITEMS):
             entries = [*map(entry, numbers[first : first + FILE_ITEMS])]
@@ -161,12 +181,30 @@ async def put_items(nodes: list[Path], items: int, key: Path | None) -> None:
 
 
 @contextlib.contextmanager
-def staging_of(node: Path, key: Path | None) -> Iterator[FolderStaging]:
+def store_of(
+    node: Path, key: Path | None
+) -> Iterator[tuple[ItemStore, RocksItemStore, Sealing | None]]:
     with DataFolder(node, create=False, now=0) as folder:
         encryption = Encryption(folder, None if key is None else FileKeySource(key))
         below = RocksItemStore(folder.database_path)
         with contextlib.closing(store := encryption.over(below)):
-            yield FolderStaging(store, below, encryption.for_staging())
+            yield store, below, encryption.for_staging()
+
+
+def digest_of(node: Path, key: Path | None) -> tuple[int, int]:
+    """The number of the table's items in a folder, and a digest of their bytes."""
+
+    async def read() -> tuple[int, int]:  # An encrypted store needs a running loop.
+        count, digest = 0, xxh3_64()
+        with store_of(node, key) as (store, _, _):
+            for entry in store.cursor(
+                "items", place_key(IDENTIFIER, 0), place_key(IDENTIFIER + 1, 0)
+            ):
+                count += 1
+                digest.update(b"".join(entry))
+        return count, digest.intdigest()
+
+    return asyncio.run(read())
 
 
 def rebuild(zones: Zones, zone: str, turn: Callable[[], Outcome | None]) -> Rebuilding:

@@ -83,6 +83,40 @@ def test_two_versions_share_logs_snapshots_and_requests(release, tmp_path):
         stores.assert_same_items(pool.copies(), [each["partition_id"] for each in streamed])
 
 
+def test_a_large_partition_goes_by_files_only_between_nodes_that_know_them(tmp_path):
+    old, new, other = ZONES
+    with Pool(tmp_path, time.time()) as pool:
+        pool.start(RELEASES[-1])
+        make_table(pool, TABLE)
+        with contextlib.closing(Connection(pool.server.url)) as connection:
+            for number in range(20):
+                item = {"pk": {"S": f"{number}"}, "value": {"S": "x" * 300_000}}
+                assert connection.call("PutItem", {"TableName": TABLE, "Item": item}).status == 200
+        for zone in (new, other):
+            upgrade(pool, pool.pods.nodes[zone])
+
+        for leader, follower in ((old, other), (new, old), (new, other)):
+            pool.lead_from(leader)
+            size = lambda: pool.steering.partitions(TABLE)[0]["size_bytes"]
+            story.wait_until(lambda size=size: size() > 5 << 20, "its size")
+            pool.replace_disk(follower)
+            by_files = (pool.node_folder(follower) / "staging").exists()
+            assert by_files == (old not in (leader, follower))
+
+        pool.settle()
+        for each in pool.pods.nodes.values():
+            assert "Traceback" not in each.written, each.written
+        pool.stop()
+        pool.verify()
+        # Not the supervisor's records: it writes its last ones while the nodes end.
+        is_item = lambda family, key: family == "items" and any(key[:4])
+        items = [
+            {at: value for at, value in stores.records(each).items() if is_item(*at)}
+            for each in pool.copies()
+        ]
+        assert len(items[0]) == 20 and items[0] == items[1] == items[2]
+
+
 def make_table(pool, name):
     with pool.keeping_tables():
         story.create(pool.server, name, story.PLAIN)
