@@ -56,6 +56,7 @@ ANSWER_SECONDS_MAX: Final = 120.0  # A file may wait for those of other snapshot
 KEEP_EVERY_SECONDS: Final = 2.0
 KEEP_SECONDS: Final = 120.0  # Peers keep their logs so long for a pod that is started again.
 KEEP_AFTERWARDS_SECONDS: Final = 10.0  # until the leader has heard from the replica
+COMPACTION_SECONDS: Final = 0.1
 SYNC_EVERY: Final = 8  # answers with entries: writes are no faster than the disk
 
 
@@ -149,6 +150,9 @@ class SnapshotFetch:
 
     async def _take_file(self, place: Place) -> None:
         received, staging, name = self._received, self._moving.walker.staging, next(self._names)
+        while staging.is_behind():  # Files that lie over an old state have to be compacted.
+            self._check_disk()
+            await asyncio.sleep(COMPACTION_SECONDS)
         size, since = self._moving.file_bytes(), received.since
         wanted = FileWanted(self._hosted.replica_id, since, received.rest, size, place.is_sealed)
         read = lambda content: FileReady.from_json(orjson.loads(content), name)

@@ -353,7 +353,7 @@ class RocksItemStore:
         options.set_iterate_upper_bound(end)
         if self.read_ahead_bytes:
             options.set_readahead_size(self.read_ahead_bytes)
-            options.fill_cache(False)
+            options.fill_cache(False)  # type: ignore[call-arg]  # Its stub is wrong.
         try:
             iterator = self._families[family].iter(options)
         except Exception as error:

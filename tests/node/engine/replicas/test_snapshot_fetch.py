@@ -158,6 +158,19 @@ def test_a_receiver_whose_disk_fills_waits_for_room_and_goes_on(is_measured, cap
     run(told)
 
 
+def test_no_file_is_fetched_while_compactions_are_behind():
+    async def told(story):
+        staging = story.receiver.node.walker.staging
+        staging.is_behind = lambda: len(story.ingested) == 2
+        await story.begin()
+        await asyncio.sleep(0.5)
+        assert story.count(FILE) == 2
+        del staging.is_behind
+        await story.end()
+
+    run(told)
+
+
 def test_a_split_meanwhile_costs_no_file_twice_and_leaves_nothing_of_the_other_half():
     async def told(story):
         await story.begin(END)
