@@ -204,6 +204,18 @@ def test_a_snapshot_of_entries_that_are_there_only_moves_the_commit_index() -> N
     assert [entry.index for entry in ready.committed] == [3]
 
 
+def test_a_peer_that_has_taken_a_snapshot_elsewhere_is_probed_behind_it() -> None:
+    environment = led_by_one("partition (1,2) (3)", "propose 1 x", "propose 1 y", "stabilize")
+    raft = environment.nodes[1].running
+    peer = raft.state.progress[3]
+    raft.unreachable(0, 3)
+
+    raft.snapshot_taken(0, 3, raft.last_index + 1)  # A later leader's entry.
+    assert (peer.match, peer.next) == (2, 3)
+    raft.snapshot_taken(0, 3, raft.last_index)
+    assert (peer.match, peer.next) == (2, raft.last_index + 1)
+
+
 def test_the_log_may_be_cut_to_what_every_peer_in_reach_has() -> None:
     environment = led_by_one("partition (1,2) (3)", "propose 1 x", "stabilize")
     raft = environment.nodes[1].running

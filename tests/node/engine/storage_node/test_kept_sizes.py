@@ -38,6 +38,7 @@ def held(partition_id, start, end, replica_id=1, range_since=None):
         range_since=range_since,
         stopped=False,
         rebuilding=False,
+        received=None,
         raft=SimpleNamespace(leads=False),
         on_stored={},
     )

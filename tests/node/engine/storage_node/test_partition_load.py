@@ -39,6 +39,7 @@ class Held:
         self.partition_id = 1
         self.replica_id = 1
         self.stopped = self.rebuilding = False
+        self.received = None
         self.range_since: int | None = 0
         self.state: PartitionState | None = PartitionState(partition(table, 1, start, end), table)
         self.log = SimpleNamespace(applied=1)
