@@ -27,11 +27,11 @@ from typing import NamedTuple
 
 import orjson
 
-from backups import BESIDE_RATE, Rewriting, call, catch_up, sized, switch_on
+from backups import BESIDE_RATE, WAIT_SECONDS_MAX, Rewriting, call, catch_up, sized, switch_on
 from clusters import ZONES, stator_single, stator_zones
 from performance_page import Section, table
 from processor_time import children_of
-from servers import SIGNER, STATOR, Server
+from servers import SIGNER, STATOR, Server, free_port
 from stator_core.engine.partitions.state import place_key
 from stator_core.features.backups.archive import objects
 from stator_core.features.backups.archive.schedule import OBJECT_BYTES
@@ -50,6 +50,20 @@ BUCKET, IMPORTED_FILES = "imports", 4
 LOOK_SECONDS = 0.5
 CHECKED_ITEMS = 200
 WARM_UP_SECONDS, ALONE_SECONDS, BESIDE_SECONDS, TURNS = 3.0, 10.0, 4.0, 2
+COUNT_SECONDS = 10.0  # in which the nodes count a table that was just filled
+FAR_REGION = "eu-west-1"
+INDEX = {
+    "IndexName": "by-name",
+    "KeySchema": [{"AttributeName": "name", "KeyType": "HASH"}],
+    "Projection": {"ProjectionType": "ALL"},
+}
+ADDED: dict[str, dict[str, object]] = {
+    "index": {
+        "AttributeDefinitions": [{"AttributeName": "name", "AttributeType": "S"}],
+        "GlobalSecondaryIndexUpdates": [{"Create": INDEX}],
+    },
+    "region": {"ReplicaUpdates": [{"Create": {"RegionName": FAR_REGION}}]},
+}
 COLUMNS = ("", "MB", "seconds", "MB for a second of processor", "aim", "greatest process, MB")
 BESIDE = ("", "p99 alone, ms", "p99 beside it, ms", "ratio (aim: 2)", "MB a second")
 
@@ -60,13 +74,16 @@ class Case(NamedTuple):
     aim: str = ""
     is_encrypted: bool = False
     is_import: bool = False
+    adds: str = ""  # to the restored table. Only that is measured, and only at the least size.
 
 
 CASES = {
     "one": Case("a restore in one process", 1, "60"),
     "zones": Case("a restore on three zones", ZONES, "30"),
     "encrypted": Case("the same with encryption", ZONES, "15", is_encrypted=True),
-    "import": Case("an import on three zones", ZONES, "15", is_import=True),
+    "import": Case("an import on three zones", ZONES, "12", is_import=True),
+    "index": Case("a new global index on three zones", ZONES, adds="index"),
+    "region": Case("a new replica in a second Region of three zones", ZONES, adds="region"),
 }
 
 
@@ -86,6 +103,11 @@ def main() -> None:
             parent, count = Path(name), megabytes * 10**6 // ITEM_BYTES
             make_sources(parent, count, cases)
             for case, program in itertools.product(cases, options.program or [STATOR]):
+                if case.adds:
+                    if megabytes == min(sizes):
+                        rows.append([case.shown, f"{megabytes:,}", *added(parent, case, program)])
+                        print(program, *rows[-1], sep=" | ", flush=True)
+                    continue
                 with started(parent, case, program) as server:
                     rows.append([case.shown, f"{megabytes:,}", *alone(server, case, count)])
                     print(program, *rows[-1], sep=" | ", flush=True)
@@ -110,11 +132,11 @@ def main() -> None:
 
 
 @contextlib.contextmanager
-def started(parent: Path, case: Case, program: Path = STATOR) -> Iterator[Server]:
+def started(parent: Path, case: Case, program: Path = STATOR, *flags: str) -> Iterator[Server]:
     server = stator_single() if case.zones == 1 else stator_zones()
     more = [f"--archive={(parent / 'archive').as_uri()}", f"--archive-keys={parent}/keys"]
     more += [f"--encryption-key={parent}/keys"] if case.is_encrypted else []
-    server.words = [str(program.absolute()), *server.words[1:], *more]
+    server.words = [str(program.absolute()), *server.words[1:], *more, *flags]
     with tempfile.TemporaryDirectory(dir=parent) as folder:
         try:
             server.start(Path(folder))
@@ -139,12 +161,21 @@ def make_sources(parent: Path, count: int, cases: list[Case]) -> None:
 
 def archive(parent: Path, count: int) -> None:
     """Of a table `source` with so many items."""
+    settings = StoreSettings((parent / "archive").as_uri(), parent / "keys", parent / "buckets")
     with started(parent, Case("", 1)) as server:
         create_table(server.port, SIGNER, "source")
         switch_on(server, "source")
         catch_up(server, "source")
-    settings = StoreSettings((parent / "archive").as_uri(), parent / "keys", parent / "buckets")
+        asyncio.run(until_restorable(Reader(EncryptedObjects(settings))))
     asyncio.run(replace_base(EncryptedObjects(settings), count))
+
+
+async def until_restorable(reader: Reader) -> None:
+    """From the store alone."""
+    (timeline,), _ = await reader.lines()
+    async with asyncio.timeout(WAIT_SECONDS_MAX):
+        while await reader.window(timeline) is None:  # noqa: ASYNC110
+            await asyncio.sleep(LOOK_SECONDS)
 
 
 async def replace_base(store: EncryptedObjects, count: int) -> None:
@@ -219,6 +250,32 @@ def alone(server: Server, case: Case, count: int) -> list[str]:
         asked = {"TableName": "filled", "Key": {"id": key_of(number)}, "ConsistentRead": True}
         assert call(server, "GetItem", **asked)["Item"] == sized(number, ITEM_BYTES)
     return [f"{took:.0f}", f"{count * ITEM_BYTES / 1e6 / used:.1f}", case.aim, f"{memory:.0f}"]
+
+
+def added(parent: Path, case: Case, program: Path) -> list[str]:
+    """From the UpdateTable until all is ACTIVE. The index has all attributes of every item."""
+    names = [SIGNER.region, FAR_REGION] if case.adds == "region" else []
+    addresses = ",".join(f"{name}=127.0.0.1:{free_port()}" for name in names)
+    flags = [(f"--region={name}", f"--regions={addresses}") for name in names] or [()]
+    with contextlib.ExitStack() as stack:
+        servers = [stack.enter_context(started(parent, case, program, *each)) for each in flags]
+        filling = Filling(near := servers[0], case, "filled")
+        while not filling.is_done():
+            time.sleep(LOOK_SECONDS)
+        time.sleep(COUNT_SECONDS)
+        pids = [each.process.pid for each in servers if each.process]
+        before, began = sum(map(processor_seconds, pids)), time.perf_counter()
+        call(near, "UpdateTable", TableName="filled", **ADDED[case.adds])
+        while True:
+            time.sleep(LOOK_SECONDS)
+            shown = call(near, "DescribeTable", TableName="filled")["Table"]
+            statuses = [each["IndexStatus"] for each in shown.get("GlobalSecondaryIndexes", ())]
+            statuses += [each["ReplicaStatus"] for each in shown.get("Replicas", ())]
+            if statuses and {shown["TableStatus"], *statuses} == {"ACTIVE"}:
+                break
+        took, used = time.perf_counter() - began, sum(map(processor_seconds, pids)) - before
+        memory = max(map(greatest_megabytes, pids))
+    return [f"{took:.0f}", f"{filling.items * ITEM_BYTES / 1e6 / used:.1f}", "", f"{memory:.0f}"]
 
 
 def processor_seconds(pid: int) -> float:
