@@ -16,6 +16,7 @@ from stator_core.engine.partitions.state import place_key
 from stator_core.model.formats import item_format
 from stator_core.model.formats.entry_format import EntryKind
 from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.storage.kept_files import MemoryKeptFiles
 from stator_node.engine.storage.staging import MemoryStaging
 from stator_node.engine.transport.server import FrameServer
 from stator_node.features.backups.archive import state
@@ -257,6 +258,18 @@ async def test_a_file_is_ingested_again_if_its_entry_was_not_durably_applied(fil
 
 
 @filling()
+async def test_a_file_is_deleted_only_when_its_entry_is_durably_applied(fill):
+    async def look(kept):
+        unsynced.append([each for each in kept._store._unsynced if each[0] == "log"])
+
+    unsynced = []
+    fill.around(run_sinks._Staging, "stage", before=lambda _: asyncio.sleep(5), at=2)
+    fill.around(MemoryKeptFiles, "remove", before=look, at=1)
+    await fill.restored()
+    assert unsynced == [[]]
+
+
+@filling()
 async def test_a_replica_whose_file_is_lost_is_rebuilt(fill):
     async def lose(staged):
         pod = next(each for each in fill.pods if each is not fill.led(staged)[0])
@@ -343,10 +356,11 @@ async def test_a_replica_that_is_added_meanwhile_lacks_no_file(fill):
     async def add(staged):
         (new,) = (pod for pod in fill.pods if pod.node_id not in staged._ticket.nodes)
         fill.led(staged)[1].propose_change(EntryKind.CONFIGURE, learner_body(new.node_id))
-        await asyncio.sleep(0.5)
+        await asyncio.sleep(0.02)  # Later the supervisor takes it away again.
 
     fill.when_staged(add)
     await fill.restored()
+    assert fill.count["stage"] == len(FEW) + 1  # The ticket was void.
 
 
 async def cancelled(fill):
