@@ -76,7 +76,9 @@ class RestoreRun:
 
     async def _begin(self):
         # The console's splits were not on record, and some have been merged away since.
-        self.cluster.supervisor._take_id(self.bank.commands._child_id)
+        record, taken = self.cluster.supervisor._record, self.bank.commands._child_id
+        record.next_partition_id = max(record.next_partition_id, taken + 1)
+        record.write(self.cluster.supervisor._store)
         times = recovery.times_of(self.archived.archive_manager.window(FOLLOWED))
         body = {"SourceTableName": FOLLOWED.name, "TargetTableName": COPY, "ClientToken": COPY}
         body["RestoreDateTime"] = round(self.world.random.uniform(*times), 3)
