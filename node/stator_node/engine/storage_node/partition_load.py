@@ -306,6 +306,9 @@ class PartitionLoads:
         load.round_index = hosted.log.applied
         if hosted.received is not None:  # It would read each file that has just arrived.
             return
+        is_resting = load.was_being_filled and self._clock.monotonic() < load.walk_at
+        if is_resting and hosted.state is not None and hosted.state.table.is_being_filled:
+            return  # A sample would tell little, and be outdated at once.
         if self._is_walk_due(load, hosted.log.applied):
             load.sample_at = 0.0  # Later estimates are scaled by this one, so it must be fresh.
         await self._sample(hosted, load)
