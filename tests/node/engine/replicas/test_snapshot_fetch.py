@@ -129,7 +129,8 @@ def test_a_byte_that_flips_on_the_way_is_noticed(code):
     async def told(story):
         story.change = flip
         await story.begin(FILE, 3)
-        await write_all_over(story)
+        if code == LOG:  # Otherwise they would mend the damage.
+            await write_all_over(story)
         story.go_on()
         await story.end()
         story.assert_no_file_came_twice()
@@ -179,11 +180,18 @@ def test_a_split_meanwhile_costs_no_file_twice_and_leaves_nothing_of_the_other_h
         await story.cluster.until(lambda: story.cluster.has_leader(2))
         await story.cluster.view.poll()
         await write_all_over(story)
-        whole, files = len(content(story.receiver)), story.count(FILE)
+        hosted, files, seen = story.receiver.partitions[1], story.count(FILE), []
+        honest = hosted.take_over
+
+        def take_over(*arguments):  # The other half's snapshot begins right afterwards.
+            seen.append((story.count(FILE), content(story.receiver)))
+            honest(*arguments)
+
+        hosted.take_over = take_over
         story.go_on()
-        await story.cluster.until(lambda: not story.receiver.partitions[1].rebuilding)
-        assert story.count(FILE) == files and len(content(story.receiver)) < whole
         await story.end()
+        left = story.leader.store.cursor("items", *hosted.state.item_bounds())
+        assert seen == [(files, [*left])]
 
     run(told)
 

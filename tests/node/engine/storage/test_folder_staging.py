@@ -70,11 +70,11 @@ def test_a_file_is_newer_than_the_writes_before_it(tmp_path, is_queued):
                 walker.staging.ingest(place, table_file(place, b"b", b"c"))
             )
             await asyncio.sleep(0)
-            assert not ingesting.done()  # The loop has waited for no flush.
+            was_done = ingesting.done()  # Then the loop has waited for a flush.
             if is_queued:
                 store._turn.release()
             store.sync()
-            assert await ingesting
+            assert await ingesting and not was_done
             assert [*store.cursor("items", b"", b"z")] == [(b"b", b"new"), (b"c", b"new")]
 
     asyncio.run(story())
