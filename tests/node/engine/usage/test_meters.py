@@ -227,7 +227,7 @@ async def test_a_batch_hands_back_each_write_that_it_has_not_stored(served):
 
 @on_both
 async def test_a_batch_hands_back_the_keys_of_a_throttled_table_and_fails_if_that_is_all(served):
-    await served.create(provisioned(write=1_000))
+    await served.create(provisioned(write=900))  # More would give it two partitions.
     await served.create(create_body(TableName="Other"))
     await served.split(TABLE)
     await use_up_reads(served)
