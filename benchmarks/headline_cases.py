@@ -17,7 +17,7 @@ import overload
 import regions
 import transaction_workloads
 from cluster_events import TABLE, Zones
-from clusters import stator_single, stator_zones, yardstick_zones
+from clusters import NO_HOT_SPLITS, stator_single, stator_zones, yardstick_zones
 from comparison import Line, Load, Run, Side, Turn, by_p50, by_rate, etcd_side, processes_of, timed
 from load import Connections
 from partitions import by_partition, check_count, split_evenly
@@ -68,8 +68,10 @@ def thousand_partitions(run: Run) -> Iterator[Line]:
 
 
 def production(run: Run, kind: Callable[[], Server], where: str) -> Iterator[Line]:
-    bare = run.start(kind())
-    full = run.start(kind(), *PRODUCTION_FLAGS)
+    # With the usual threshold, a table of so many units begins with several partitions.
+    flags = [NO_HOT_SPLITS] if kind is stator_zones else []
+    bare = run.start(kind(), *flags)
+    full = run.start(kind(), *PRODUCTION_FLAGS, *flags)
     for server in (bare, full):
         create_table(server.port, SIGNER, TABLE, units=TABLE_WRITE_UNITS_MAX)
         create_table(server.port, SIGNER, "events", "at", units=TABLE_WRITE_UNITS_MAX)
