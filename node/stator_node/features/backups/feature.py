@@ -87,10 +87,10 @@ class Backups(Feature):
         node = role.node
         node.items.register(fill_requests.kinds(node.room_bytes))
         bulk_requests.register(node)
-        task_requests.register_runs(node, role.folder)
+        hand_over = task_requests.register_runs(node, role.folder)
         objects = role.objects and WatchedStore(role.objects, role.problems)
         if objects is not None:
-            task_requests.register(node, objects, role.folder)
+            task_requests.register(node, objects, role.folder, hand_over)
         archive = objects.archive if objects else None
         archiving = ArchiveRequests(node.host, archive, node.free_bytes, node.walker)
         node.background.append(archiving.register(node.items, node.requests))

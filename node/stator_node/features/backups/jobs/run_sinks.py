@@ -27,7 +27,7 @@ from stator_core.errors import ResourceNotFoundException
 from stator_core.features.backups import run_messages, runs
 from stator_core.features.backups.bulk import SizedItem
 from stator_core.features.backups.run_messages import Built, Stage
-from stator_core.features.backups.run_tickets import Ticket
+from stator_core.features.backups.run_tickets import Name, Ticket
 from stator_core.features.backups.runs import Run
 from stator_core.model.keys.key_format import hash_of
 from stator_core.model.tables.table import Table
@@ -56,6 +56,10 @@ FILE_SECONDS: Final = 120.0  # to build or fetch: workers give way, and bytes ma
 LATE_SECONDS: Final = 2.0  # for a replica that has not heard of its partition yet
 TURN_SECONDS: Final = 120.0  # for a node that is busy with other files
 LOOK_SECONDS: Final = 0.1
+
+
+# Gives a run to this node's own transfer, in place of the steps RUN, which would copy every byte.
+HandOver = Callable[[Name, runs.Segments], None]
 
 
 class Written(NamedTuple):
@@ -161,7 +165,9 @@ class NotStaged(Exception):
 
 
 class ClusterRunSink:
-    def __init__(self, partition_calls: PartitionCalls) -> None:
+    def __init__(self, partition_calls: PartitionCalls, hand_over: HandOver | None = None) -> None:
+        """`hand_over`: in a storage node."""
+        self._hand_over = hand_over
         self._calls = partition_calls
         self._links = partition_calls.view.links
         self._obstacle = ""  # the last that was logged
@@ -172,7 +178,7 @@ class ClusterRunSink:
         for _ in range(TICKETS_MAX):
             ticket = Ticket.from_json(await wait(ask(OperationCode.RUN_TICKET, b"%x" % place)))
             end = min(run[-1].end, place_key(table.identifier, ticket.end))
-            staging = _Staging(self._links, ticket, batches)
+            staging = _Staging(self._links, ticket, batches, self._hand_over)
             try:
                 built = await staging.stage(runs.within(run, run[0].start, end))
             except NotStaged as error:
@@ -189,7 +195,10 @@ class ClusterRunSink:
 class _Staging:
     """Has all nodes of one ticket stage their file. Everything raises NotStaged."""
 
-    def __init__(self, links: Links, ticket: Ticket, batches: Batches) -> None:
+    def __init__(
+        self, links: Links, ticket: Ticket, batches: Batches, hand_over: HandOver | None
+    ) -> None:
+        self._hand_over = hand_over
         self._links = links
         self._ticket = ticket
         self._batches = batches
@@ -242,11 +251,15 @@ class _Staging:
 
     async def _build(self, nodes: list[str], run: Run, *, offers: bool) -> Built:
         """Returns what the first has built. Only a plain file is offered."""
-        checksum, offset = xxh3_64(), 0
+        checksum, offset, segments, others = xxh3_64(), 0, runs.encode(run), nodes
+        own = self._links.hello.sender_id
+        if self._hand_over is not None and own in nodes:
+            self._hand_over(self._ticket.name, segments)
+            others = [each for each in nodes if each != own]
         self._batches.begin()
-        for chunk in self._chunks(runs.encode(run)):
+        for chunk in self._chunks(segments) if others else ():
             checksum.update(chunk)
-            await self._ask_all(nodes, self._message(Stage.RUN, chunk, offset=offset))
+            await self._ask_all(others, self._message(Stage.RUN, chunk, offset=offset))
             offset += len(chunk)
             await self._batches.give_way()
         body = self._message(

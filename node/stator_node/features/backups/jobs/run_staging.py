@@ -20,6 +20,7 @@ from stator_core.features.backups import run_messages
 from stator_core.features.backups.archive.timelines import NotRestorable
 from stator_core.features.backups.run_messages import Built, Message, Stage
 from stator_core.features.backups.run_tickets import Name, takes_files
+from stator_core.features.backups.runs import Segments
 from stator_node.engine.replicas.file_transport import OfferedFile, TransferFailed
 from stator_node.engine.replicas.host import PartitionHost
 from stator_node.engine.storage.kept_files import KeptFiles
@@ -47,6 +48,7 @@ class _Transfer:
         self.expiry: asyncio.TimerHandle | None = None
         self.run: list[bytes] = []
         self.size, self.checksum = 0, xxh3_64()  # of the run so far
+        self.is_handed_over = False
         self.place: Place | None = None
         self.offered: OfferedFile | None = None
 
@@ -73,6 +75,11 @@ class RunStaging:
     def receive(self, request: Request) -> None:
         """Raises ValueError."""
         self._answering.start(self._answer(request, run_messages.decode(request.body)))
+
+    def hand_over(self, name: Name, run: Segments) -> None:
+        """A `run_sinks.HandOver`. BUILD fails if the transfer has been given up."""
+        if (transfer := self._transfers.get(name)) is not None:
+            transfer.run, transfer.is_handed_over = list(run), True
 
     def stop(self) -> None:
         self._answering.cancel()
@@ -148,7 +155,7 @@ class RunStaging:
 
     async def _build(self, transfer: _Transfer, message: Message) -> bytes:
         _, name, members, _ = message
-        if members["checksum"] != transfer.checksum.intdigest():
+        if not transfer.is_handed_over and members["checksum"] != transfer.checksum.intdigest():
             raise ValueError("the bytes that have arrived are not those that were sent")
         place = await self._new_place(transfer)
         asked, transfer.run = (place, name.text, transfer.run, members["stamp"]), []

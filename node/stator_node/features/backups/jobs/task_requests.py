@@ -23,7 +23,7 @@ from stator_node.features.backups.archive.reader import Reader
 from stator_node.features.backups.jobs import bulk_task, export_task, import_task, restore_task
 from stator_node.features.backups.jobs.item_sinks import TASKS, ClusterSink
 from stator_node.features.backups.jobs.run_entries import RunEntries
-from stator_node.features.backups.jobs.run_sinks import RUNS, ClusterRunSink
+from stator_node.features.backups.jobs.run_sinks import RUNS, ClusterRunSink, HandOver
 from stator_node.features.backups.jobs.run_staging import RunStaging
 from stator_node.features.backups.jobs.tasks import Json, TaskContext, TaskRunner
 from stator_node.interfaces import ItemStore
@@ -48,7 +48,7 @@ def reader_of(store: Store, scratch: Path | None, beside: ItemStore) -> Reader:
     return Reader(store.archive, scratch, cipher)
 
 
-def register_runs(node: Node, folder: Path | None) -> None:
+def register_runs(node: Node, folder: Path | None) -> HandOver:
     """Have a node take table files. It needs no object store for that. Raises OSError."""
     host, staging = node.host, node.host.moving.walker.staging
     kept: KeptFiles = (
@@ -63,12 +63,14 @@ def register_runs(node: Node, folder: Path | None) -> None:
     node.requests.register({OperationCode.RUN_STAGE: staged.receive})
     node.requests.reported[RUNS] = lambda: 1
     node.background += host.loop.create_task(entries.run()), when_cancelled(staged.stop)
+    return staged.hand_over
 
 
-def register(node: Node, store: Store, folder: Path | None) -> None:
+def register(node: Node, store: Store, folder: Path | None, hand_over: HandOver) -> None:
     reader = reader_of(store, folder and folder / SCRATCH, node.host.store)
     clients = Clients(node.host.served), Clients(node.host.meters.consumed)
-    sink, run_sink = ClusterSink(node.partition_calls), ClusterRunSink(node.partition_calls)
+    calls = node.partition_calls
+    sink, run_sink = ClusterSink(calls), ClusterRunSink(calls, hand_over)
     context = TaskContext(store, reader, sink, node.walker, *clients, run_sink)
     runner, answering = TaskRunner(context, WORKS), Tasks()
 

@@ -182,8 +182,9 @@ test_one_process_imports_the_last_row_of_each_key = filling(0)(an_import_with_re
 
 @filling()
 async def test_each_file_is_made_once_and_later_writes_are_newer(fill):
+    fill.around(run_staging.RunStaging, "_add")
     await fill.restored()
-    assert fill.count == {"make": len(FEW), "ingest": 3 * len(FEW)}
+    assert fill.count == {"make": len(FEW), "ingest": 3 * len(FEW)}  # No run was copied.
 
     before = dict(fill.stored(store := fill.pods[0].store))
     await fill.call("PutItem", TableName="Copy", Item=FEW[0] | {"new": {"N": "1"}})
@@ -305,6 +306,8 @@ async def test_a_byte_that_flips_on_the_way_is_not_stored(fill):
         content = bytes([message.content[0] ^ (flips.pop() if flips else 0)]) + message.content[1:]
         return add(own, transfer, message._replace(content=content))
 
+    for pod in fill.pods:
+        pod.node.walker.staging.is_sealed = True  # So runs travel, and not files.
     fill.patch.setattr(run_staging.RunStaging, "_add", flipped)
     await fill.restored()
     assert "are not those that were sent" in fill.caplog.text and fill.count["write"] == 1
