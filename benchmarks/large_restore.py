@@ -256,7 +256,7 @@ def added(parent: Path, case: Case, program: Path) -> list[str]:
     """From the UpdateTable until all is ACTIVE. The index has all attributes of every item."""
     names = [SIGNER.region, FAR_REGION] if case.adds == "region" else []
     addresses = ",".join(f"{name}=127.0.0.1:{free_port()}" for name in names)
-    flags = [(f"--region={name}", f"--regions={addresses}") for name in names] or [()]
+    flags = [[f"--region={name}", f"--regions={addresses}"] for name in names] or [[]]
     with contextlib.ExitStack() as stack:
         servers = [stack.enter_context(started(parent, case, program, *each)) for each in flags]
         filling = Filling(near := servers[0], case, "filled")
