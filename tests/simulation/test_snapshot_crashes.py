@@ -57,7 +57,7 @@ class Rebuilding:
         world.need(lambda: "" if self.steps else "nothing is offered")
         world.calm_down()
         world.audit()
-        cluster_checks._check_equal(cluster_checks.replicas_of(cluster))
+        cluster_checks.check_equal(cluster_checks.replicas_of(cluster))
         cluster.run(0.1)
         assert not any(each.product.walker.staging.places for each in cluster.machines)
 
