@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import json
 import os
+import random
 import shlex
 import time
 import urllib.request
@@ -296,6 +297,14 @@ def test_a_volume_that_is_deleted_and_one_that_is_replaced_are_made_whole_again(
     pool: Pool, tmp_path: Path
 ) -> None:
     before = pool.uids("pvc")
+    # So much travels as table files, and the judged table item by item.
+    large = [
+        {"pk": {"S": str(n)}, "v": {"B": random.Random(n).randbytes(200_000)}} for n in range(40)
+    ]
+    with pool.client() as client:
+        create_table(client, "Large")
+        for item in large:
+            client.put_item(TableName="Large", Item=item)
     with under_load(pool, tmp_path, seed=5) as load:
         # Somebody deletes a claim: it goes with its pod, which the operator sees to.
         lost = f"data-{pool.pod(ZONES[0])}"
@@ -315,6 +324,13 @@ def test_a_volume_that_is_deleted_and_one_that_is_replaced_are_made_whole_again(
     assert [name for name in before if after[name] == before[name]] == [
         f"data-{pool.pod(ZONES[2])}"
     ]
+    for zone in ZONES[:2]:
+        assert "bytes in files from" in pool.kubectl("logs", pool.pod(zone), pool.own)
+    with pool.client() as client:
+        for item in large:
+            key = {"pk": item["pk"]}
+            assert client.get_item(TableName="Large", Key=key)["Item"] == item
+        client.delete_table(TableName="Large")
 
 
 def evictable(pool: Pool) -> int:

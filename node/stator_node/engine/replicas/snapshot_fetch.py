@@ -86,6 +86,8 @@ class SnapshotFetch:
             self._hosted.arrival = self._arrival
             place = await staging.new_place(self._owner.descriptor.table_identifier)
             await self._from_any_source(place)
+            size, source = self._received.size_bytes, self._source
+            logger.info("partition %d has %d bytes in files from %s", partition_id, size, source)
         except (_Over, StorageFailed) as error:
             logger.warning("snapshot of partition %d broke off: %s", partition_id, error)
         finally:
