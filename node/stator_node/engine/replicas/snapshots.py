@@ -75,8 +75,10 @@ class Snapshots:
             return
         size = moving.size_of(partition)
         is_large = has_files or size >= host.settings.snapshot_files_from_bytes
+        # Items for a node that is not reached would give up the log that is kept for its files.
+        may_know_files = moving.knows_files(node_id) or not host.links.is_up(node_id)
         # Files need room here too, and a move may be what gives this disk room again.
-        if is_large and moving.knows_files(node_id) and host.space is not Space.EXHAUSTED:
+        if is_large and may_know_files and host.space is not Space.EXHAUSTED:
             indexes = message.snapshot.index, partition.log.first_index()
             offer = Offer(host.node_id, message.receiver, state, *indexes, size)
             sending = self._offer(partition.partition_id, node_id, offer)

@@ -75,6 +75,21 @@ def test_a_receiver_that_loses_power_goes_on_from_its_last_file(at, number):
     run(told)
 
 
+def test_a_leader_that_cannot_reach_the_receiver_keeps_its_log_all_the_same():
+    async def told(story):
+        await story.begin(FILE, 3)
+        leader, hosted = story.leader, story.receiver.partitions[1]
+        await story.receiver.kill()
+        await asyncio.sleep(1.5)  # The last offer is over, and Raft does without the receiver.
+        asked = {"replica_id": hosted.replica_id, "has_files": True}  # by a link that is up
+        answer = await story.cluster.ask(leader.node_id, 1, OperationCode.SEND_STATE, asked)
+        assert answer.status is Status.RESULT
+        await write_all_over(story)
+        assert leader.partitions[1].log.first_index() - 1 <= hosted.received.since
+
+    run(told)
+
+
 def test_a_file_that_the_record_does_not_know_of_is_deleted():
     async def told(story):
         await story.begin(FILE, 3)
