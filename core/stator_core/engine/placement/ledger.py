@@ -31,7 +31,7 @@ from stator_core.engine.placement.types import (
     TransferLeader,
     partitions_of,
 )
-from stator_core.engine.placement.view import ClusterView, Partition
+from stator_core.engine.placement.view import ClusterView, Partition, used_fraction
 
 ONE_AT_A_TIME = "its splits, merges and changes of leader are made one at a time"
 
@@ -156,12 +156,18 @@ class Ledger:
                     self._count_copying(partition, learner.node_id)
             for report in partition.members.values():
                 # Raft sends snapshots to voters without asking the planner. They take room too.
-                if report.is_rebuilding:
+                if report.is_rebuilding and not self._gives_replicas_away(report.node_id):
                     if (
                         partition.descriptor.replica(report.replica_id)
                         in partition.descriptor.voters
                     ):
                         self._count_copying(partition, report.node_id)
+
+    def _gives_replicas_away(self, node_id: str) -> bool:
+        """Snapshots for such a node may never end, and must not hold up the moves away from it."""
+        node = self.view.nodes[node_id]
+        is_full = used_fraction(node) > self.view.configuration.full_fraction
+        return is_full or node.state is NodeState.DRAINING
 
     def _count_copying(self, partition: Partition, receiver: str) -> None:
         self.receiving[receiver] += 1

@@ -381,3 +381,14 @@ def test_a_learner_that_still_gets_its_snapshot_is_not_promoted_however_short_th
 
     group.rebuilding.clear()
     assert isinstance(the_only(world), PromoteLearner)
+
+
+@pytest.mark.parametrize("trouble", [{"ballast_bytes": 999 * GIB}, {"is_draining": True}])
+def test_snapshots_that_a_node_cannot_take_do_not_hold_up_moves_away_from_it(trouble) -> None:
+    world = World(SIX)
+    for group in world.table(*["a1 b1 c1"] * 4, has_shards=True):
+        group.rebuilding.add(3)
+    for name, value in trouble.items():
+        setattr(world.machines["c1"], name, value)
+
+    assert "c2" in {node_id for _, node_id in learners(world)}
