@@ -73,8 +73,9 @@ class DataKeySet:
         ]
 
     def _draw_data_key(self) -> None:
-        self._name, self._encryptions_left = self._opening + self._chance(8), ENCRYPTIONS_MAX
-        self._ciphers[self._name] = AESGCM(self._derived(self._name, 32))
+        name = self._opening + self._chance(8)
+        self._ciphers[name] = AESGCM(self._derived(name, 32))  # First, since threads may share it.
+        self._name, self._encryptions_left = name, ENCRYPTIONS_MAX
 
     def decrypt(self, encrypted: bytes, place: bytes) -> bytes:
         """`encrypted` has at least TEXT_AT bytes."""

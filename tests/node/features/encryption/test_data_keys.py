@@ -184,3 +184,16 @@ def test_a_scratch_file_sorts_changes_alike_and_shows_none(tmp_path: Path) -> No
     assert files_showing(tmp_path, "hidden") == []
     plain.close()
     veiled.close()
+
+
+def test_a_second_thread_may_encrypt_while_the_first_derives_the_data_key(monkeypatch):
+    def interrupted(key):
+        monkeypatch.undo()
+        encrypted.append(cipher.encrypt(b"second"))
+        return data_keys.AESGCM(key)
+
+    cipher, encrypted = EphemeralCipher(), []
+    monkeypatch.setattr(data_keys, "AESGCM", interrupted)
+    encrypted.append(cipher.encrypt(b"first"))
+
+    assert [*map(cipher.decrypt, encrypted)] == [b"second", b"first"]
