@@ -19,6 +19,7 @@ from pathlib import Path
 from typing import IO, TypeVar
 
 from stator_core.clock import stamp_at
+from stator_core.engine.full_disk import RESERVE_BYTES_MAX
 from stator_core.engine.partitions.archive_coverage import ALL_HASHES, Cover, Hashes, Reach
 from stator_core.features.backups.archive import objects, retention, unsure_times
 from stator_core.features.backups.archive.timelines import (
@@ -181,10 +182,10 @@ class Reader:
         self._scratch.mkdir(parents=True, exist_ok=True)
         return tempfile.TemporaryFile(dir=self._scratch)
 
-    def has_scratch_room(self) -> bool:
-        """Whether more may be written to a scratch file, whose disk may hold tables too."""
-        scratch = self._scratch
-        return scratch is None or shutil.disk_usage(scratch).free >= SPARED_MEBIBYTES << 20
+    def has_scratch_room(self, size: int) -> bool:
+        """Whether the disk of the scratch files would still take so many bytes for its tables."""
+        needed = size + RESERVE_BYTES_MAX + (SPARED_MEBIBYTES << 20)
+        return self._scratch is None or shutil.disk_usage(self._scratch).free >= needed
 
     async def _base_for(self, moment: Moment) -> retention.Base:
         base = retention.base_for(await self._numbers(objects.bases_of(moment.line)), moment.stamp)

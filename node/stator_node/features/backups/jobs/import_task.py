@@ -27,6 +27,7 @@ from stator_node.features.backups.jobs import run_sinks, tasks, transfers
 from stator_node.features.backups.jobs.jobs import Job, with_retries
 from stator_node.features.backups.jobs.spilled_items import SpilledItems
 from stator_node.features.backups.jobs.tasks import Json, Step, TaskContext
+from stator_node.features.backups.jobs.workers import TASKS_MAX
 from stator_node.scheduler import Batches
 
 STEP_ROWS = 4_000
@@ -106,7 +107,9 @@ class _ByFiles:
         self.add, self.close = self._spilled.add, self._spilled.close
 
     async def end_batch(self, _step_rows: int) -> bool:
-        lacks_room = await self._spilled.spill_if_due() and not self._reader.has_scratch_room()
+        # The scratch file stays until its items are written, and other tasks have theirs too.
+        size = TASKS_MAX * self._spilled.size
+        lacks_room = await self._spilled.spill_if_due() and not self._reader.has_scratch_room(size)
         return lacks_room or self._spilled.size >= int(self._task.facts["spill_bytes"])
 
     async def end_step(self) -> None:
