@@ -116,7 +116,7 @@ class _Assignment:
     async def ask(self, progress: Json) -> Json:
         """An answer of `tasks.py`."""
         request = self._id | {"facts": self._task.facts, "progress": progress}
-        if (answer := self._full_disk() or self._assign()) is not None:
+        if (answer := self._full_disk() or self._lost_partition() or self._assign()) is not None:
             await asyncio.sleep(LOOK_SECONDS)
         elif self._node_id == OWN:
             answer = await self._workers.own.answer(request, self._task.reader)
@@ -162,6 +162,20 @@ class _Assignment:
             if room < SPARED_MEBIBYTES << 20 and _has_any_of(node, table):
                 said = f"The disk of {node.node_id} has less than {SPARED_MEBIBYTES} MiB left"
                 return {"waits_for": f"{said}: make room."}
+        return None
+
+    def _lost_partition(self) -> Json | None:
+        """Replicas that lack a table file are rebuilt, and too many of them elect no leader."""
+        view, table = self._workers.view, self._task.fills
+        rebuilding = Counter[int]()
+        for each in view.replicas_of(table) if view and table is not None else ():
+            if not (each.said.get("rebuilding") and each.table.is_being_filled):
+                continue
+            number, voters = each.descriptor.partition_id, each.descriptor.voters
+            rebuilding[number] += any(voter.node_id == each.node_id for voter in voters)
+            if 2 * rebuilding[number] > len(voters):
+                said = f"Most replicas of partition {number} have lost their data"
+                return {"waits_for": f"{said}: begin anew if that lasts."}
         return None
 
     def _assign(self) -> Json | None:

@@ -18,11 +18,13 @@ from stator_core.model.formats.entry_format import EntryKind
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.storage.kept_files import MemoryKeptFiles
 from stator_node.engine.storage.staging import MemoryStaging
+from stator_node.engine.transactions import deleted_tables
 from stator_node.engine.transport.server import FrameServer
 from stator_node.features.backups.archive import state
 from stator_node.features.backups.jobs import (
     import_run,
     item_sinks,
+    jobs,
     run_files,
     run_sinks,
     run_staging,
@@ -278,6 +280,24 @@ async def test_a_replica_whose_file_is_lost_is_rebuilt(fill):
 
     fill.when_staged(lose)
     await fill.restored(rebuilt=1)
+
+
+@filling()
+async def test_a_restore_whose_file_all_replicas_have_lost_says_so_and_fails(fill):
+    async def lose(staged):
+        for pod in fill.pods:
+            name = b"kept/" + staged._ticket.name.text.encode()
+            pod.store.write([("meta", name, None)], sync=True)
+
+    fill.patch.setattr(jobs, "WAIT_SECONDS_MAX", 10)
+    fill.patch.setattr(deleted_tables, "AWAY_SECONDS_MAX", 1.0)
+    fill.when_staged(lose)
+    await fill.restore(**LATEST, **PLAIN)
+    ended = await fill.ended()
+
+    assert ended["Status"] == "FAILED" and "have lost their data" in ended["Message"]
+    assert "Copy" not in fill.tables
+    await fill.until(lambda: not fill.files_left())
 
 
 @filling()
