@@ -35,6 +35,7 @@ from stator_node.engine.replicas.hosted import HostedPartition
 from stator_node.engine.replicas.moving import JOB_BYTES, Moving
 from stator_node.engine.replicas.owned_data import delete_owned
 from stator_node.engine.replicas.snapshot_parts import (
+    IS_BUSY,
     LOG_IS_GONE,
     End,
     FileReady,
@@ -109,7 +110,9 @@ class SnapshotFetch:
                 reasons[source] = str(error)
             else:
                 return
-        if LOG_IS_GONE in reasons.values() and self._received is before:
+        # A source says that it is busy only if its log reaches back.
+        said = reasons.values()
+        if LOG_IS_GONE in said and IS_BUSY not in said and self._received is before:
             self._record(None)
         raise _Over("; ".join(f"node {node}: {why}" for node, why in reasons.items()) or "no peer")
 

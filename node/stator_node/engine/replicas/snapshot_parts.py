@@ -29,6 +29,7 @@ from stator_node.engine.storage.staging import TableFile
 Members = dict[str, Any]
 
 LOG_IS_GONE: Final = "its log no longer reaches back to what has arrived"
+IS_BUSY: Final = "it is busy with other snapshots"
 _LENGTH: Final = struct.Struct(">I")
 _CHECKSUM_BYTES: Final = 8
 

@@ -29,6 +29,7 @@ from stator_node.engine.replicas.file_transport import CHUNK_SECONDS_MAX, Transf
 from stator_node.engine.replicas.hosted import HostedPartition
 from stator_node.engine.replicas.moving import JOB_BYTES, Moving
 from stator_node.engine.replicas.snapshot_parts import (
+    IS_BUSY,
     LOG_IS_GONE,
     End,
     FileReady,
@@ -150,7 +151,7 @@ class SnapshotSource:
 
     def _new_reader(self, hosted: HostedPartition, wanted: FileWanted) -> _Reader:
         if len(self._readers) >= READERS_MAX:
-            raise TransferFailed("it is busy with other snapshots")
+            raise TransferFailed(IS_BUSY)
         assert hosted.state is not None
         place = self._moving.walker.staging.new_place(hosted.state.descriptor.table_identifier)
         key = hosted.partition_id, wanted.replica_id

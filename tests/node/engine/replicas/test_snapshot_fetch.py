@@ -9,6 +9,7 @@ from stator_core.engine.full_disk import Space
 from stator_core.model.formats.entry_format import EntryKind
 from stator_core.raft.messages import RequestVote
 from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.replicas import snapshot_source
 from stator_node.engine.transport.frame_format import Status
 from support.rebuilding import CHUNK, FILE, ITEMS, LOG, content, run
 
@@ -127,6 +128,26 @@ def test_it_begins_anew_when_no_log_reaches_back_any_more():
         await story.receiver.start()
         await story.end()
         assert not story.count(LOG)
+
+    run(told)
+
+
+def test_it_waits_for_a_busy_peer_whose_log_reaches_back(monkeypatch):
+    async def told(story):
+        await story.begin(FILE, 3)
+        await asyncio.sleep(0.1)
+        await story.receiver.kill()
+        await write_all_over(story)
+        await asyncio.sleep(0.3)
+        story.third.node.spaces.shorten_logs()
+        story.leader.node.host.snapshots.source.stop()
+        with monkeypatch.context() as busy:
+            busy.setattr(snapshot_source, "READERS_MAX", 0)
+            await story.receiver.start()
+            story.tap(story.receiver)
+            await asyncio.sleep(3)
+            assert story.receiver.partitions[1].received.size_bytes > 0
+        await story.end()
 
     run(told)
 
