@@ -68,6 +68,8 @@ PLAN_REST_SECONDS_MAX = 2.0
 # While nothing changes and nothing is to do, plans are this far apart. A plan takes about 50 µs for
 # each replica, and a gateway in the same process waits for it: this keeps it out of the p99.
 IDLE_SECONDS_EACH_REPLICA = 0.02
+# The same while something waits. It may wait for a figure, such as how far a learner has come.
+WAITING_SECONDS_EACH_REPLICA = 0.002
 IDLE_SECONDS_MAX = 10.0
 # From here on a plan is made in a thread: it may take longer than the supervisor's lease lasts.
 PLAN_IN_THREAD_REPLICAS = 3_000
@@ -202,7 +204,8 @@ class Supervisor:
         self._plan_at = ended + min(PLAN_RESTS * (ended - began), PLAN_REST_SECONDS_MAX)
         if may_idle and not (decision.actions or self._in_flight or self.merges.any_frozen):
             replicas = sum(len(node.replicas) for node in self._view.nodes.values())
-            self._idle_until = ended + min(replicas * IDLE_SECONDS_EACH_REPLICA, IDLE_SECONDS_MAX)
+            rest = WAITING_SECONDS_EACH_REPLICA if decision.reasons else IDLE_SECONDS_EACH_REPLICA
+            self._idle_until = ended + min(replicas * rest, IDLE_SECONDS_MAX)
 
     async def carry_out(self, action: SplitPartition | MergePartitions | TransferLeader) -> bool:
         """Do what a person asks for, as if the planner had decided it. False: it was refused.

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import asyncio
+from dataclasses import replace
 
 import pytest
 
-from stator_core.engine.placement.types import CreatePartition, NodeState, SplitPartition
+from stator_core.engine.placement.types import CreatePartition, NodeState, Reason, SplitPartition
 from stator_node.engine.cluster.view import ClusterView
 from stator_node.engine.supervisor import supervisor
 from stator_node.engine.supervisor.supervisor import Supervisor
@@ -99,6 +100,27 @@ def test_an_idle_pool_is_planned_seldom_and_a_new_table_at_once(monkeypatch) -> 
             began = cluster.clock.monotonic()
             await cluster.create_table("Other")
             assert cluster.clock.monotonic() - began < 2
+
+    virtual_hosts.run(run())
+
+
+def test_a_plan_that_waits_for_figures_is_soon_made_again(monkeypatch) -> None:
+    monkeypatch.setattr(supervisor, "IDLE_SECONDS_EACH_REPLICA", 100.0)
+    plans, decide = [], supervisor.placement.decide
+
+    def waiting(*seen):
+        plans.append(seen)
+        return replace(decide(*seen), reasons=(Reason("partition 1", "its learner catches up"),))
+
+    monkeypatch.setattr(supervisor.placement, "decide", waiting)
+
+    async def run() -> None:
+        async with SmallCluster() as cluster:
+            await cluster.create_table()
+            await asyncio.sleep(2)
+            plans.clear()
+            await asyncio.sleep(2)
+            assert len(plans) > 2
 
     virtual_hosts.run(run())
 
