@@ -127,8 +127,9 @@ def covers_from_json(stored: Iterable[list[str]]) -> list[Cover]:
     return [Cover(*(int(number, 16) for number in cover)) for cover in stored]
 
 
-def encode_slice(name: str, items: Iterable[Entry]) -> bytes:
-    return encode(name, None, items)
+def encode_slice(name: str, items: Iterable[Entry] = (), packed: Iterable[bytes] = ()) -> bytes:
+    """Its items are `items`, and then those in `packed`, which `pack` has made step by step."""
+    return encode(name, None, items, packed)
 
 
 def read_slice(name: str, stored: bytes) -> Iterator[Entry]:
@@ -182,12 +183,23 @@ def read_retained_point(name: str, stored: bytes) -> RetainedPoint:
     return RetainedPoint(head["name"], moment, head["since"], of, head["note"], head["whole_at"])
 
 
-def encode(name: str, head: object, entries: Iterable[Entry] = ()) -> bytes:
-    text, pack = orjson.dumps(head), _ENTRY.pack
-    parts = [_HEAD.pack(VERSION, len(text)), text]
-    for key, value in entries:
-        parts += (pack(len(key), len(value)), key, value)
+def encode(
+    name: str, head: object, entries: Iterable[Entry] = (), packed: Iterable[bytes] = ()
+) -> bytes:
+    text = orjson.dumps(head)
+    parts = [_HEAD.pack(VERSION, len(text)), text, *_parts(entries), *packed]
     return b"".join([_checksum(name, parts), *parts])
+
+
+def pack(entries: Iterable[Entry]) -> bytes:
+    return b"".join(_parts(entries))
+
+
+def _parts(entries: Iterable[Entry]) -> list[bytes]:
+    parts, lengths = list[bytes](), _ENTRY.pack
+    for key, value in entries:
+        parts += (lengths(len(key), len(value)), key, value)
+    return parts
 
 
 def _checksum(name: str, parts: Iterable[bytes | memoryview]) -> bytes:

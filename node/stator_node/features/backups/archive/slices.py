@@ -15,7 +15,7 @@ from functools import partial
 
 from stator_core.engine.scheduling import WorkClass
 from stator_core.features.backups.archive import objects
-from stator_core.features.backups.archive.objects import Entry, Slice
+from stator_core.features.backups.archive.objects import Slice
 from stator_core.features.backups.archive.schedule import OBJECT_BYTES
 from stator_core.model.formats import item_format
 from stator_core.model.keys.key_format import PREFIX_BYTES
@@ -70,19 +70,20 @@ def first_slice(
     name: str, start: bytes, end: bytes, bytes_max: int, store: ItemStore
 ) -> Steps[tuple[Slice, bytes]]:
     yield Step(0, 0, ("items", start, end))
-    cursor, entries = store.cursor("items", start, end), list[Entry]()
-    size = held = 0
+    # Each step packs its own entries. Packing all at the end would hold the loop for milliseconds.
+    cursor, packed, following = store.cursor("items", start, end), list[bytes](), start
+    items = size = held = 0
     while found := cursor.take(STEP_ENTRIES):
         before = held
-        for key, stored in found:
+        for at, (key, stored) in enumerate(found):
             if held >= bytes_max:
-                made = Slice(name, start, entries[-1][0] + b"\x00", len(entries), size)
-                return made, objects.encode_slice(name, entries)
+                made = Slice(name, start, following, items, size)
+                return made, objects.encode_slice(name, packed=[*packed, objects.pack(found[:at])])
             size += item_format.payload_and_size(key, stored)[1]
-            held += len(key) + len(stored)
-            entries.append((key, stored))
-        yield Step(len(found), held - before, ("items", found[-1][0] + b"\x00", end))
-    return Slice(name, start, end, len(entries), size), objects.encode_slice(name, entries)
+            items, held, following = items + 1, held + len(key) + len(stored), key + b"\x00"
+        packed.append(objects.pack(found))
+        yield Step(len(found), held - before, ("items", following, end))
+    return Slice(name, start, end, items, size), objects.encode_slice(name, packed=packed)
 
 
 def _place(key: bytes) -> int:
