@@ -190,8 +190,8 @@ bench-backups: setup ## recovery, restore, export and import
 bench-bulk-put: setup ## a bulk put beside BatchWriteItem, and under a rate
 	$(BIN)/python benchmarks/bulk_put.py
 
-bench-large-restore: setup ## 5 GB from the archive and from a bucket, and a tenth of it: an hour and 30 GB of disk
-	$(BIN)/python benchmarks/large_restore.py
+bench-large-restore: setup ## 5 GB from the archive and from a bucket, and a tenth of it: an hour and 30 GB of disk (OPTIONS="--megabytes 300")
+	$(BIN)/python benchmarks/large_restore.py $(OPTIONS)
 
 bench-moves: setup ## a lost volume is rebuilt, at 500 MB and 5 GB: half an hour and 25 GB of disk (OPTIONS="--megabytes 300")
 	$(BIN)/python benchmarks/moves.py $(OPTIONS)

@@ -4,7 +4,7 @@
                                        [--no-beside] [--no-verify]
 
 A server archives an empty table, whose base is then replaced: writing gigabytes through the API
-would take longer than all restores. Prints as it goes. Without options it writes
+would take longer than all restores. Prints as it goes. A run of all cases writes
 docs/performance.md. Three zones need six times the table's size on the disk.
 """
 
@@ -96,7 +96,9 @@ def main() -> None:
     parser.add_argument("--no-verify", action="store_true", help="not `stator verify`")
     parser.add_argument("--folder", type=Path, help="where data folders are made")
     options = parser.parse_args()
-    section, rows, beside = Section("A large restore", "make bench-large-restore"), [], []
+    given = " ".join(f"--megabytes {each}" for each in options.megabytes or ())
+    command = "make bench-large-restore" + (given and f' OPTIONS="{given}"')
+    section, rows, beside = Section("A large restore", command), [], []
     sizes, cases = options.megabytes or MEGABYTES, [CASES[each] for each in options.case or CASES]
     for megabytes in sizes:
         with tempfile.TemporaryDirectory(prefix="stator-bench-", dir=options.folder) as name:
@@ -117,7 +119,7 @@ def main() -> None:
                     with started(parent, case, program) as server:
                         beside.append([case.shown, *beside_others(server, case, count)])
                     print(program, *beside[-1], sep=" | ", flush=True)
-    if not any(value for name, value in vars(options).items() if name != "folder"):
+    if not (options.case or options.program or options.no_beside or options.no_verify):
         section.write(
             [
                 "Items of 1 KB. The archive is compressed, encrypted and on the data's disk. The",

@@ -7,6 +7,7 @@ Used by the tests in this folder that have a pool of real pods. The load is that
 from __future__ import annotations
 
 import base64
+import random
 import socket
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, closing, contextmanager
@@ -115,6 +116,16 @@ def ask_for_table(client: Any, name: str, **members: Any) -> None:
         KeySchema=[{"AttributeName": "pk", "KeyType": "HASH"}],
         **{"BillingMode": "PAY_PER_REQUEST"} | members,
     )
+
+
+def make_large_table(client, name):
+    """Make a table of 8 MB that do not compress, and return its items."""
+    create_table(client, name)
+    values = (random.Random(number).randbytes(200_000) for number in range(40))
+    items = [{"pk": {"S": str(at)}, "v": {"B": value}} for at, value in enumerate(values)]
+    for item in items:
+        client.put_item(TableName=name, Item=item)
+    return items
 
 
 def flood_a_small_table(client: Any, name: str) -> dict[str, Any] | None:

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import json
 import os
-import random
 import shlex
 import time
 import urllib.request
@@ -32,6 +31,7 @@ from gateways import (
     access_keys,
     ask_for_table,
     create_table,
+    make_large_table,
 )
 from operators import OperatorProcess, define_resources
 from pools import LIFE_SECONDS, POOL, ZONES, Pool, is_serving
@@ -297,14 +297,8 @@ def test_a_volume_that_is_deleted_and_one_that_is_replaced_are_made_whole_again(
     pool: Pool, tmp_path: Path
 ) -> None:
     before = pool.uids("pvc")
-    # So much travels as table files, and the judged table item by item.
-    large = [
-        {"pk": {"S": str(n)}, "v": {"B": random.Random(n).randbytes(200_000)}} for n in range(40)
-    ]
-    with pool.client() as client:
-        create_table(client, "Large")
-        for item in large:
-            client.put_item(TableName="Large", Item=item)
+    with pool.client() as client:  # The judged table is so small that it travels item by item.
+        large = make_large_table(client, "Large")
     with under_load(pool, tmp_path, seed=5) as load:
         # Somebody deletes a claim: it goes with its pod, which the operator sees to.
         lost = f"data-{pool.pod(ZONES[0])}"
