@@ -7,7 +7,7 @@ A run of both kinds writes its section of docs/performance.md.
 Three zones get one table, as table files. Each item is 1 KB that does not compress, under a
 partition key of its own. Then a node loses its folder twice: alone, for processor time and memory,
 and beside clients, for their latency. Both are measured from the first new replica until all vote.
-Processor time and memory are those of all processes. At the end all replicas must be equal.
+Processor time and memory are those of all processes. At the end `stator verify` compares them.
 """
 
 from __future__ import annotations
@@ -28,7 +28,6 @@ from functools import partial
 from pathlib import Path
 
 import orjson
-from xxhash import xxh3_64
 
 import ycsb
 from cluster_events import TABLE, Zones, are_whole
@@ -42,7 +41,6 @@ from performance_page import Section, table
 from processor_time import children_of
 from servers import SIGNER, STATOR, Server
 from stator_core.clock import stamp_at
-from stator_core.engine.partitions.state import place_key
 from stator_core.model.formats import item_format
 from stator_core.model.keys.key_format import Layout
 from stator_core.model.tables.table import KeyAttribute
@@ -130,9 +128,9 @@ def measure(parent: Path, megabytes: int, key: Path | None) -> list[str]:
         beside = together(rebuild(zones, "zone-2", turn).turns).percentile_ms(99)
         zones.wait("replicas that lack nothing", lambda: has_no_lag(zones))
         server.end()
-        subprocess.run([STATOR, "verify", zones.data, *flags], check=True, capture_output=True)
-        (found,) = {digest_of(each, key) for each in zones.data.glob("node-*")}
-        assert found[0] == items
+        said = subprocess.check_output([STATOR, "verify", zones.data, *flags], text=True)
+        assert said.count(f" {items} items,") == 3, said
+        assert said.endswith("; equal\n") and f"of {TABLE} in" not in said, said  # none left out
     finally:
         server.stop()
     return [
@@ -189,22 +187,6 @@ def store_of(
         below = RocksItemStore(folder.database_path)
         with contextlib.closing(store := encryption.over(below)):
             yield store, below, encryption.for_staging()
-
-
-def digest_of(node: Path, key: Path | None) -> tuple[int, int]:
-    """The number of the table's items in a folder, and a digest of their bytes."""
-
-    async def read() -> tuple[int, int]:  # An encrypted store needs a running loop.
-        count, digest = 0, xxh3_64()
-        with store_of(node, key) as (store, _, _):
-            for entry in store.cursor(
-                "items", place_key(IDENTIFIER, 0), place_key(IDENTIFIER + 1, 0)
-            ):
-                count += 1
-                digest.update(b"".join(entry))
-        return count, digest.intdigest()
-
-    return asyncio.run(read())
 
 
 def rebuild(zones: Zones, zone: str, turn: Callable[[], Outcome | None]) -> Rebuilding:

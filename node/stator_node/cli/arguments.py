@@ -157,12 +157,15 @@ def local_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) 
 
 def add_verify(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("folder", type=Path, help="the data folder")
+    parser.add_argument(
+        "others", type=Path, nargs="*", help="folders of other nodes, to compare the replicas"
+    )
     options.add_encryption_key(parser)
 
 
 def verify_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> VerifySettings:
     options.check_kms_sockets(parser, parsed)
-    return VerifySettings(**_members(parsed))
+    return VerifySettings(**_members(parsed) | {"others": tuple(parsed.others)})
 
 
 def add_node(parser: argparse.ArgumentParser) -> None:

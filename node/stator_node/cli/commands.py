@@ -110,7 +110,7 @@ def _verify(settings: VerifySettings) -> int:
     from stator_node.features.encryption.opening import key_source
     from stator_node.processes import verify
 
-    return verify.run(settings.folder, sys.stdout, key_source(settings))
+    return verify.run(settings.folder, sys.stdout, key_source(settings), settings.others)
 
 
 def _node(settings: NodeSettings) -> int:

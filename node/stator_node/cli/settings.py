@@ -14,6 +14,7 @@ class VerifySettings:
     """What `stator verify` looks at."""
 
     folder: Path
+    others: tuple[Path, ...] = ()  # of other nodes of its cluster
     encryption_key: Path | None = None  # None: only the files of an encrypted one are checked
     kms_socket: Path | None = None
     old_kms_socket: Path | None = None

@@ -5,16 +5,18 @@ catalog, every item's checksum under its key, that each index holds exactly the 
 from its table, that each item which ends is known by its end, that each item collection has the
 size that is kept of it, and every stream record's checksum, and that it lies in a shard. Of a node
 it reads each replica's log (`verify_replicas.py`) and its range of the table or global index.
+The sound folders of several nodes are then compared (`verify_copies.py`).
 Called by `__main__.py`. Exit code 0: sound; 1: damaged, or the folder cannot be looked at.
 Invariant: the folder is left as it was found.
 """
 
 from __future__ import annotations
 
+import contextlib
 import re
 import tempfile
 import time
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TextIO
@@ -42,7 +44,7 @@ from stator_node.features.encryption.key_files import FolderKeyFiles
 from stator_node.features.encryption.key_source import KeySource
 from stator_node.features.encryption.store import EncryptedStore
 from stator_node.interfaces import Family, ItemStore, StorageFailed
-from stator_node.processes import verify_replicas
+from stator_node.processes import verify_copies, verify_replicas
 
 FINDINGS_MAX = 100  # enough to see what is wrong; a broken disk finds thousands
 KEY_END = b"\xff" * 64
@@ -59,6 +61,7 @@ class Findings:
     tables: int = 0
     items: int = 0
     entries: int = 0
+    has_replicas: bool = False  # which can be read as the folder is
 
     def add(self, text: str) -> None:
         """Note one damage, once; past FINDINGS_MAX they are only counted by the last line."""
@@ -66,30 +69,63 @@ class Findings:
             self.damage.append(text)
 
 
-def run(path: Path, output: TextIO, source: KeySource | None = None) -> int:
-    """Verify a folder and write the findings for a person. Returns the exit code."""
-    # That of `stator local --zones 3`, or of a supervisor, holds the data folders.
+def run(
+    path: Path, output: TextIO, source: KeySource | None = None, others: Sequence[Path] = ()
+) -> int:
+    """Verify folders and write the findings for a person. Returns the exit code."""
+    folders = dict.fromkeys(each for given in (path, *others) for each in _data_folders(given))
+    found = {each: _run_one(each, output, source) for each in folders}
+    sound = {each: it for each, it in found.items() if it is not None and not it.damage}
+    nodes = [each for each, findings in sound.items() if findings.has_replicas]
+    are_equal = len(nodes) < 2 or _compare(nodes, output, source)
+    return 0 if are_equal and len(sound) == len(found) else 1
+
+
+def _data_folders(path: Path) -> list[Path]:
+    """The folder of `stator local --zones 3`, or of a supervisor, holds them."""
     within = [*path.glob("control/FORMAT"), *sorted(path.glob("node-*/rocksdb"))]
-    folders = [each.parent for each in (*path.glob("rocksdb"), *within)]
-    return max(_run_one(each, output, source) for each in folders or [path])
+    return [each.parent for each in (*path.glob("rocksdb"), *within)] or [path]
 
 
-def _run_one(path: Path, output: TextIO, source: KeySource | None) -> int:
+def _run_one(path: Path, output: TextIO, source: KeySource | None) -> Findings | None:
     try:
         with DataFolder(path, create=False, now=time.time()) as folder:
             findings = verify(folder.database_path, _opener(folder, source))
     except FolderRefused as error:
         output.write(f"stator: {error}\n")
-        return 1
-    for note in findings.notes:
-        output.write(f"note: {note}\n")
-    for damage in findings.damage:
-        output.write(f"damaged: {damage}\n")
+        return None
+    _write(findings, output)
     output.write(
         f"{path}: {findings.tables} tables, {findings.items} items, {findings.entries} index "
         f"entries; {'damaged' if findings.damage else 'sound'}\n"
     )
-    return 1 if findings.damage else 0
+    return findings
+
+
+def _compare(nodes: list[Path], output: TextIO, source: KeySource | None) -> bool:
+    """Whether the replicas in these sound folders are equal."""
+    findings, stores = Findings(), {}
+    try:
+        with contextlib.ExitStack() as opened:
+            for path in nodes:
+                folder = opened.enter_context(DataFolder(path, create=False, now=time.time()))
+                below = RocksItemStore(folder.database_path, create=False, read_only=True)
+                opened.callback(below.close)
+                if (store := _opener(folder, source)(below)) is not None:
+                    stores[str(path)] = store
+            pairs = verify_copies.compare(stores, findings.add, findings.notes.append)
+    except (FolderRefused, StorageFailed) as error:
+        output.write(f"stator: the replicas cannot be compared: {error}\n")
+        return False
+    _write(findings, output)
+    verdict = "they differ" if findings.damage else "equal"
+    output.write(f"{pairs} pairs of replicas in {len(nodes)} folders are compared; {verdict}\n")
+    return not findings.damage
+
+
+def _write(findings: Findings, output: TextIO) -> None:
+    output.writelines(f"note: {each}\n" for each in findings.notes)
+    output.writelines(f"damaged: {each}\n" for each in findings.damage)
 
 
 def _opener(folder: DataFolder, source: KeySource | None) -> Opener:
@@ -125,7 +161,9 @@ def verify(database_path: Path, opener: Opener = lambda store: store) -> Finding
         with tempfile.TemporaryDirectory() as without:
             for path in set(database_path.iterdir()) - set(behind):
                 Path(without, path.name).symlink_to(path.absolute())
-            return _check_database(Path(without), opener, findings)
+            _check_database(Path(without), opener, findings)
+        findings.has_replicas = False
+        return findings
     except (StorageFailed, OSError) as error:
         findings.add(str(error))
         return findings
@@ -282,6 +320,7 @@ def _check_replicas(store: ItemStore, findings: Findings) -> None:
     verify_replicas.check_records(store, findings.add, findings.notes.append)
     states = verify_replicas.checked_replicas(store, findings.add, findings.notes.append)
     living = [state for state in states if not state.is_of_deleted]
+    findings.has_replicas = bool(living)
     findings.tables += len({state.table.identifier for state in living})
     for state in living:
         if state.is_of_index:

@@ -4,21 +4,18 @@ from __future__ import annotations
 
 import asyncio
 import io
-from contextlib import closing
 from dataclasses import replace
 
 import pytest
 
 from stator_core.model.formats.log_format import entry_key, record_key
 from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.storage.folder import DataFolder
 from stator_node.engine.storage.log_store import read_replica, replica_operation
-from stator_node.engine.storage.rocksdb import RocksItemStore
-from stator_node.interfaces import FAMILIES
 from stator_node.processes.verify import run
 from support import virtual_hosts
 from support.one_node import item, key, table_body
 from support.small_cluster import SmallCluster
+from support.stored_folders import entries, lay
 from support.table_bodies import index
 
 
@@ -49,19 +46,6 @@ def cluster():
             return cluster
 
     return virtual_hosts.run(story())
-
-
-def entries(store, family):
-    return [(family, *entry) for entry in store.cursor(family, b"", b"\xff")]
-
-
-def lay(source, path, *changes):
-    with (
-        DataFolder(path, create=True, now=1.0) as folder,
-        closing(RocksItemStore(folder.database_path)) as store,
-    ):
-        everything = [each for family in FAMILIES for each in entries(source, family)]
-        store.write([*everything, *changes], sync=False)
 
 
 def said(path, code):
