@@ -29,10 +29,10 @@ SITE = """
 import os, pathlib, signal
 from stator_node.engine.storage import folder_staging, worker_walks
 from stator_node.features.backups.archive import slices
-from stator_node.features.backups.jobs import run_sinks
+from stator_node.engine.ingestion import file_sinks
 
 worker_walks.WRITE_BUFFERS_BYTES_MIN, worker_walks.bytes_below_limit = 0, lambda: 1 << 40
-run_sinks.TABLE_BYTES_MIN, run_sinks.RUN_BYTES, slices.OBJECT_BYTES = 1, 1, 10_000
+file_sinks.TABLE_BYTES_MIN, file_sinks.RUN_BYTES, slices.OBJECT_BYTES = 1, 1, 10_000
 here, calls = pathlib.Path(__file__).parent, []
 
 def stop_at(count, name):

@@ -28,10 +28,12 @@ from simulation.restore_run import RestoreRun
 from simulation.workloads import TABLES
 from stator_core.engine import scheduling
 from stator_core.errors import ServiceUnavailable
-from stator_core.features.backups.archive.timelines import Moment, NotRestorable
+from stator_core.features.backups.archive.timelines import Moment
 from stator_core.model.formats import change_format, item_format
 from stator_core.model.formats.entry_format import decode_writes, read_header
+from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.keys.key_format import identifier_of
+from stator_node.engine.ingestion import file_sinks
 from stator_node.engine.object_store.bucket import StoreFailed
 from stator_node.features.backups.archive import (
     archive_manager,
@@ -46,7 +48,7 @@ from stator_node.features.backups.archive import (
 )
 from stator_node.features.backups.archive.reader import Reader
 from stator_node.features.backups.archive.wiring import cluster_archive_manager
-from stator_node.features.backups.jobs import run_sinks, table_loader, tasks
+from stator_node.features.backups.jobs import table_loader, tasks
 from stator_node.interfaces import StorageFailed
 from support import virtual_time
 from support.memory_store import MemoryBucket, at_once
@@ -75,9 +77,9 @@ SMALLER = (
     (timeline_maintenance, "BASE_WEIGHT_MIN", 3000),
     (table_loader, "WRITER_ITEMS", 2),
     (table_loader, "PARTITIONS_MAX", 2),
-    (run_sinks, "TABLE_BYTES_MIN", 1),
-    (run_sinks, "RUN_BYTES", 1),
-    (run_sinks, "CHUNK_BYTES", 1000),
+    (file_sinks, "TABLE_BYTES_MIN", 1),
+    (file_sinks, "RUN_BYTES", 1),
+    (file_sinks, "CHUNK_BYTES", 1000),
     (state, "CHANGES_BYTES", 200),
     (state, "BATCH_ITEMS", 1),
     (scheduling, "BATCH_ITEMS", 2),

@@ -7,8 +7,9 @@ import pytest
 from simulation import archive_run
 from simulation.world import SimulationFailed
 from stator_core.engine.partitions import archive_spans
+from stator_node.engine.ingestion import ingest_entries
 from stator_node.features.backups.archive import reader, walk
-from stator_node.features.backups.jobs import item_sinks, run_entries
+from stator_node.features.backups.jobs import item_sinks
 from support.variants import thorough_but
 
 pytestmark = pytest.mark.long
@@ -33,7 +34,12 @@ MISTAKES = {
     ),
     "a bundle is not read": (walk.Walk, "_hand_over", only_segments, "is restored"),
     "a batch is lost": (item_sinks.ClusterSink, "_parts", lambda *_: (), "is filled with"),
-    "a file is not ingested": (run_entries, "ingest_kept", not_ingested, "is filled with|differ"),
+    "a file is not ingested": (
+        ingest_entries,
+        "ingest_kept",
+        not_ingested,
+        "is filled with|differ",
+    ),
 }
 
 

@@ -14,6 +14,8 @@ from stator_core.engine.scheduling import Clients
 from stator_core.model.tables.table import Table
 from stator_node.engine.commit.group_commit import GroupCommit
 from stator_node.engine.commit.replica import Replica
+from stator_node.engine.ingestion.file_maker import FileMaker
+from stator_node.engine.ingestion.file_sinks import LocalFileSink
 from stator_node.engine.local.expiries import LocalExpiries
 from stator_node.engine.local.router import Router
 from stator_node.engine.local.streams import LocalStreams
@@ -25,8 +27,6 @@ from stator_node.engine.tables.lifecycle import TableLifecycle
 from stator_node.engine.tables.statistics import TableCounter
 from stator_node.features.backups.archive.wiring import local_archive_manager
 from stator_node.features.backups.jobs.item_sinks import LocalSink
-from stator_node.features.backups.jobs.run_files import RunFiles
-from stator_node.features.backups.jobs.run_sinks import LocalRunSink
 from stator_node.features.backups.jobs.service import BackupService
 from stator_node.interfaces import Caller
 from stator_node.memory import ManualClock
@@ -72,9 +72,9 @@ class Node:
         parts = self.store, self.catalog, self.life, sink, self.archive_manager
         scan = lambda body, caller: self.router.execute("Scan", body, caller)
         self.walker = walker = Walker(self.store)
-        by_files = walker.staging, RunFiles(walker, Clients(float)), lambda: self.free_bytes
-        run_sink = LocalRunSink(self.replica, *by_files, self.catalog.tables.get)
-        own = {"consumed": self.replica.meters.consumed, "run_sink": run_sink}
+        by_files = walker.staging, FileMaker(walker, Clients(float)), lambda: self.free_bytes
+        file_sink = LocalFileSink(self.replica, *by_files, self.catalog.tables.get)
+        own = {"consumed": self.replica.meters.consumed, "file_sink": file_sink}
         self.backups = BackupService(*parts, self.object_store, self.clock, scan, **own)
         self.backing_up = loop.create_task(self.backups.run())
         self.router = Router(

@@ -16,6 +16,7 @@ from stator_core.requests.transactions.actions import ConditionCheck
 
 RESERVE_BYTES_MIN = 256 << 20  # unless the volume is small
 RESERVE_BYTES_MAX = 1 << 30
+SPARED_MEBIBYTES = 256  # of a disk, for the tables that serve
 FULL = (
     "The disk is full, so writes that add data are refused. Nothing was written. "
     "Delete items or a table, or enlarge the volume."
@@ -71,3 +72,9 @@ def check_following_write(space: Space) -> None:
     """
     if space is Space.EXHAUSTED:
         raise ServiceUnavailable(EXHAUSTED)
+
+
+def check_disk_space(free_bytes: int) -> None:
+    """Raises ServiceUnavailable unless a job may go on filling a table."""
+    if free_bytes < SPARED_MEBIBYTES << 20:
+        raise ServiceUnavailable(f"A disk has less than {SPARED_MEBIBYTES} MiB left: make room.")

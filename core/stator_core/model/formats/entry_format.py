@@ -59,7 +59,7 @@ class EntryKind(IntEnum):
     FREEZE = 10  # the partition serves nobody from here on: it waits to be taken over
     THAW = 11  # it will not be taken over, and serves again
     REFUSE_MERGE = 12  # what was to be taken over for this epoch of the range no longer can be
-    INGEST = 13  # every replica takes in a table file that it has staged: `backups/run_tickets.py`
+    INGEST = 13  # every replica takes in a table file that it has staged: `ingestion/tickets.py`
 
 
 WRITES: Final = EntryKind.WRITES

@@ -86,7 +86,7 @@ class OperationCode(IntEnum):
     ARCHIVE_COVERS = 96  # these three: `archive/node_requests.py`
     ARCHIVE_RELAY = 97
     ARCHIVE_SETTLE = 98
-    RUN_TICKET = 100  # these three: `jobs/run_sinks.py`
+    RUN_TICKET = 100  # these three: `ingestion/file_sinks.py`
     RUN_STAGE = 101
     RUN_INGEST = 102
     CACHE_WATCH = 104  # these two: `cache/messages.py`

@@ -27,12 +27,14 @@ from stator_node.engine.feeds.cluster_expiries import ClusterExpiries
 from stator_node.engine.feeds.expiry_sweep import ROUND_SECONDS
 from stator_node.engine.feeds.feed_maintenance import FeedMaintenance
 from stator_node.engine.feeds.index_feeder import IndexFeeder
+from stator_node.engine.ingestion.file_sinks import ClusterFileSink
 from stator_node.engine.replicas.host import PartitionHost
 from stator_node.engine.replicas.peer_contact import PeerContact
 from stator_node.engine.replicas.scrubbing import Scrubbing
 from stator_node.engine.replicas.sync_loop import SyncLoop
 from stator_node.engine.storage.range_walks import Walker
 from stator_node.engine.storage_node import (
+    ingestion_requests,
     member_requests,
     range_requests,
     replica_requests,
@@ -91,6 +93,7 @@ class Node:
     peers: PeerHealth
     spaces: PartitionSpaces
     walker: Walker
+    file_sink: ClusterFileSink
     reserve_bytes: Callable[[], int] = lambda: 0  # of its volume
     sources: Sources = field(default_factory=Sources)  # what it counts
     failed: bool = False
@@ -199,10 +202,7 @@ def build(
     if isinstance(clock, MovableClock):
         clock.on_moved = expiries.wake
     background = [
-        loop.create_task(loads.run(host.partitions)),
-        loop.create_task(tombstone_sweep.run(host.partitions, clock)),
-        loop.create_task(FeedMaintenance(host.partitions, clock).run()),
-        loop.create_task(expiries.run()),
+        *_housekeeping(host, loads, expiries),
         *transaction_requests.register(host, items, requests, lock_resolver),
     ]
     server = _server(host, requests, contact.contacts, tls, background)
@@ -210,8 +210,24 @@ def build(
     ended = asyncio.Event()
     parts = host, feeder, server, links, requests, items, members
     disks = loads.free_bytes, *_watch_disks(host, view, requests, background)
-    node = Node(*parts, partition_calls, looking, catching_up, background, ended, *disks, walker)
+    taking = host, items, requests, folder, lambda: node.room_bytes(), background
+    files = walker, ClusterFileSink(looking, ingestion_requests.register(*taking))
+    node: Node = Node(
+        *parts, partition_calls, looking, catching_up, background, ended, *disks, *files
+    )
     return node
+
+
+def _housekeeping(
+    host: PartitionHost, loads: PartitionLoads, expiries: ClusterExpiries
+) -> list[asyncio.Task[None]]:
+    partitions, clock, loop = host.partitions, host.clock, host.loop
+    return [
+        loop.create_task(loads.run(partitions)),
+        loop.create_task(tombstone_sweep.run(partitions, clock)),
+        loop.create_task(FeedMaintenance(partitions, clock).run()),
+        loop.create_task(expiries.run()),
+    ]
 
 
 def _watch_disks(

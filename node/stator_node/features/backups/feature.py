@@ -13,11 +13,11 @@ from stator_node.roles.settings import SupervisorSettings
 
 if TYPE_CHECKING:
     from stator_core.problems import PartProblem
+    from stator_node.engine.ingestion.file_sinks import FileSink
     from stator_node.engine.object_store.bucket import Objects
     from stator_node.engine.operations.streams import StreamOperation
     from stator_node.features.backups.archive.archive_manager import ArchiveManager
     from stator_node.features.backups.jobs.item_sinks import ItemSink
-    from stator_node.features.backups.jobs.run_sinks import RunSink
     from stator_node.features.backups.jobs.service import BackupService
     from stator_node.roles.control import ControlRole
     from stator_node.roles.storage import StorageRole
@@ -50,11 +50,11 @@ class Backups(Feature):
         if isinstance(role.data, LocalData):
             consumed, walker = role.data.meters.consumed, role.data.walker
             self.service = BackupService(
-                *parts, scratch, consumed=consumed, walker=walker, run_sink=_run_sink(role)
+                *parts, scratch, consumed=consumed, walker=walker, file_sink=_file_sink(role)
             )
         else:
             view = role.data.view
-            self.service = BackupService(*parts, scratch, view=view, run_sink=_run_sink(role))
+            self.service = BackupService(*parts, scratch, view=view, file_sink=_file_sink(role))
         if settings.store is not None:
             self._add_pool_records(role, archive, is_named=not settings.store.makes_keys)
         role.operations |= self.service.operations()
@@ -87,10 +87,9 @@ class Backups(Feature):
         node = role.node
         node.items.register(fill_requests.kinds(node.room_bytes))
         bulk_requests.register(node)
-        hand_over = task_requests.register_runs(node, role.folder)
         objects = role.objects and WatchedStore(role.objects, role.problems)
         if objects is not None:
-            task_requests.register(node, objects, role.folder, hand_over)
+            task_requests.register(node, objects, role.folder)
         archive = objects.archive if objects else None
         archiving = ArchiveRequests(node.host, archive, node.free_bytes, node.walker)
         node.background.append(archiving.register(node.items, node.requests))
@@ -104,18 +103,18 @@ def _pool_problems(role: ControlRole) -> list[PartProblem]:
     return pool_problems(role.view) if role.view else of_process("local", "", role.problems)
 
 
-def _run_sink(role: ControlRole) -> RunSink | None:
+def _file_sink(role: ControlRole) -> FileSink | None:
     from stator_core.engine.scheduling import Clients
-    from stator_node.features.backups.jobs.run_files import RunFiles
-    from stator_node.features.backups.jobs.run_sinks import ClusterRunSink, LocalRunSink
+    from stator_node.engine.ingestion.file_maker import FileMaker
+    from stator_node.engine.ingestion.file_sinks import ClusterFileSink, LocalFileSink
     from stator_node.roles.control import LocalData
 
     if not isinstance(data := role.data, LocalData):
-        return ClusterRunSink(data.partition_calls)
+        return ClusterFileSink(data.partition_calls)
     if (walker := data.walker) is None:
         return None
-    files = RunFiles(walker, Clients(data.meters.consumed))
-    return LocalRunSink(
+    files = FileMaker(walker, Clients(data.meters.consumed))
+    return LocalFileSink(
         data.replica, walker.staging, files, data.room_bytes, role.catalog.tables.get
     )
 

@@ -13,9 +13,9 @@ from itertools import islice
 from typing import Final, NamedTuple
 
 from stator_core.engine.partitions.archive_coverage import Cover
-from stator_core.features.backups.archive import objects
-from stator_core.features.backups.archive.objects import Entry
+from stator_core.model.formats import object_format
 from stator_core.model.formats.change_format import stamp_of
+from stator_core.model.formats.object_format import Entry
 
 NO_PARTITION: Final = 0
 
@@ -57,12 +57,14 @@ def encode_bundle(name: str, bundle: Bundle) -> bytes:
         for line, cover, partition_id, cursor, records in bundle.parts
     ]
     head = {"run": f"{bundle.run:x}", "has_changes": bundle.has_changes, "parts": index}
-    return objects.encode(name, head, (each for part in bundle.parts for each in part.records))
+    return object_format.encode(
+        name, head, (each for part in bundle.parts for each in part.records)
+    )
 
 
 def read_bundle(name: str, stored: bytes) -> Bundle:
     """Raises NotRestorable."""
-    head, records = objects.read(name, stored)
+    head, records = object_format.read(name, stored)
     parts = []
     for line, *numbers in head["parts"]:
         *cover, partition_id, cursor, count = (int(each, 16) for each in numbers)

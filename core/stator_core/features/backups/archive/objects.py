@@ -12,40 +12,23 @@ IT, make a version 2.
     bundles/...                         see `bundles.py`
     records/..., watermarks/...         see `pool_objects.py`
 
-    checksum u64 | version u8 | head length u32 | head, JSON | entries
-    entry   key length u32 | value length u32 | key | value
-
-Numbers in names are 16 hexadecimal digits. The checksum is xxh3_64 over the name and what follows
-it. Every reader raises NotRestorable for bytes that were not written under that name.
+Numbers in names are 16 hexadecimal digits. Each object has the form of `formats/object_format.py`.
+Every reader raises NotRestorable for bytes that were not written under that name.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from struct import Struct
-from typing import Any, Final, NamedTuple
-
-import orjson
-from xxhash import xxh3_64
+from typing import Final, NamedTuple
 
 from stator_core.engine.partitions.archive_coverage import Cover
-from stator_core.features.backups.archive.timelines import (
-    Moment,
-    NotRestorable,
-    RetainedPoint,
-    Timeline,
-)
+from stator_core.features.backups.archive.timelines import Moment, RetainedPoint, Timeline
 from stator_core.features.backups.archive.unsure_times import Unsure
+from stator_core.model.formats.object_format import Entry, encode, read
 from stator_core.model.tables import table
 
-VERSION: Final = 1
 TIMELINES: Final = "lines/"
 RETAINED_POINTS: Final = "pins/"
-_CHECKSUM_BYTES: Final = 8
-_HEAD = Struct(">BI")
-_ENTRY = Struct(">II")
-
-Entry = tuple[bytes, bytes]  # a stored key and its value
 
 
 class Slice(NamedTuple):
@@ -181,50 +164,3 @@ def read_retained_point(name: str, stored: bytes) -> RetainedPoint:
     head, _ = read(name, stored)
     moment, of = Moment(*head["moment"]), table.from_json(head["table"])
     return RetainedPoint(head["name"], moment, head["since"], of, head["note"], head["whole_at"])
-
-
-def encode(
-    name: str, head: object, entries: Iterable[Entry] = (), packed: Iterable[bytes] = ()
-) -> bytes:
-    text = orjson.dumps(head)
-    parts = [_HEAD.pack(VERSION, len(text)), text, *_parts(entries), *packed]
-    return b"".join([_checksum(name, parts), *parts])
-
-
-def pack(entries: Iterable[Entry]) -> bytes:
-    return b"".join(_parts(entries))
-
-
-def _parts(entries: Iterable[Entry]) -> list[bytes]:
-    parts, lengths = list[bytes](), _ENTRY.pack
-    for key, value in entries:
-        parts += (lengths(len(key), len(value)), key, value)
-    return parts
-
-
-def _checksum(name: str, parts: Iterable[bytes | memoryview]) -> bytes:
-    checksum = xxh3_64(name.encode())
-    for part in parts:  # Megabytes: they are not copied for it.
-        checksum.update(part)
-    return checksum.digest()
-
-
-def read(name: str, stored: bytes) -> tuple[Any, Iterator[Entry]]:
-    if _checksum(name, (memoryview(stored)[_CHECKSUM_BYTES:],)) != stored[:_CHECKSUM_BYTES]:
-        raise NotRestorable(f"{name} is damaged: its checksum does not match")
-    version, head_bytes = _HEAD.unpack_from(stored, _CHECKSUM_BYTES)
-    if version != VERSION:
-        raise NotRestorable(f"{name} has format version {version}, this code reads {VERSION}")
-    head_at = _CHECKSUM_BYTES + _HEAD.size
-    end = head_at + head_bytes
-    return orjson.loads(stored[head_at:end]), _entries(stored, end)
-
-
-def _entries(content: bytes, position: int) -> Iterator[Entry]:
-    unpack, head_bytes, end = _ENTRY.unpack_from, _ENTRY.size, len(content)
-    while position < end:
-        key_bytes, value_bytes = unpack(content, position)
-        key_at = position + head_bytes
-        value_at = key_at + key_bytes
-        position = value_at + value_bytes
-        yield content[key_at:value_at], content[value_at:position]

@@ -17,6 +17,7 @@ from typing import Final
 
 from stator_core.engine.partitions.archive_coverage import Cover
 from stator_core.features.backups.archive import objects
+from stator_core.model.formats import object_format
 from stator_core.model.tables import table
 from stator_core.model.tables.table import Table
 
@@ -65,22 +66,22 @@ def encode_record(record: PoolRecord) -> bytes:
     tables = [table.to_json(each) for each in record.tables]
     head = {"account": record.account, "label": record.label, "tables": tables}
     parts = [(kind.encode(), content) for kind, content in sorted(record.parts.items())]
-    return objects.encode(record_name(record.owner, record.stamp), head, parts)
+    return object_format.encode(record_name(record.owner, record.stamp), head, parts)
 
 
 def read_record(owner: str, stamp: int, stored: bytes) -> PoolRecord:
-    head, entries = objects.read(record_name(owner, stamp), stored)
+    head, entries = object_format.read(record_name(owner, stamp), stored)
     tables = tuple(table.from_json(each) for each in head["tables"])
     parts = {kind.decode(): content for kind, content in entries}
     return PoolRecord(owner, stamp, tables, parts, head["account"], head["label"])
 
 
 def encode_watermark(owner: str, covers: Mapping[str, Sequence[Cover]]) -> bytes:
-    return objects.encode(watermark_name(owner), to_json(covers))
+    return object_format.encode(watermark_name(owner), to_json(covers))
 
 
 def read_watermark(owner: str, stored: bytes) -> dict[str, list[Cover]]:
-    return from_json(objects.read(watermark_name(owner), stored)[0])
+    return from_json(object_format.read(watermark_name(owner), stored)[0])
 
 
 def to_json(covers: Mapping[str, Sequence[Cover]]) -> dict[str, list[list[str]]]:

@@ -61,7 +61,3 @@ class RetainedPoint:
     table: Table
     note: dict[str, Any] = field(default_factory=dict)
     whole_at: int = 0
-
-
-class NotRestorable(Exception):
-    """The archive cannot give this moment. The text says why, and names the object."""

@@ -19,12 +19,8 @@ from typing import Any
 from stator_core.errors import ServiceUnavailable
 from stator_core.exposition import Family
 from stator_core.features.backups.archive import unsure_times
-from stator_core.features.backups.archive.timelines import (
-    Moment,
-    NotRestorable,
-    RetainedPoint,
-    Window,
-)
+from stator_core.features.backups.archive.timelines import Moment, RetainedPoint, Window
+from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.tables import status as table_status
 from stator_core.model.tables.table import Table
 from stator_core.problems import Cause, PartProblem

@@ -23,11 +23,10 @@ from stator_core.engine.partitions import archive_spans
 from stator_core.engine.partitions.archive_coverage import Cover
 from stator_core.features.backups.archive import objects
 from stator_core.features.backups.archive.bundles import Part
-from stator_core.features.backups.archive.objects import Entry
 from stator_core.features.backups.archive.schedule import OBJECT_BYTES, PART_BYTES
-from stator_core.features.backups.archive.timelines import NotRestorable
 from stator_core.model.formats import change_format
 from stator_core.model.formats.change_format import ChangeDamaged, stamp_of
+from stator_core.model.formats.object_format import Entry, NotRestorable
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.feeds.portions import Limit
 from stator_node.engine.object_store.bucket import ObjectDamaged, Objects

@@ -14,7 +14,7 @@ from typing import NamedTuple
 from stator_core.engine.partitions.archive_coverage import Cover, Covers
 from stator_core.features.backups.archive import bundles, objects
 from stator_core.features.backups.archive.bundles import Part
-from stator_core.features.backups.archive.timelines import NotRestorable
+from stator_core.model.formats.object_format import NotRestorable
 from stator_node.engine.object_store.bucket import NoSuchObject, ObjectDamaged, ReadableObjects
 
 GETS_AT_ONCE = 8

@@ -22,8 +22,8 @@ import orjson
 from stator_core.features.backups.archive import bundles, objects
 from stator_core.features.backups.archive.bundles import Bundle, Part
 from stator_core.features.backups.archive.schedule import OBJECT_BYTES
-from stator_core.features.backups.archive.timelines import NotRestorable
 from stator_core.model.formats import item_format
+from stator_core.model.formats.object_format import NotRestorable
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.object_store.bucket import NoSuchObject, ObjectDamaged, Objects
 from stator_node.engine.object_store.retries import retried, seconds_to_write

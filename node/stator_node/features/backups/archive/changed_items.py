@@ -13,10 +13,10 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import NamedTuple, Protocol
 
+from stator_core.engine.full_disk import SPARED_MEBIBYTES
 from stator_core.model.formats.change_format import Change
 from stator_core.model.keys.key_format import PREFIX_BYTES
 
-SPARED_MEBIBYTES = 256  # of a disk, for the tables that serve
 LOOK_BYTES = 16 << 20  # are noted between two looks at the disk
 
 _BEGIN = """

@@ -9,8 +9,8 @@ from stator_core.engine.partitions.state import place_key
 from stator_core.errors import ServiceUnavailable
 from stator_core.features.backups.archive import objects
 from stator_core.features.backups.archive.objects import Slice
-from stator_core.features.backups.archive.timelines import NotRestorable
 from stator_core.model.formats.item_format import Damaged
+from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.table import Table
 from stator_node.engine.commit.group_commit import GroupCommit

@@ -13,7 +13,7 @@ from contextlib import suppress
 from stator_core.engine.partitions.archive_coverage import Cover
 from stator_core.features.backups.archive import bundles, objects, pool_objects
 from stator_core.features.backups.archive.bundles import Part
-from stator_core.features.backups.archive.timelines import NotRestorable
+from stator_core.model.formats.object_format import NotRestorable
 from stator_node.engine.object_store.bucket import (
     NoSuchObject,
     ObjectDamaged,

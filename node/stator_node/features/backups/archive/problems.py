@@ -16,7 +16,7 @@ from typing import NoReturn, TypedDict, TypeVar
 
 from stator_core.errors import DynamoDBError
 from stator_core.exposition import Family, by
-from stator_core.features.backups.archive.timelines import NotRestorable
+from stator_core.model.formats.object_format import NotRestorable
 from stator_core.problems import Cause
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.object_store.bucket import (

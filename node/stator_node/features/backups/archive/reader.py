@@ -19,23 +19,17 @@ from pathlib import Path
 from typing import IO, TypeVar
 
 from stator_core.clock import stamp_at
-from stator_core.engine.full_disk import RESERVE_BYTES_MAX
+from stator_core.engine.full_disk import RESERVE_BYTES_MAX, SPARED_MEBIBYTES
 from stator_core.engine.partitions.archive_coverage import ALL_HASHES, Cover, Hashes, Reach
 from stator_core.features.backups.archive import objects, retention, unsure_times
-from stator_core.features.backups.archive.timelines import (
-    Moment,
-    NotRestorable,
-    RetainedPoint,
-    Timeline,
-    Window,
-)
+from stator_core.features.backups.archive.timelines import Moment, RetainedPoint, Timeline, Window
 from stator_core.features.backups.archive.unsure_times import Spans, SureUntil
 from stator_core.model.formats.change_format import Change, partition_of, stamp_of
+from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.keys.key_format import segment_bounds
 from stator_node.engine.object_store.bucket import ReadableObjects
 from stator_node.engine.object_store.retries import RetriedObjects
 from stator_node.features.backups.archive.changed_items import (
-    SPARED_MEBIBYTES,
     Changed,
     ChangedItems,
     EncryptedChangedItems,

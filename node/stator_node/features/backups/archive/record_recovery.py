@@ -9,7 +9,7 @@ from __future__ import annotations
 from contextlib import suppress
 
 from stator_core.features.backups.archive import objects
-from stator_core.features.backups.archive.timelines import NotRestorable
+from stator_core.model.formats.object_format import NotRestorable
 from stator_node.engine.object_store.bucket import NoSuchObject, ObjectDamaged, Objects
 from stator_node.features.backups.archive.record import ArchiveRecord, TimelineRecord
 

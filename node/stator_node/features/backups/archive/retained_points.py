@@ -10,7 +10,8 @@ import asyncio
 from dataclasses import replace
 
 from stator_core.features.backups.archive import objects
-from stator_core.features.backups.archive.timelines import NotRestorable, RetainedPoint
+from stator_core.features.backups.archive.timelines import RetainedPoint
+from stator_core.model.formats.object_format import NotRestorable
 from stator_node.engine.object_store.bucket import KeyMissing, Objects
 from stator_node.features.backups.archive.reader import Reader
 from stator_node.features.backups.archive.record import ArchiveRecord

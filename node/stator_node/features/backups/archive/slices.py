@@ -17,7 +17,7 @@ from stator_core.engine.scheduling import WorkClass
 from stator_core.features.backups.archive import objects
 from stator_core.features.backups.archive.objects import Slice
 from stator_core.features.backups.archive.schedule import OBJECT_BYTES
-from stator_core.model.formats import item_format
+from stator_core.model.formats import item_format, object_format
 from stator_core.model.keys.key_format import PREFIX_BYTES
 from stator_node.engine.storage.range_walks import Step, Steps, Walker
 from stator_node.interfaces import ItemStore
@@ -78,10 +78,12 @@ def first_slice(
         for at, (key, stored) in enumerate(found):
             if held >= bytes_max:
                 made = Slice(name, start, following, items, size)
-                return made, objects.encode_slice(name, packed=[*packed, objects.pack(found[:at])])
+                return made, objects.encode_slice(
+                    name, packed=[*packed, object_format.pack(found[:at])]
+                )
             size += item_format.payload_and_size(key, stored)[1]
             items, held, following = items + 1, held + len(key) + len(stored), key + b"\x00"
-        packed.append(objects.pack(found))
+        packed.append(object_format.pack(found))
         yield Step(len(found), held - before, ("items", following, end))
     return Slice(name, start, end, items, size), objects.encode_slice(name, packed=packed)
 

@@ -13,12 +13,12 @@ from contextlib import aclosing
 from functools import partial
 from operator import itemgetter
 
+from stator_core.engine.ingestion import item_batches, sorted_runs
+from stator_core.engine.ingestion.item_batches import SizedItem
+from stator_core.engine.ingestion.sorted_runs import Piece
 from stator_core.engine.partitions.state import place_key
 from stator_core.engine.scheduling import WorkClass
-from stator_core.features.backups import bulk, runs
 from stator_core.features.backups.archive.objects import Slice
-from stator_core.features.backups.bulk import SizedItem
-from stator_core.features.backups.runs import Piece
 from stator_core.model.keys.key_format import identifier_of, segment_bounds
 from stator_node.features.backups.archive.changed_items import ChangedItems
 from stator_node.scheduler import running_scheduler
@@ -61,7 +61,7 @@ class State:
         async with aclosing(self._of_base(start, retried)) as found:
             async for base in found:
                 changed = self._changed(base.start, base.end)
-                for batch in _batches(runs.overlaid(changed, runs.items_of(base))):
+                for batch in _batches(sorted_runs.overlaid(changed, sorted_runs.items_of(base))):
                     yield batch
 
     async def pieces(self, start: bytes, retried: Retried) -> AsyncGenerator[Piece]:
@@ -71,7 +71,7 @@ class State:
             async for base in found:
                 low, batches, size = base.start, list[bytes](), 0
                 for changed in _batches(self._changed(base.start, base.end)):
-                    batches.append(bulk.encode(changed))
+                    batches.append(item_batches.encode(changed))
                     if (size := size + len(batches[-1])) >= CHANGES_BYTES:
                         high = changed[-1][0] + b"\x00"
                         yield base._replace(start=low, end=high, batches=tuple(batches))

@@ -17,7 +17,8 @@ from stator_core.engine.partitions.archive_coverage import Cover, reach
 from stator_core.engine.partitions.state import place_key
 from stator_core.features.backups.archive import objects, retention, unsure_times
 from stator_core.features.backups.archive.objects import Slice
-from stator_core.features.backups.archive.timelines import NotRestorable, Timeline
+from stator_core.features.backups.archive.timelines import Timeline
+from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.table import Table
 from stator_node.engine.object_store.bucket import Objects

@@ -22,11 +22,10 @@ from stator_core.engine.partitions.archive_coverage import (
 from stator_core.engine.scheduling import WorkClass
 from stator_core.features.backups.archive import objects, retention
 from stator_core.features.backups.archive.bundles import Part
-from stator_core.features.backups.archive.objects import Entry
 from stator_core.features.backups.archive.retention import Segment
-from stator_core.features.backups.archive.timelines import NotRestorable
 from stator_core.model.formats import change_format
 from stator_core.model.formats.change_format import Change, ChangeDamaged
+from stator_core.model.formats.object_format import Entry, NotRestorable
 from stator_node.engine.object_store.bucket import (
     KeyMissing,
     NoSuchObject,

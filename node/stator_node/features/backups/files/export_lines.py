@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 import orjson
 
 from stator_core.clock import milliseconds_of
-from stator_core.features.backups.bulk import SizedItem
+from stator_core.engine.ingestion.item_batches import SizedItem
 from stator_core.features.backups.transfers.export_table import PERIOD, Selection
 from stator_core.model.keys.keys import stored_key_attributes
 from stator_core.model.tables.table import from_json

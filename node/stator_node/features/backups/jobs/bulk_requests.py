@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from stator_core.engine.full_disk import check_disk_space
 from stator_core.engine.partitions.state import place_key
 from stator_core.features.backups.bulk_put import writes
 from stator_node.engine.cluster.operation_codes import OperationCode
@@ -12,12 +13,7 @@ from stator_node.engine.replicas.hosted import HostedPartition
 from stator_node.engine.storage_node.item_requests import served_table
 from stator_node.engine.storage_node.node import Node
 from stator_node.engine.storage_node.partition_requests import OfBytes, RequestKinds
-from stator_node.features.backups.jobs.item_sinks import (
-    BULK_PUTS,
-    NAMES_ALL_RECORDS,
-    check_disk_space,
-    put_in_use,
-)
+from stator_node.features.backups.jobs.item_sinks import BULK_PUTS, NAMES_ALL_RECORDS, put_in_use
 
 
 def register(node: Node) -> None:

@@ -18,10 +18,11 @@ from stator_core.errors import (
     TableNotFoundException,
 )
 from stator_core.features.access.authorization import requester
-from stator_core.features.backups.archive.timelines import NotRestorable, RetainedPoint
+from stator_core.features.backups.archive.timelines import RetainedPoint
 from stator_core.features.backups.transfers import export_table, lookups
 from stator_core.features.backups.transfers.export_table import PERIOD
 from stator_core.features.backups.transfers.members import table_name_in
+from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.tables.arn import dated_arn
 from stator_core.model.tables.table import to_json
 from stator_node.features.backups.files.writing import ExportFiles

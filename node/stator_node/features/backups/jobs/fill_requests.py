@@ -10,9 +10,10 @@ from functools import partial
 
 import orjson
 
+from stator_core.engine.full_disk import check_disk_space
+from stator_core.engine.ingestion import item_batches
 from stator_core.engine.partitions.state import PartitionState, place_key
 from stator_core.errors import ResourceNotFoundException
-from stator_core.features.backups import bulk
 from stator_core.model.keys import keys
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.commit.replica import Replica
@@ -21,7 +22,7 @@ from stator_node.engine.operations.fence import Fence
 from stator_node.engine.operations.items import Answer
 from stator_node.engine.replicas.hosted import HostedPartition
 from stator_node.engine.storage_node.partition_requests import OfBytes, RequestKinds
-from stator_node.features.backups.jobs.item_sinks import check_disk_space, load, put_all
+from stator_node.features.backups.jobs.item_sinks import load, put_all
 
 
 def kinds(free_bytes: Callable[[], int]) -> RequestKinds:
@@ -41,7 +42,7 @@ def _of(
     def load_batch(body: bytes) -> Answer:
         check_disk_space(free_bytes())
         table = state().table
-        items = bulk.decode(table.identifier, body)
+        items = item_batches.decode(table.identifier, body)
         for key, _, _ in (min(items), max(items)):
             fence.check_held(key)
         return load(replica, table, items)

@@ -17,8 +17,8 @@ import orjson
 from stator_core.engine.scheduling import WorkClass
 from stator_core.features.access.authorization.requester import Requester
 from stator_core.model.tables.table import Table, to_json
+from stator_node.engine.ingestion import file_sinks
 from stator_node.engine.object_store.bucket import AccessRefused, Listed, StoreFailed
-from stator_node.features.backups.jobs import run_sinks
 from stator_node.features.backups.jobs.context import BackupContext
 from stator_node.features.backups.jobs.jobs import Job
 from stator_node.features.backups.jobs.tasks import Step
@@ -112,7 +112,7 @@ class ImportRun:
         partitions = 1 if self._context.workers.view is None else table.partitions_on_creation
         if size < len(found) * partitions * FILE_BYTES_MIN:  # A task reads one object.
             return 0
-        return min(SPILL_BYTES_MAX, max(partitions, SPILL_RUNS_MIN) * run_sinks.RUN_BYTES)
+        return min(SPILL_BYTES_MAX, max(partitions, SPILL_RUNS_MIN) * file_sinks.RUN_BYTES)
 
     async def _listed(self) -> list[Listed]:
         bucket, prefix = self._source["S3Bucket"], self._source.get("S3KeyPrefix", "")

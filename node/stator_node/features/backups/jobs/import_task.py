@@ -17,14 +17,16 @@ from functools import partial
 
 import orjson
 
+from stator_core.engine.ingestion.item_batches import SizedItem
 from stator_core.engine.scheduling import WorkClass
-from stator_core.features.backups.bulk import SizedItem
 from stator_core.model.feeds.indexes import size_in_units
 from stator_core.model.keys.keys import item_key
 from stator_core.model.tables.table import Table, from_json
+from stator_node.engine.ingestion import file_sinks
 from stator_node.features.backups.files.reading import rows_of
-from stator_node.features.backups.jobs import run_sinks, tasks, transfers
+from stator_node.features.backups.jobs import tasks, transfers
 from stator_node.features.backups.jobs.jobs import Job, with_retries
+from stator_node.features.backups.jobs.run_writing import write_run
 from stator_node.features.backups.jobs.spilled_items import SpilledItems
 from stator_node.features.backups.jobs.tasks import Json, Step, TaskContext
 from stator_node.features.backups.jobs.workers import TASKS_MAX
@@ -101,7 +103,7 @@ class _ByFiles:
 
     def __init__(self, context: TaskContext, task: Job, table: Table, batches: Batches) -> None:
         self._reader = reader = context.reader
-        self._sinks = context.run_sink, context.sink
+        self._sinks = context.file_sink, context.sink
         self._task, self._table, self._batches = task, table, batches
         self._spilled = SpilledItems(table.identifier, reader.scratch_file, reader.scratch_cipher)
         self.add, self.close = self._spilled.add, self._spilled.close
@@ -114,6 +116,6 @@ class _ByFiles:
 
     async def end_step(self) -> None:
         retried = partial(with_retries, self._task)
-        while run := await self._spilled.take_run(run_sinks.RUN_BYTES):
-            await run_sinks.write_run(self._sinks, self._table, run, self._batches, retried)
+        while run := await self._spilled.take_run(file_sinks.RUN_BYTES):
+            await write_run(self._sinks, self._table, run, self._batches, retried)
         self._batches.begin()

@@ -1,6 +1,6 @@
 """Writes the items of a restore, import or bulk put: locally, or at a cluster's leaders.
 
-    LOAD         a batch of `backups/bulk.py`
+    LOAD         a batch of `ingestion/item_batches.py`
     FILL         a JSON list of items: for nodes of releases, and from their supervisors
     IS_INDEXED   a hash, in hexadecimal. Answer: where its partition ends, if the global indexes
                  have all of it; else nothing
@@ -20,6 +20,9 @@ from typing import Any, Protocol, TypeVar
 
 import orjson
 
+from stator_core.engine.full_disk import check_disk_space
+from stator_core.engine.ingestion import item_batches
+from stator_core.engine.ingestion.item_batches import SizedItem
 from stator_core.engine.partitions.partition import point_reads_at
 from stator_core.engine.partitions.state import place_key
 from stator_core.errors import (
@@ -27,8 +30,6 @@ from stator_core.errors import (
     ServiceUnavailable,
     TransactionConflictException,
 )
-from stator_core.features.backups import bulk
-from stator_core.features.backups.bulk import SizedItem
 from stator_core.features.backups.bulk_put import writes as bulk_writes
 from stator_core.features.backups.bulk_put.writes import Outcome, Put, Request
 from stator_core.model.keys import keys
@@ -43,7 +44,6 @@ from stator_node.engine.disk_reads import background
 from stator_node.engine.disk_reads.misses import PointRead
 from stator_node.engine.routing.router import partition_holding
 from stator_node.engine.transactions.staging import run_step
-from stator_node.features.backups.archive.changed_items import SPARED_MEBIBYTES
 from stator_node.pending import Pending, side_by_side, then, wait
 
 TASKS = "tasks"  # in the report of every node that answers TASK and LOAD
@@ -173,7 +173,9 @@ class ClusterSink:
     def _send(self, table: Table, part: Sequence[SizedItem]) -> Pending[bytes]:
         calls, places = self._partition_calls, (_place(part[0]), _place(part[-1]))
         if calls.view.all_know(TASKS):
-            return calls.send(table.identifier, places, OperationCode.LOAD, bulk.encode(part))
+            return calls.send(
+                table.identifier, places, OperationCode.LOAD, item_batches.encode(part)
+            )
         listed = b"[%b]" % b",".join([item for _, item, _ in part])
         return calls.send(table.identifier, places, OperationCode.FILL, listed)
 
@@ -190,17 +192,12 @@ class ClusterSink:
         return True
 
 
-def check_disk_space(free_bytes: int) -> None:
-    if free_bytes < SPARED_MEBIBYTES << 20:
-        raise ServiceUnavailable(f"A disk has less than {SPARED_MEBIBYTES} MiB left: make room.")
-
-
 def load(replica: Replica, table: Table, items: Sequence[SizedItem]) -> Pending[bytes]:
     """Only what an index needs is parsed. Raises, or fails with, DynamoDBError."""
     if not table.is_plain:
         return put_all(replica, table, [orjson.loads(item) for _, item, _ in items])
     commit, identifier = replica.commit, table.identifier
-    writes = bulk.plain_writes(identifier, items, replica.write_view().stamp())
+    writes = item_batches.plain_writes(identifier, items, replica.write_view().stamp())
     replica.writes[identifier] = replica.writes.get(identifier, 0) + len(writes)
     return commit.answer_after(commit.stage_together(writes), b"")
 

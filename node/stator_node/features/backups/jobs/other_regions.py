@@ -22,8 +22,9 @@ from typing import Any, Final
 
 from stator_core.errors import DynamoDBError, ValidationException
 from stator_core.features.backups.archive import objects
-from stator_core.features.backups.archive.timelines import Moment, NotRestorable
+from stator_core.features.backups.archive.timelines import Moment
 from stator_core.features.backups.requests import backup
+from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.tables import table as tables
 from stator_core.model.tables.arn import region_of
 from stator_core.requests.members.constraints import table_name_of

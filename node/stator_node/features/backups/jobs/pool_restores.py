@@ -17,11 +17,12 @@ from stator_core.errors import DynamoDBError, LimitExceededException, Validation
 from stator_core.features.backups.archive import pool_plan
 from stator_core.features.backups.archive.pool_objects import PoolRecord
 from stator_core.features.backups.archive.pool_plan import PoolPlan, TablePlan, seconds_of
-from stator_core.features.backups.archive.timelines import Moment, NotRestorable
+from stator_core.features.backups.archive.timelines import Moment
 from stator_core.features.backups.requests import overrides, restore_all
 from stator_core.features.backups.requests.members import in_milliseconds, shown_time
 from stator_core.features.backups.requests.restore_all import RestoreAll
 from stator_core.limits import TABLES_MAX
+from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.tables.arn import region_of
 from stator_core.model.tables.table import Table
 from stator_node.engine.storage.pool_key import PoolKeyRefused

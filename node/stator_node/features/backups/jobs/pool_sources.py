@@ -15,10 +15,11 @@ from stator_core.errors import ValidationException
 from stator_core.features.backups.archive import objects, pool_objects, pool_plan
 from stator_core.features.backups.archive.pool_objects import PoolRecord
 from stator_core.features.backups.archive.pool_plan import PoolPlan, TablePlan
-from stator_core.features.backups.archive.timelines import Moment, NotRestorable, Timeline, Window
+from stator_core.features.backups.archive.timelines import Moment, Timeline, Window
 from stator_core.features.backups.requests import backup
 from stator_core.features.backups.requests.backup import Backup
 from stator_core.features.backups.requests.members import shown_time
+from stator_core.model.formats.object_format import NotRestorable
 from stator_node.features.backups.archive.walk import get_object
 from stator_node.features.backups.jobs.context import BackupContext
 

@@ -20,9 +20,10 @@ from stator_core.errors import (
     TableNotFoundException,
 )
 from stator_core.features.backups.archive.pool_plan import SCRATCH
-from stator_core.features.backups.archive.timelines import Moment, NotRestorable
+from stator_core.features.backups.archive.timelines import Moment
 from stator_core.features.backups.requests import overrides, recovery, restore
 from stator_core.features.backups.requests.members import source_table
+from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.tables.table import Table
 from stator_core.requests.members.shapes import check
 from stator_core.requests.tables.members import read_table_name

@@ -10,13 +10,15 @@ from collections.abc import AsyncGenerator
 from contextlib import aclosing
 from functools import partial
 
+from stator_core.engine.ingestion.item_batches import SizedItem
+from stator_core.engine.ingestion.sorted_runs import Piece
 from stator_core.engine.scheduling import WorkClass
 from stator_core.features.backups.archive.timelines import Moment
-from stator_core.features.backups.bulk import SizedItem
-from stator_core.features.backups.runs import Piece
 from stator_core.model.tables.table import from_json
-from stator_node.features.backups.jobs import run_sinks, tasks
+from stator_node.engine.ingestion import file_sinks
+from stator_node.features.backups.jobs import tasks
 from stator_node.features.backups.jobs.jobs import Job, with_retries
+from stator_node.features.backups.jobs.run_writing import write_run
 from stator_node.features.backups.jobs.tasks import Json, Step, TaskContext
 from stator_node.scheduler import Batches
 
@@ -33,7 +35,7 @@ async def _by_files(
 ) -> AsyncGenerator[Step]:
     """Each run is a step."""
     table, retried = from_json(task.facts["table"]), partial(with_retries, task)
-    sinks, items, size = (context.run_sink, context.sink), progress["items"], progress["size"]
+    sinks, items, size = (context.file_sink, context.sink), progress["items"], progress["size"]
     run: list[Piece] = []
     async with (
         context.reader.state(Moment(*task.facts["moment"]), *task.facts["share"]) as state,
@@ -41,8 +43,8 @@ async def _by_files(
     ):
         async for piece in pieces:
             run.append(piece.for_table(table.identifier))
-            if piece.end == state.end or sum(each.size for each in run) >= run_sinks.RUN_BYTES:
-                written = await run_sinks.write_run(sinks, table, run, batches, retried)
+            if piece.end == state.end or sum(each.size for each in run) >= file_sinks.RUN_BYTES:
+                written = await write_run(sinks, table, run, batches, retried)
                 items, size, run = items + written.items, size + written.size, []
                 if piece.end < state.end:
                     yield Step(progress_of(items, size, False, piece.end.hex()))

@@ -19,8 +19,9 @@ from stator_core.errors import (
     ResourceInUseException,
     TableNotFoundException,
 )
-from stator_core.features.backups.archive.timelines import Moment, NotRestorable
+from stator_core.features.backups.archive.timelines import Moment
 from stator_core.features.backups.requests import backup, overrides, restore, restore_all
+from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.keys.key_format import HASH_SPACE, hash_of, segment_bounds
 from stator_core.model.tables.arn import region_of
 from stator_core.model.tables.description import description

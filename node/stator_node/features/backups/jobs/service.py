@@ -17,6 +17,7 @@ from stator_core.engine.scheduling import Clients
 from stator_core.errors import DynamoDBError, InternalServerError, ServiceUnavailable
 from stator_node.engine.cluster.view import ClusterView
 from stator_node.engine.commit.storage_errors import for_client
+from stator_node.engine.ingestion.file_sinks import FileSink
 from stator_node.engine.object_store.bucket import Store, StoreFailed
 from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.storage.range_walks import Walker
@@ -36,7 +37,6 @@ from stator_node.features.backups.jobs.other_regions import RemoteSources, Share
 from stator_node.features.backups.jobs.pool_restores import PoolRestores
 from stator_node.features.backups.jobs.rehearsals import Rehearsals
 from stator_node.features.backups.jobs.restores import Restores
-from stator_node.features.backups.jobs.run_sinks import RunSink
 from stator_node.features.backups.jobs.stator_operations import StatorOperations
 from stator_node.features.backups.jobs.table_backups import TableBackups
 from stator_node.features.backups.jobs.table_loader import TableLoader
@@ -74,7 +74,7 @@ class BackupService:
         view: ClusterView | None = None,
         consumed: Callable[[], float] = float,
         walker: Walker | None = None,
-        run_sink: RunSink | None = None,
+        file_sink: FileSink | None = None,
     ) -> None:
         """Before `TableLifecycle.resume`. `records` holds the catalog. `store` None: no archive.
 
@@ -93,7 +93,7 @@ class BackupService:
         if archive_manager is not None and store is not None:
             reader = reader_of(store, scratch, records)
             clients, walker = Clients(consumed), walker or Walker(records)
-            context = TaskContext(store, reader, sink, walker, clients, clients, run_sink)
+            context = TaskContext(store, reader, sink, walker, clients, clients, file_sink)
             own = TaskRunner(context, WORKS)
             workers = Workers(own, view)
             working = self.jobs, TableLoader(catalog, lifecycle, sink, workers), workers

@@ -13,10 +13,11 @@ from dataclasses import dataclass
 
 from stator_core.clock import last_stamp_at
 from stator_core.errors import BackupNotFoundException, TableNotFoundException, ValidationException
-from stator_core.features.backups.archive.timelines import Moment, NotRestorable, Window
+from stator_core.features.backups.archive.timelines import Moment, Window
 from stator_core.features.backups.requests import backup, recovery
 from stator_core.features.backups.requests.backup import Backup
 from stator_core.features.backups.requests.members import in_milliseconds, shown_time, source_table
+from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.tables.table import Table
 from stator_node.engine.object_store.bucket import KeyMissing, StoreFailed
 from stator_node.features.backups.jobs.context import BackupContext

@@ -19,10 +19,10 @@ from typing import IO, Final
 
 from xxhash import xxh3_64_intdigest
 
+from stator_core.engine.ingestion import item_batches
+from stator_core.engine.ingestion.item_batches import SizedItem
+from stator_core.engine.ingestion.sorted_runs import Piece, Run
 from stator_core.engine.partitions.state import place_key
-from stator_core.features.backups import bulk
-from stator_core.features.backups.bulk import SizedItem
-from stator_core.features.backups.runs import Piece, Run
 from stator_core.model.keys.key_format import IDENTIFIER_BYTES, segment_bounds
 from stator_node.features.backups.archive.changed_items import ScratchCipher
 
@@ -45,7 +45,7 @@ class SpilledItems:
         self.size = 0  # of the items that were added since none was left
 
     def add(self, item: SizedItem) -> None:
-        encoded = bulk.encode_item(item)
+        encoded = item_batches.encode_item(item)
         self._held[item[0][IDENTIFIER_BYTES]].append(encoded)
         self.size += len(encoded)
 
@@ -71,7 +71,7 @@ class SpilledItems:
         offset = file.seek(0, os.SEEK_END)
         for held, places in zip(self._held, self._places, strict=True):
             if held:
-                batch = b"".join([bulk.VERSION, *held])
+                batch = b"".join([item_batches.VERSION, *held])
                 stored = self._cipher.encrypt(batch) if self._cipher else batch
                 places.append((offset, len(stored), xxh3_64_intdigest(stored)))
                 offset += file.write(stored)

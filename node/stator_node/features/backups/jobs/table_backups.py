@@ -13,10 +13,10 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from stator_core.errors import BackupInUseException, DynamoDBError
-from stator_core.features.backups.archive.timelines import NotRestorable
 from stator_core.features.backups.requests import backup, list_backups, recovery
 from stator_core.features.backups.requests.backup import Backup
 from stator_core.features.backups.requests.members import not_found, source_table
+from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.tables.table import Table
 from stator_node.features.backups.jobs.context import BackupContext, Members, Operation
 from stator_node.features.backups.jobs.jobs import ARCHIVE_WAIT_SECONDS_MAX, OVERDUE

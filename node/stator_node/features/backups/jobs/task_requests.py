@@ -1,4 +1,4 @@
-"""Makes a process's task runner, and answers TASK and the requests for runs at a storage node.
+"""Makes a process's task runner, and answers TASK at a storage node.
 
 TASK's request and answer are those of `tasks.py`, in JSON. A task that fails answers {"failed"}.
 """
@@ -12,19 +12,14 @@ from pathlib import Path
 import orjson
 
 from stator_core.engine.scheduling import Clients
-from stator_core.model.formats.entry_format import EntryKind
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.object_store.bucket import Store
-from stator_node.engine.storage.kept_files import FolderKeptFiles, KeptFiles, MemoryKeptFiles
 from stator_node.engine.storage_node.node import Node
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.server import Request
 from stator_node.features.backups.archive.reader import Reader
 from stator_node.features.backups.jobs import bulk_task, export_task, import_task, restore_task
 from stator_node.features.backups.jobs.item_sinks import TASKS, ClusterSink
-from stator_node.features.backups.jobs.run_entries import RunEntries
-from stator_node.features.backups.jobs.run_sinks import RUNS, ClusterRunSink, HandOver
-from stator_node.features.backups.jobs.run_staging import RunStaging
 from stator_node.features.backups.jobs.tasks import Json, TaskContext, TaskRunner
 from stator_node.interfaces import ItemStore
 from stator_node.pending import Tasks, when_cancelled
@@ -48,30 +43,11 @@ def reader_of(store: Store, scratch: Path | None, beside: ItemStore) -> Reader:
     return Reader(store.archive, scratch, cipher)
 
 
-def register_runs(node: Node, folder: Path | None) -> HandOver:
-    """Have a node take table files. It needs no object store for that. Raises OSError."""
-    host, staging = node.host, node.host.moving.walker.staging
-    kept: KeptFiles = (
-        MemoryKeptFiles(host.store)
-        if folder is None
-        else FolderKeptFiles(folder, is_sealed=staging.is_sealed)
-    )
-    entries = RunEntries(host, staging, kept)
-    staged = RunStaging(host, kept, node.room_bytes, entries.news.set)
-    host.register(EntryKind.INGEST, entries.apply)
-    node.items.register(entries.kinds())
-    node.requests.register({OperationCode.RUN_STAGE: staged.receive})
-    node.requests.reported[RUNS] = lambda: 1
-    node.background += host.loop.create_task(entries.run()), when_cancelled(staged.stop)
-    return staged.hand_over
-
-
-def register(node: Node, store: Store, folder: Path | None, hand_over: HandOver) -> None:
+def register(node: Node, store: Store, folder: Path | None) -> None:
     reader = reader_of(store, folder and folder / SCRATCH, node.host.store)
     clients = Clients(node.host.served), Clients(node.host.meters.consumed)
-    calls = node.partition_calls
-    sink, run_sink = ClusterSink(calls), ClusterRunSink(calls, hand_over)
-    context = TaskContext(store, reader, sink, node.walker, *clients, run_sink)
+    sink = ClusterSink(node.partition_calls)
+    context = TaskContext(store, reader, sink, node.walker, *clients, node.file_sink)
     runner, answering = TaskRunner(context, WORKS), Tasks()
 
     async def answer(request: Request) -> None:

@@ -19,12 +19,12 @@ from functools import partial
 from typing import Any, NamedTuple
 
 from stator_core.engine.scheduling import Clients
+from stator_node.engine.ingestion.file_sinks import FileSink
 from stator_node.engine.object_store.bucket import Store
 from stator_node.engine.storage.range_walks import Walker
 from stator_node.features.backups.archive.reader import Reader
 from stator_node.features.backups.jobs.item_sinks import ItemSink
 from stator_node.features.backups.jobs.jobs import Job, with_retries
-from stator_node.features.backups.jobs.run_sinks import RunSink
 
 STEP_BYTES = 4 << 20  # as a slice of a base
 ANSWER_SECONDS = 1.0
@@ -42,7 +42,7 @@ class TaskContext:
     clients: Clients
     # For a task that writes to a table in use: it must not take its own writes for clients'.
     metered_clients: Clients
-    run_sink: RunSink | None = None
+    file_sink: FileSink | None = None
 
 
 class Step(NamedTuple):

@@ -15,13 +15,13 @@ from dataclasses import dataclass
 
 import orjson
 
+from stator_core.engine.full_disk import SPARED_MEBIBYTES
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.cluster.view import ClusterView, NodeView
+from stator_node.engine.ingestion import file_sinks
 from stator_node.engine.transport.frame_format import Status
-from stator_node.features.backups.archive.changed_items import SPARED_MEBIBYTES
 from stator_node.features.backups.archive.reader import Reader
-from stator_node.features.backups.jobs import run_sinks
 from stator_node.features.backups.jobs.item_sinks import TASKS
 from stator_node.features.backups.jobs.jobs import FOR_TURN, Job
 from stator_node.features.backups.jobs.tasks import ANSWER_SECONDS, Json, Step, TaskRunner
@@ -69,9 +69,9 @@ class Workers:
         return 1 if self.view is None else max(WORKERS_MIN, len(self.view.nodes))
 
     def suit_files(self, table: Table, size: int) -> bool:
-        """Whether about so many bytes should fill a new table as table files (`run_sinks.py`)."""
-        is_known = self.view is None or self.view.all_know(run_sinks.RUNS)
-        return is_known and table.is_plain and size >= run_sinks.TABLE_BYTES_MIN
+        """Whether about so many bytes should fill a new table as table files (`file_sinks.py`)."""
+        is_known = self.view is None or self.view.all_know(file_sinks.RUNS)
+        return is_known and table.is_plain and size >= file_sinks.TABLE_BYTES_MIN
 
     async def run(
         self, job: Job, task: Task, progress: Json, note: Callable[[Step], Awaitable[None]]

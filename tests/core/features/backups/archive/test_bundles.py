@@ -5,8 +5,8 @@ import pytest
 from stator_core.engine.partitions.archive_coverage import Cover
 from stator_core.features.backups.archive import bundles
 from stator_core.features.backups.archive.bundles import Bundle, Part
-from stator_core.features.backups.archive.timelines import NotRestorable
 from stator_core.model.formats.change_format import change_key
+from stator_core.model.formats.object_format import NotRestorable
 
 NAME = bundles.bundle_name("ab", 10, 2)
 GOLDEN = (

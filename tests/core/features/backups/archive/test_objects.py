@@ -7,12 +7,8 @@ from xxhash import xxh3_64_digest
 
 from stator_core.engine.partitions.archive_coverage import Cover
 from stator_core.features.backups.archive import objects
-from stator_core.features.backups.archive.timelines import (
-    Moment,
-    NotRestorable,
-    RetainedPoint,
-    Timeline,
-)
+from stator_core.features.backups.archive.timelines import Moment, RetainedPoint, Timeline
+from stator_core.model.formats.object_format import NotRestorable
 from support.scripted_links import music
 
 

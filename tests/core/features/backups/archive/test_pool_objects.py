@@ -5,7 +5,7 @@ import pytest
 from stator_core.engine.partitions.archive_coverage import Cover
 from stator_core.features.backups.archive import pool_objects
 from stator_core.features.backups.archive.pool_objects import PoolRecord
-from stator_core.features.backups.archive.timelines import NotRestorable
+from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.tables.table import KeyAttribute, KeySchema, Table
 
 RECORD = PoolRecord("ab", 7, (), {"alarms": b"{}"}, "123456789012", "cluster one")

@@ -7,7 +7,8 @@ import asyncio
 import pytest
 
 from stator_core.clock import stamp_at
-from stator_core.features.backups.archive.timelines import Moment, NotRestorable
+from stator_core.features.backups.archive.timelines import Moment
+from stator_core.model.formats.object_format import NotRestorable
 from stator_node.engine.object_store.bucket import StoreFailed
 from stator_node.features.backups.archive.timeline_maintenance import DAY
 from support.archived_node import copy_of, hours_pass, music, restart

@@ -10,8 +10,9 @@ import pytest
 from stator_core.engine.partitions.archive_coverage import Cover
 from stator_core.engine.partitions.state import place_key
 from stator_core.features.backups.archive import objects, retention
-from stator_core.features.backups.archive.timelines import Moment, NotRestorable, Timeline
+from stator_core.features.backups.archive.timelines import Moment, Timeline
 from stator_core.model.formats import change_format, item_format
+from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.keys.key_format import HASH_SPACE, hash_of
 from stator_node.features.backups.archive.reader import Reader
 from stator_node.features.backups.archive.removal import remove_unneeded

@@ -10,8 +10,9 @@ import pytest
 from stator_core.engine.partitions.changes import split_body
 from stator_core.errors import ServiceUnavailable
 from stator_core.features.backups.archive import objects
-from stator_core.features.backups.archive.timelines import Moment, NotRestorable
+from stator_core.features.backups.archive.timelines import Moment
 from stator_core.model.formats.entry_format import EntryKind
+from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.formats.transaction_format import Attempt, Effect, Lock, lock_write
 from stator_core.sdk_metrics import page
 from stator_node.engine.cluster.operation_codes import OperationCode

@@ -7,16 +7,15 @@ import shutil
 from contextlib import closing
 from types import SimpleNamespace
 
-from stator_core.engine.full_disk import RESERVE_BYTES_MAX
+from stator_core.engine.full_disk import RESERVE_BYTES_MAX, SPARED_MEBIBYTES, check_disk_space
 from stator_node.features.backups.archive.reader import Reader
 from stator_node.features.backups.jobs import import_task, spilled_items
-from stator_node.features.backups.jobs.item_sinks import SPARED_MEBIBYTES, check_disk_space
 from stator_node.features.backups.jobs.jobs import Job
 from support.memory_store import MemoryBucket
 
 
 def test_a_step_ends_while_the_disk_still_takes_its_items(monkeypatch, tmp_path):
-    context = SimpleNamespace(reader=Reader(MemoryBucket(), tmp_path), run_sink=None, sink=None)
+    context = SimpleNamespace(reader=Reader(MemoryBucket(), tmp_path), file_sink=None, sink=None)
     task = Job("import", "", {"spill_bytes": 100_000}, 0.0)
     writer = import_task._ByFiles(context, task, SimpleNamespace(identifier=1), None)
 

@@ -5,8 +5,8 @@ import random
 
 import pytest
 
+from stator_core.engine.ingestion import sorted_runs
 from stator_core.engine.partitions.state import place_key
-from stator_core.features.backups import runs
 from stator_node.features.backups.jobs import spilled_items
 from stator_node.features.backups.jobs.spilled_items import SpilledItems
 from stator_node.features.encryption.scratch import EphemeralCipher
@@ -40,7 +40,7 @@ def test_runs_are_small_and_sorted_also_if_all_items_have_one_hash(places, ciphe
 
         table = {}
         while run := await spilled.take_run(1000):
-            items = [item for piece in run for item in runs.items_of(piece)]
+            items = [item for piece in run for item in sorted_runs.items_of(piece)]
             assert [key for key, _, _ in items] == sorted({key for key, _, _ in items})
             assert sum(piece.size for piece in run) < 1600
             table |= {item[0]: item for item in items}

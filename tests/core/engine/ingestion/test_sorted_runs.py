@@ -4,12 +4,12 @@ import random
 
 import pytest
 
+from stator_core.engine.ingestion import item_batches, sorted_runs
+from stator_core.engine.ingestion.sorted_runs import Piece
 from stator_core.engine.partitions.state import place_key
-from stator_core.features.backups import bulk, runs
 from stator_core.features.backups.archive import objects
-from stator_core.features.backups.archive.timelines import NotRestorable
-from stator_core.features.backups.runs import Piece
 from stator_core.model.formats import item_format
+from stator_core.model.formats.object_format import NotRestorable
 
 SOURCE, TARGET, STAMP = 7, 9, 55
 RUN = [Piece(b"\1", b"\2", (b"first", b"second"), "name", b"slice"), Piece(b"\2", b"\3")]
@@ -31,22 +31,24 @@ def slice_of(numbers):
 
 
 def entries(piece):
-    return [each for some in runs.entries_of(piece, STAMP, 3) for each in some]
+    return [each for some in sorted_runs.entries_of(piece, STAMP, 3) for each in some]
 
 
 def test_golden_bytes():
-    assert b"".join(runs.encode(RUN)) == GOLDEN
+    assert b"".join(sorted_runs.encode(RUN)) == GOLDEN
 
 
 @pytest.mark.parametrize("size", [1, 3, 7, 1000])
 def test_it_is_read_however_it_was_cut(size):
-    assert [*runs.decode([GOLDEN[at : at + size] for at in range(0, len(GOLDEN), size)])] == RUN
+    assert [
+        *sorted_runs.decode([GOLDEN[at : at + size] for at in range(0, len(GOLDEN), size)])
+    ] == RUN
 
 
 @pytest.mark.parametrize("run", [b"", b"\x02" + GOLDEN[1:], GOLDEN[:-1], GOLDEN + b"\0"])
 def test_other_bytes_are_refused(run):
     with pytest.raises(ValueError, match="a run"):
-        list(runs.decode([run]))
+        list(sorted_runs.decode([run]))
 
 
 @pytest.mark.parametrize("seed", range(30))
@@ -56,16 +58,16 @@ def test_the_last_item_of_each_key_within_the_bounds_is_stored(seed):
     count = chance.choice([0, 3, 30])
     new = [item(chance.randrange(20), chance.choice(["", f"new {n}"])) for n in range(count)]
     start, end = sorted(place_key(TARGET, each) for each in chance.sample(range(21), 2))
-    batches = tuple(bulk.encode(new[at : at + 4]) for at in range(0, count, 4))
+    batches = tuple(item_batches.encode(new[at : at + 4]) for at in range(0, count, 4))
     piece = Piece(start, end, batches, "name", slice_of(old) if old else b"")
 
     last = {each[0]: each for each in (*map(item, old), *new)}
     wanted = sorted(each for each in last.values() if each[1] and start <= each[0] < end)
-    assert [*runs.items_of(piece)] == wanted
+    assert [*sorted_runs.items_of(piece)] == wanted
     assert entries(piece) == [(key, item_format.encode(key, *rest, STAMP)) for key, *rest in wanted]
 
 
-@pytest.mark.parametrize("read", [entries, lambda piece: [*runs.items_of(piece)]])
+@pytest.mark.parametrize("read", [entries, lambda piece: [*sorted_runs.items_of(piece)]])
 def test_damage_in_a_slice_or_in_one_of_its_items_is_named(read):
     whole = Piece(place_key(TARGET, 0), place_key(TARGET + 1, 0), (), "name")
     stored = item_format.encode(key(1, SOURCE), b"{}", 0, 1)
@@ -82,4 +84,4 @@ def test_bounds_move_to_another_table_and_narrow():
     assert Piece(key(1, SOURCE), key(2, SOURCE)).for_table(TARGET) == Piece(key(1), key(2))
 
     run = [Piece(key(1), key(3)), Piece(key(3), key(6)), Piece(key(6), key(9))]
-    assert runs.within(run, key(2), key(6)) == [Piece(key(2), key(3)), Piece(key(3), key(6))]
+    assert sorted_runs.within(run, key(2), key(6)) == [Piece(key(2), key(3)), Piece(key(3), key(6))]

@@ -1,6 +1,6 @@
 """Answers RUN_STAGE: builds or fetches a table file, and keeps it for a log entry.
 
-The steps are those of `backups/run_messages.py`. A run is held in memory, so that no disk sees its
+The steps are those of `ingestion/messages.py`. A run is held in memory, so that no disk sees its
 plain values, and so only a few are taken at a time. Invariant: a file is kept only if all of its
 bytes have arrived as they were sent. A step that fails ends its transfer, as does a silent sender.
 """
@@ -14,21 +14,21 @@ from typing import Any, Final
 import orjson
 from xxhash import xxh3_64
 
+from stator_core.engine.full_disk import check_disk_space
 from stator_core.engine.hanging_disk import OVERDUE_SECONDS
+from stator_core.engine.ingestion import messages
+from stator_core.engine.ingestion.messages import Built, Message, Stage
+from stator_core.engine.ingestion.sorted_runs import Segments
+from stator_core.engine.ingestion.tickets import Name, takes_files
 from stator_core.errors import DynamoDBError
-from stator_core.features.backups import run_messages
-from stator_core.features.backups.archive.timelines import NotRestorable
-from stator_core.features.backups.run_messages import Built, Message, Stage
-from stator_core.features.backups.run_tickets import Name, takes_files
-from stator_core.features.backups.runs import Segments
+from stator_core.model.formats.object_format import NotRestorable
+from stator_node.engine.ingestion.file_maker import FileMaker
 from stator_node.engine.replicas.file_transport import OfferedFile, TransferFailed
 from stator_node.engine.replicas.host import PartitionHost
 from stator_node.engine.storage.kept_files import KeptFiles
 from stator_node.engine.storage.staging import Place
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.server import Request
-from stator_node.features.backups.jobs.item_sinks import check_disk_space
-from stator_node.features.backups.jobs.run_files import RunFiles
 from stator_node.interfaces import StorageFailed
 from stator_node.pending import Tasks
 
@@ -53,7 +53,7 @@ class _Transfer:
         self.offered: OfferedFile | None = None
 
 
-class RunStaging:
+class FileReceiver:
     """Of one node. `on_kept` is called when there is a new file."""
 
     def __init__(
@@ -66,7 +66,7 @@ class RunStaging:
         self._host = host
         self._staging, self._transport = host.moving.walker.staging, host.moving.files
         self._kept = kept
-        self._files = RunFiles(host.moving.walker, host.moving.clients)
+        self._files = FileMaker(host.moving.walker, host.moving.clients)
         self._room_bytes = room_bytes
         self._on_kept = on_kept
         self._transfers: dict[Name, _Transfer] = {}
@@ -74,10 +74,10 @@ class RunStaging:
 
     def receive(self, request: Request) -> None:
         """Raises ValueError."""
-        self._answering.start(self._answer(request, run_messages.decode(request.body)))
+        self._answering.start(self._answer(request, messages.decode(request.body)))
 
     def hand_over(self, name: Name, run: Segments) -> None:
-        """A `run_sinks.HandOver`. BUILD fails if the transfer has been given up."""
+        """A `file_sinks.HandOver`. BUILD fails if the transfer has been given up."""
         if (transfer := self._transfers.get(name)) is not None:
             transfer.run, transfer.is_handed_over = list(run), True
 

@@ -1,6 +1,6 @@
 """Proposes and applies the log entries that name table files, and deletes files that none can name.
 
-`backups/run_tickets.py` has the rules. To apply such an entry, a replica
+`ingestion/tickets.py` has the rules. To apply such an entry, a replica
 
 1. holds the entry back, and makes all before it durable, so that no older write comes again;
 2. ingests its file, which is durable at once;
@@ -14,34 +14,34 @@ from __future__ import annotations
 
 import asyncio
 import logging
+from collections.abc import Callable
 from functools import partial
 from typing import Final
 
 import orjson
 
-from stator_core.engine.partitions.state import PartitionState, place_key
-from stator_core.errors import ResourceNotFoundException
-from stator_core.features.backups.run_tickets import (
+from stator_core.engine.ingestion.tickets import (
     Ingest,
     Name,
     Tickets,
     may_be_named,
     takes_files,
 )
+from stator_core.engine.partitions.state import PartitionState, place_key
+from stator_core.errors import ResourceNotFoundException
 from stator_core.model.formats.entry_format import EntryKind
 from stator_core.raft.refusals import Refusal
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.commit.committed import Batch
 from stator_node.engine.commit.raft_commit import OutcomeUnknown
 from stator_node.engine.commit.replica import Replica
+from stator_node.engine.ingestion.file_sinks import INGESTED
 from stator_node.engine.operations.fence import Fence
 from stator_node.engine.operations.items import Answer
 from stator_node.engine.replicas.host import PartitionHost
 from stator_node.engine.replicas.hosted import HostedPartition
 from stator_node.engine.storage.kept_files import KeptFiles, ingest_kept
 from stator_node.engine.storage.staging import Staging, TableFile
-from stator_node.engine.storage_node.partition_requests import OfBytes, RequestKinds
-from stator_node.features.backups.jobs.run_sinks import INGESTED
 from stator_node.interfaces import StorageDamaged, StorageFailed
 from stator_node.pending import Pending, Tasks, rest, wait
 
@@ -52,7 +52,7 @@ RETRY_SECONDS: Final = 1.0
 LOOK_SECONDS: Final = 1.0  # at the files, while there are any
 
 
-class RunEntries:
+class IngestEntries:
     """Of one node."""
 
     def __init__(self, host: PartitionHost, staging: Staging, kept: KeptFiles) -> None:
@@ -66,11 +66,10 @@ class RunEntries:
         self._tasks = Tasks()
         self.news = asyncio.Event()  # There is a new file, or one may be needless.
 
-    def kinds(self) -> RequestKinds:
-        """For `PartitionRequests.register`."""
-        return RequestKinds(self._of, writes=(OperationCode.RUN_TICKET, OperationCode.RUN_INGEST))
-
-    def _of(self, hosted: HostedPartition, replica: Replica, fence: Fence) -> dict[int, OfBytes]:
+    def requests_of(
+        self, hosted: HostedPartition, replica: Replica, fence: Fence
+    ) -> dict[int, Callable[[bytes], Answer]]:
+        """What the leader of this replica answers."""
         tickets, now = Tickets(hosted.partition_id, 0), self._host.clock.monotonic
 
         def state() -> PartitionState:

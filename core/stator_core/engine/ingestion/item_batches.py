@@ -3,7 +3,7 @@
     version u8 | for each item:  key length u32 | JSON length u32 | item size u32 | key | JSON
 
 Integers are big-endian. A key is the stored key without its table's identifier. Golden bytes in
-tests/core/features/backups/test_bulk.py pin the layout: DO NOT CHANGE IT, make a version 2.
+tests/core/engine/ingestion/test_item_batches.py pin the layout: DO NOT CHANGE IT, make a version 2.
 """
 
 from __future__ import annotations

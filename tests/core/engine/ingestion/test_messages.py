@@ -2,16 +2,16 @@
 
 import pytest
 
-from stator_core.features.backups import run_messages
-from stator_core.features.backups.run_messages import Stage
-from stator_core.features.backups.run_tickets import Name
+from stator_core.engine.ingestion import messages
+from stator_core.engine.ingestion.messages import Stage
+from stator_core.engine.ingestion.tickets import Name
 
 GOLDEN = b'\0\0\0\x34{"version":1,"step":"run","name":[7,2,1],"offset":9}bytes'
 
 
 def test_golden_bytes():
-    assert run_messages.encode(Stage.RUN, Name(7, 2, 1), b"bytes", offset=9) == GOLDEN
-    assert run_messages.decode(GOLDEN) == (Stage.RUN, Name(7, 2, 1), {"offset": 9}, b"bytes")
+    assert messages.encode(Stage.RUN, Name(7, 2, 1), b"bytes", offset=9) == GOLDEN
+    assert messages.decode(GOLDEN) == (Stage.RUN, Name(7, 2, 1), {"offset": 9}, b"bytes")
     assert [*Stage] == ["open", "run", "build", "fetch", "close", "drop"]
 
 
@@ -20,4 +20,4 @@ def test_golden_bytes():
 )
 def test_other_bytes_are_refused(old, new):
     with pytest.raises(ValueError):
-        run_messages.decode(GOLDEN.replace(old, new))
+        messages.decode(GOLDEN.replace(old, new))

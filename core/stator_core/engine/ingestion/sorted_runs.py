@@ -1,14 +1,15 @@
-"""The runs in which a large restore or import gives items to a table, version 1.
+"""Sorted runs: many items for a table that is being filled, version 1.
 
 A *run* holds what one table file is made of. It is a sequence of *pieces* with ascending ranges of
-keys. A piece has a slice of the archive as it was read, and batches of `bulk.py` that lie over it.
-So whoever puts a run together touches no item of the slice. Only a worker does.
+keys. A piece has a slice of the archive as it was read, and batches (`item_batches.py`)
+that lie over it. So whoever puts a run together touches no item of the slice. Only a worker does.
 
     version u8 | for each piece:  head length u32 | head, JSON | slice | batches
     head       start and end in hexadecimal, the slice's name, the lengths of slice and batches
 
-Integers are big-endian. Golden bytes in tests/core/features/backups/test_runs.py pin the layout: DO
-NOT CHANGE IT, make a version 2. Invariant: a run and a stamp give the same entries on every node.
+Integers are big-endian. Golden bytes in tests/core/engine/ingestion/test_sorted_runs.py pin the
+layout: DO NOT CHANGE IT, make a version 2.
+Invariant: a run and a stamp give the same entries on every node.
 """
 
 from __future__ import annotations
@@ -20,12 +21,11 @@ from typing import Final, NamedTuple
 
 import orjson
 
+from stator_core.engine.ingestion import item_batches
+from stator_core.engine.ingestion.item_batches import SizedItem
 from stator_core.engine.partitions.state import place_key
-from stator_core.features.backups import bulk
-from stator_core.features.backups.archive import objects
-from stator_core.features.backups.archive.timelines import NotRestorable
-from stator_core.features.backups.bulk import SizedItem
-from stator_core.model.formats import item_format
+from stator_core.model.formats import item_format, object_format
+from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.keys.key_format import HASH_SPACE, IDENTIFIER_BYTES, identifier_of
 
 VERSION: Final = b"\x01"
@@ -121,22 +121,22 @@ def items_of(piece: Piece) -> Iterator[SizedItem]:
     newer = {
         item[0]: item
         for batch in piece.batches
-        for item in bulk.decode(identifier, batch)
+        for item in item_batches.decode(identifier, batch)
         if start <= item[0] < end
     }
     older = _of_slice(piece) if piece.slice else iter(())
     return overlaid(map(newer.__getitem__, sorted(newer)), older)
 
 
-def entries_of(piece: Piece, stamp: int, count: int) -> Iterator[list[objects.Entry]]:
+def entries_of(piece: Piece, stamp: int, count: int) -> Iterator[list[object_format.Entry]]:
     """What stores `items_of` in a table that `is_plain`, at most `count` at a time."""
     if piece.batches or not piece.slice:
         items = items_of(piece)
         while some := list(itertools.islice(items, count)):
-            yield bulk.entries_of(some, stamp)
+            yield item_batches.entries_of(some, stamp)
         return
     start, end, prefix = piece.start, piece.end, piece.start[:IDENTIFIER_BYTES]
-    stored = objects.read_slice(piece.slice_name, piece.slice)
+    stored = object_format.read(piece.slice_name, piece.slice)[1]
     with _as_not_restorable(piece):
         while entries := item_format.moved(itertools.islice(stored, count), prefix, stamp):
             if start <= entries[0][0] and entries[-1][0] < end:
@@ -171,7 +171,7 @@ def _of_slice(piece: Piece) -> Iterator[SizedItem]:
     start, end, prefix = piece.start, piece.end, piece.start[:IDENTIFIER_BYTES]
     opened = item_format.payload_and_size
     with _as_not_restorable(piece):
-        for key, stored in objects.read_slice(piece.slice_name, piece.slice):
+        for key, stored in object_format.read(piece.slice_name, piece.slice)[1]:
             if start <= (own := prefix + key[IDENTIFIER_BYTES:]) < end:
                 payload, size = opened(key, stored)
                 yield own, payload, size

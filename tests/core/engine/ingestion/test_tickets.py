@@ -5,9 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from stator_core.engine.partitions.changes import apply_change, learner_body
-from stator_core.engine.partitions.descriptor import Generation
-from stator_core.features.backups.run_tickets import (
+from stator_core.engine.ingestion.tickets import (
     TICKET_SECONDS,
     Ingest,
     Name,
@@ -15,6 +13,8 @@ from stator_core.features.backups.run_tickets import (
     Tickets,
     may_be_named,
 )
+from stator_core.engine.partitions.changes import apply_change, learner_body
+from stator_core.engine.partitions.descriptor import Generation
 from stator_core.model.formats.entry_format import EntryKind, EntryRefused
 from stator_core.model.tables.table import Fill
 from support.partition_states import INDEXED, MUSIC, split

@@ -8,9 +8,9 @@ from __future__ import annotations
 from functools import partial
 from typing import Final, NamedTuple
 
+from stator_core.engine.ingestion import sorted_runs
+from stator_core.engine.ingestion.sorted_runs import Segments
 from stator_core.engine.scheduling import Clients, WorkClass
-from stator_core.features.backups import runs
-from stator_core.features.backups.runs import Segments
 from stator_core.model.formats.item_format import HEADER_BYTES
 from stator_node.engine.storage.range_walks import Step, Steps, Walker
 from stator_node.engine.storage.staging import MemoryStaging, Place, TableFile
@@ -25,7 +25,7 @@ class Made(NamedTuple):
     file: TableFile | None  # None: the run has no item
 
 
-class RunFiles:
+class FileMaker:
     """Of one process, whose `clients` its worker gives way to."""
 
     def __init__(self, walker: Walker, clients: Clients) -> None:
@@ -53,8 +53,8 @@ class RunFiles:
 
 def file_of(place: Place, name: str, run: Segments, stamp: int) -> Steps[Made]:
     writer, items, size = place.table_writer(name, "items"), 0, 0
-    for piece in runs.decode(run):
-        for entries in runs.entries_of(piece, stamp, STEP_ITEMS):
+    for piece in sorted_runs.decode(run):
+        for entries in sorted_runs.entries_of(piece, stamp, STEP_ITEMS):
             writer.add(entries)
             items, size = items + len(entries), size + sum([len(value) for _, value in entries])
             yield Step(STEP_ITEMS)

@@ -12,7 +12,7 @@
     DROP                                             the file will never be named
 
 A file is durable when BUILD or FETCH is answered. The checksum is xxh3_64 of the whole run. Golden
-bytes in tests/core/features/backups/test_run_messages.py pin the layout:
+bytes in tests/core/engine/ingestion/test_messages.py pin the layout:
 DO NOT CHANGE IT, make a version 2.
 """
 
@@ -23,7 +23,7 @@ from typing import Any, Final, NamedTuple
 
 import orjson
 
-from stator_core.features.backups.run_tickets import Name
+from stator_core.engine.ingestion.tickets import Name
 
 VERSION: Final = 1
 _LENGTH_BYTES: Final = 4

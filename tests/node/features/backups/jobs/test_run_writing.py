@@ -16,6 +16,7 @@ from stator_core.engine.partitions.state import place_key
 from stator_core.model.formats import item_format
 from stator_core.model.formats.entry_format import EntryKind
 from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.ingestion import file_maker, file_receiver, file_sinks
 from stator_node.engine.storage.kept_files import MemoryKeptFiles
 from stator_node.engine.storage.staging import MemoryStaging
 from stator_node.engine.transactions import deleted_tables
@@ -25,9 +26,6 @@ from stator_node.features.backups.jobs import (
     import_run,
     item_sinks,
     jobs,
-    run_files,
-    run_sinks,
-    run_staging,
     spilled_items,
     table_loader,
 )
@@ -51,7 +49,7 @@ class Filling(Restoring):
         self.pods = self.process.pods if nodes else []
         self.bucket = store.buckets["files"]
         self.process.object_store.buckets = store.buckets
-        self.around(run_files.RunFiles, "make")
+        self.around(file_maker.FileMaker, "make")
         self.around(MemoryStaging, "ingest")
         self.around(item_sinks.ClusterSink if nodes else item_sinks.LocalSink, "write")
 
@@ -73,7 +71,7 @@ class Filling(Restoring):
 
     def when_staged(self, then):
         """Once: every replica has a file, and its ticket is not given back yet."""
-        self.around(run_sinks._Staging, "stage", after=then)
+        self.around(file_sinks._Staging, "stage", after=then)
 
     def pod_of(self, staging):
         """Its node's, which is alive."""
@@ -124,7 +122,7 @@ def filling(nodes=3):
 
             in_small_steps(monkeypatch)
             for name, value in {"TABLE_BYTES_MIN": 1, "RUN_BYTES": 1, "CHUNK_BYTES": 100}.items():
-                monkeypatch.setattr(run_sinks, name, value)
+                monkeypatch.setattr(file_sinks, name, value)
             virtual_hosts.run(main())
 
         return pytest.mark.long(test) if nodes else test
@@ -162,7 +160,7 @@ async def an_import_with_repeated_keys(fill):
     fill.bucket.objects["a.csv"] = b"pk,sk,n\n" + b"".join([*rows[:30], b"wrong,,,\n", *rows[30:]])
     fill.patch.setattr(import_run, "FILE_BYTES_MIN", 1)
     fill.patch.setattr(import_run, "SPILL_RUNS_MIN", 3)
-    fill.patch.setattr(run_sinks, "RUN_BYTES", 600)
+    fill.patch.setattr(file_sinks, "RUN_BYTES", 600)
     fill.patch.setattr(spilled_items, "HELD_BYTES", 300)
     fill.patch.setattr(table_loader, "WRITER_BYTES", 200)
     source = {"S3BucketSource": {"S3Bucket": "files"}, "InputFormat": "CSV"}
@@ -184,7 +182,7 @@ test_one_process_imports_the_last_row_of_each_key = filling(0)(an_import_with_re
 
 @filling()
 async def test_each_file_is_made_once_and_later_writes_are_newer(fill):
-    fill.around(run_staging.RunStaging, "_add")
+    fill.around(file_receiver.FileReceiver, "_add")
     await fill.restored()
     assert fill.count == {"make": len(FEW), "ingest": 3 * len(FEW)}  # No run was copied.
 
@@ -206,15 +204,15 @@ async def test_a_node_that_encrypts_makes_its_own_files(fill):
 async def test_a_table_with_indexes_and_a_small_one_go_through_the_log(fill):
     await fill.restore("Indexed", **LATEST)
     await fill.check_copy("Indexed", FEW)
-    fill.patch.setattr(run_sinks, "TABLE_BYTES_MIN", 10_000)
+    fill.patch.setattr(file_sinks, "TABLE_BYTES_MIN", 10_000)
     await fill.restored()
     assert not fill.count["make"]
 
 
 @filling()
 async def test_no_file_is_made_while_a_node_is_of_a_release(fill):
-    del fill.pods[0].node.requests.reported[run_sinks.RUNS]
-    await fill.until(lambda: not fill.process.view.all_know(run_sinks.RUNS))
+    del fill.pods[0].node.requests.reported[file_sinks.RUNS]
+    await fill.until(lambda: not fill.process.view.all_know(file_sinks.RUNS))
     await fill.restored()
     assert not fill.count["make"]
 
@@ -266,7 +264,7 @@ async def test_a_file_is_deleted_only_when_its_entry_is_durably_applied(fill):
         unsynced.append([each for each in kept._store._unsynced if each[0] == "log"])
 
     unsynced = []
-    fill.around(run_sinks._Staging, "stage", before=lambda _: asyncio.sleep(5), at=2)
+    fill.around(file_sinks._Staging, "stage", before=lambda _: asyncio.sleep(5), at=2)
     fill.around(MemoryKeptFiles, "remove", before=look, at=1)
     await fill.restored()
     assert unsynced == [[]]
@@ -314,13 +312,13 @@ async def test_a_task_that_dies_amid_its_files_leaves_none(fill):
         restart_soon(next(p for p in fill.pods if p.node_id == staged._links.hello.sender_id))
         await asyncio.sleep(1)
 
-    fill.around(run_sinks._Staging, "_build", after=die)
+    fill.around(file_sinks._Staging, "_build", after=die)
     await fill.restored()
 
 
 @filling()
 async def test_a_byte_that_flips_on_the_way_is_not_stored(fill):
-    add, flips = run_staging.RunStaging._add, [1]
+    add, flips = file_receiver.FileReceiver._add, [1]
 
     def flipped(own, transfer, message):
         content = bytes([message.content[0] ^ (flips.pop() if flips else 0)]) + message.content[1:]
@@ -328,7 +326,7 @@ async def test_a_byte_that_flips_on_the_way_is_not_stored(fill):
 
     for pod in fill.pods:
         pod.node.walker.staging.is_sealed = True  # So runs travel, and not files.
-    fill.patch.setattr(run_staging.RunStaging, "_add", flipped)
+    fill.patch.setattr(file_receiver.FileReceiver, "_add", flipped)
     await fill.restored()
     assert "are not those that were sent" in fill.caplog.text and fill.count["write"] == 1
 
@@ -345,7 +343,7 @@ async def test_files_that_one_disk_has_no_room_for_are_dropped_from_the_others(f
         left.extend(fill.files_left())
 
     left = []
-    fill.around(run_sinks._Staging, "stage", before=fill_a_disk)
+    fill.around(file_sinks._Staging, "stage", before=fill_a_disk)
     fill.around(item_sinks.ClusterSink, "write", before=look)
     await fill.restored()
     assert "No space left" in fill.caplog.text and fill.count["write"] > 3 and not left
@@ -357,8 +355,8 @@ async def test_a_split_makes_a_ticket_void_and_divides_a_run(fill):
         fill.led(staged)[1].propose_change(EntryKind.SPLIT, split_body(2**63, 99))
         await asyncio.sleep(0.2)
 
-    fill.patch.setattr(run_sinks, "RUN_BYTES", 10**6)
-    fill.around(run_sinks._Staging, "stage", after=split, at=1)
+    fill.patch.setattr(file_sinks, "RUN_BYTES", 10**6)
+    fill.around(file_sinks._Staging, "stage", after=split, at=1)
     await fill.restored()
     assert fill.count == {"stage": 3, "make": 3, "ingest": 6}
 
@@ -391,7 +389,7 @@ async def cancelled(fill):
         await fill.call("StatorCancelRestore", TableName="Copy")
         await asyncio.sleep(0.5)
 
-    fill.around(run_files.RunFiles, "make", after=cancel)
+    fill.around(file_maker.FileMaker, "make", after=cancel)
     await fill.restore(**LATEST, **PLAIN)
     identifier = fill.tables["Copy"].identifier
     assert (await fill.ended())["Status"] == "FAILED"
@@ -427,9 +425,9 @@ async def test_a_node_takes_one_run_at_a_time_and_none_while_it_compacts(fill):
 
     until = asyncio.get_running_loop().time() + 5
     fill.pods[2].node.walker.staging.is_behind = lambda: asyncio.get_running_loop().time() < until
-    fill.patch.setattr(run_staging, "TRANSFERS_MAX", 1)
+    fill.patch.setattr(file_receiver, "TRANSFERS_MAX", 1)
     fill.patch.setattr(table_loader, "WRITER_ITEMS", 2)
-    fill.around(run_files.RunFiles, "make", before=look, at=1)
+    fill.around(file_maker.FileMaker, "make", before=look, at=1)
     await fill.restored()
     assert not fill.count["write"]
 

@@ -1,12 +1,12 @@
-"""Gives the runs of a large restore or import to a table as table files.
+"""Gives sorted runs to a table that is being filled, as table files.
 
     RUN_TICKET   to a leader: a hash, in hexadecimal. Answer: a `Ticket` for its partition
-    RUN_STAGE    to each node of the ticket: the steps of `backups/run_messages.py`
+    RUN_STAGE    to each node of the ticket: the steps of `ingestion/messages.py`
     RUN_INGEST   to the leader: the ticket's name. Answer: INGESTED, or nothing
 
 One replica's node builds the file, and the others get a copy. Each folder has its own data keys, so
-a node that encrypts gets the run instead, and builds its own. `backups/run_tickets.py` says why all
-replicas stay equal. Unless every replica takes its file, the items go through the log.
+a node that encrypts gets the run instead, and builds its own. `ingestion/tickets.py` says why all
+replicas stay equal. Unless every replica takes its file, the caller must use the log.
 
 Invariant: a run that is written to a new table twice does no harm.
 """
@@ -22,23 +22,22 @@ from typing import Any, Final, NamedTuple, Protocol
 import orjson
 from xxhash import xxh3_64
 
+from stator_core.engine.full_disk import check_disk_space
+from stator_core.engine.ingestion import messages, sorted_runs
+from stator_core.engine.ingestion.messages import Built, Stage
+from stator_core.engine.ingestion.sorted_runs import Run
+from stator_core.engine.ingestion.tickets import Name, Ticket
 from stator_core.engine.partitions.state import place_key
 from stator_core.errors import ResourceNotFoundException
-from stator_core.features.backups import run_messages, runs
-from stator_core.features.backups.bulk import SizedItem
-from stator_core.features.backups.run_messages import Built, Stage
-from stator_core.features.backups.run_tickets import Name, Ticket
-from stator_core.features.backups.runs import Run
 from stator_core.model.keys.key_format import hash_of
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.cluster.partition_call import PartitionCalls
 from stator_node.engine.commit.replica import Replica
+from stator_node.engine.ingestion.file_maker import FileMaker
 from stator_node.engine.storage.staging import Staging
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.links import Links
-from stator_node.features.backups.jobs.item_sinks import ItemSink, Retried, check_disk_space
-from stator_node.features.backups.jobs.run_files import RunFiles
 from stator_node.pending import side_by_side, wait
 from stator_node.scheduler import Batches
 
@@ -59,7 +58,7 @@ LOOK_SECONDS: Final = 0.1
 
 
 # Gives a run to this node's own transfer, in place of the steps RUN, which would copy every byte.
-HandOver = Callable[[Name, runs.Segments], None]
+HandOver = Callable[[Name, sorted_runs.Segments], None]
 
 
 class Written(NamedTuple):
@@ -70,7 +69,7 @@ class Written(NamedTuple):
     size: int
 
 
-class RunSink(Protocol):
+class FileSink(Protocol):
     async def write(self, table: Table, run: Run, batches: Batches) -> Written | None:
         """The beginning of a run, durable on return. None: that cannot be done by a file now.
 
@@ -78,50 +77,14 @@ class RunSink(Protocol):
         """
 
 
-async def write_run(
-    sinks: tuple[RunSink | None, ItemSink],
-    table: Table,
-    run: Run,
-    batches: Batches,
-    retried: Retried,
-) -> Written:
-    """All of a run: by files, or else as batches of items."""
-    by_files, by_items = sinks
-    end, items, size = run[-1].end, 0, 0
-    while run:
-        done = by_files and await retried(partial(by_files.write, table, run, batches))
-        done = done or await _write_items(by_items, table, run, batches, retried)
-        run, items, size = runs.within(run, done.end, end), items + done.items, size + done.size
-    return Written(end, items, size)
-
-
-async def _write_items(
-    sink: ItemSink, table: Table, run: Run, batches: Batches, retried: Retried
-) -> Written:
-    batch: list[SizedItem] = []
-    items = size = written = 0
-    batches.begin()
-    for piece in run:
-        for item in runs.items_of(piece):
-            batch.append(item)
-            items, size = items + 1, size + len(item[1])
-            if batches.is_full(len(batch), size - written):
-                await retried(partial(sink.write, table, batch))
-                batch, written = [], size
-                await batches.give_way()
-    if batch:
-        await retried(partial(sink.write, table, batch))
-    return Written(run[-1].end, items, size)
-
-
-class LocalRunSink:
+class LocalFileSink:
     """One process has no log to keep in step, so it ingests a file as soon as that is made."""
 
     def __init__(
         self,
         replica: Replica,
         staging: Staging,
-        files: RunFiles,
+        files: FileMaker,
         room_bytes: Callable[[], int],
         find: Callable[[str], Table | None],
     ) -> None:
@@ -142,7 +105,7 @@ class LocalRunSink:
         await wait(commit.answer_after(commit.stage_together(()), b""))
         place = await self._staging.new_place(table.identifier)
         try:
-            asked = place, "run", runs.encode(run), stamp
+            asked = place, "run", sorted_runs.encode(run), stamp
             items, size, file = await self._files.make(
                 *asked, is_at_full_speed=batches.is_at_full_speed
             )
@@ -164,7 +127,7 @@ class NotStaged(Exception):
     """A node has not done a step; the text says which, and why."""
 
 
-class ClusterRunSink:
+class ClusterFileSink:
     def __init__(self, partition_calls: PartitionCalls, hand_over: HandOver | None = None) -> None:
         """`hand_over`: in a storage node."""
         self._hand_over = hand_over
@@ -180,7 +143,7 @@ class ClusterRunSink:
             end = min(run[-1].end, place_key(table.identifier, ticket.end))
             staging = _Staging(self._links, ticket, batches, self._hand_over)
             try:
-                built = await staging.stage(runs.within(run, run[0].start, end))
+                built = await staging.stage(sorted_runs.within(run, run[0].start, end))
             except NotStaged as error:
                 if self._obstacle != str(error):
                     logger.warning("items for table %s go through the log: %s", table.name, error)
@@ -222,7 +185,7 @@ class _Staging:
         finally:
             # Only here: once the ticket is given back, an entry may name the file.
             for node_id in () if built and built.items else nodes:
-                body = run_messages.encode(Stage.DROP, self._ticket.name)
+                body = messages.encode(Stage.DROP, self._ticket.name)
                 self._links.request(node_id, 0, OperationCode.RUN_STAGE, 0, body, REQUEST_SECONDS)
         return built
 
@@ -251,7 +214,7 @@ class _Staging:
 
     async def _build(self, nodes: list[str], run: Run, *, offers: bool) -> Built:
         """Returns what the first has built. Only a plain file is offered."""
-        checksum, offset, segments, others = xxh3_64(), 0, runs.encode(run), nodes
+        checksum, offset, segments, others = xxh3_64(), 0, sorted_runs.encode(run), nodes
         own = self._links.hello.sender_id
         if self._hand_over is not None and own in nodes:
             self._hand_over(self._ticket.name, segments)
@@ -271,7 +234,7 @@ class _Staging:
         )
         return Built(*orjson.loads((await self._ask_all(nodes, body, FILE_SECONDS))[0]))
 
-    def _chunks(self, segments: runs.Segments) -> Iterator[bytes]:
+    def _chunks(self, segments: sorted_runs.Segments) -> Iterator[bytes]:
         parts: list[memoryview] = []
         room = self._chunk_bytes()
         for segment in segments:
@@ -287,7 +250,7 @@ class _Staging:
         return CHUNK_BYTES // (CHUNK_DIVISOR if self._batches.are_clients_served else 1)
 
     def _message(self, step: Stage, content: bytes = b"", **members: Any) -> bytes:
-        return run_messages.encode(step, self._ticket.name, content, **members)
+        return messages.encode(step, self._ticket.name, content, **members)
 
     async def _ask_all(
         self, nodes: list[str], body: bytes, seconds: float = REQUEST_SECONDS

@@ -1,0 +1,5 @@
+"""Fills a new table or index by table files, in place of a log entry for each item.
+
+A sender gives a sorted run to `file_sinks.py`. Each replica's `file_receiver.py` makes or fetches
+the file, and `ingest_entries.py` ingests it when the log says so.
+"""
