@@ -9,6 +9,7 @@ from typing import Final
 SCHEDSTAT: Final = Path("/proc/thread-self/schedstat")
 LOOK_SECONDS: Final = 0.1
 WAITED_PART_MAX: Final = 0.15  # of the time in which it wanted to run
+REMEMBERED_SECONDS: Final = 3.0
 
 
 class ProcessorWaits:
@@ -19,6 +20,7 @@ class ProcessorWaits:
         self._look_at = 0.0
         self._ran = self._waited = 0
         self._are_long = False
+        self._long_at = float("-inf")
 
     def are_long(self, now: float) -> bool:
         """Whether they were between its last two looks."""
@@ -31,4 +33,9 @@ class ProcessorWaits:
             wanted = ran - self._ran + waited - self._waited
             self._are_long = waited - self._waited > WAITED_PART_MAX * wanted
             self._ran, self._waited = ran, waited
+            self._long_at = now if self._are_long else self._long_at
         return self._are_long
+
+    def were_long(self, now: float) -> bool:
+        """Whether they were lately. Work that slows down for them also makes them shorter."""
+        return self.are_long(now) or now - self._long_at < REMEMBERED_SECONDS

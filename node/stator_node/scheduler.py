@@ -74,6 +74,13 @@ class Scheduler:
         await asyncio.sleep(debt)
         await self.next_slice(work_class)
 
+    def is_scarce_for(self, clients: Clients) -> bool:
+        """Whether these are served, and the loop has lately had to wait for a processor."""
+        if self.waits is None:
+            return False
+        clients.look(self._loop.time())
+        return clients.are_served and self.waits.were_long(self._now())
+
     def families(self) -> Iterator[Family]:
         said = "time of the event loop that background work has taken"
         yield Family("stator_background_seconds_total", "counter", said, _by_class(self._seconds))

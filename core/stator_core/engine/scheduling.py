@@ -43,6 +43,11 @@ LEAST_SHARES: Final = {
 # These use empty turns also where processors are scarce: a client waits, or data lacks a copy.
 URGENT: Final = frozenset({WorkClass.PAGES, WorkClass.REPAIR})
 
+# Of a core. Priority does not help under a limit on the pod's processor time, which both use up.
+WORKER_SHARE: Final = 0.5
+# Nor does it help a loop that wakes while its worker runs, or shares a core's other thread with it.
+SCARCE_WORKER_SHARES: Final = LEAST_SHARES | {WorkClass.REPAIR: 0.2}
+
 SLICE_SECONDS: Final = 0.000_2
 # A step of work counts as at least this long, so a slice ends also where the clock stands still.
 STEP_SECONDS_MIN: Final = 0.000_001
@@ -76,6 +81,13 @@ class Clients:
         if (passed := now - self._looked_at) >= CLIENTS_LOOK_SECONDS:
             before, self._seen, self._looked_at = self._seen, self._units(), now
             self.are_served = self._seen - before >= CLIENTS_UNITS_MIN * passed
+
+
+def worker_share(work_class: WorkClass, *, beside_clients: bool, is_scarce: bool) -> float | None:
+    """How much of a core the worker process may take. None: all of it."""
+    if not beside_clients:
+        return None
+    return SCARCE_WORKER_SHARES[work_class] if is_scarce else WORKER_SHARE
 
 
 def is_batch(items: int, size: int, *, beside_clients: bool) -> bool:

@@ -33,6 +33,7 @@ logger = logging.getLogger(__name__)
 
 CHUNKS_UNDER_WAY: Final = 4
 CHUNK_BYTES_MAX: Final = 4 << 20
+CHUNK_DIVISOR: Final = 4  # Chunks are so many times smaller while clients wait for a processor.
 CHUNK_SECONDS_MAX: Final = 60.0  # It may wait for its holder's limit. A dead link ends it sooner.
 ATTEMPTS: Final = 3
 RETRY_SECONDS: Final = 0.2
@@ -101,6 +102,7 @@ class FileTransport:
         A file that `is_kept` is synced, so that ingesting it does not wait for that.
         """
         loop, step = asyncio.get_running_loop(), self._chunk_bytes
+        step //= CHUNK_DIVISOR if self._limit.gives_way() else 1
         offsets = range(0, offered.size_bytes, step)
         under_way: deque[asyncio.Task[memoryview]] = deque()
         try:

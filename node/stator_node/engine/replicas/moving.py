@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
+from functools import partial
 from typing import Final, Protocol, TypeVar, TypeVarTuple
 
 from stator_core.engine.full_disk import Space
@@ -17,6 +18,7 @@ from stator_node.engine.storage.range_walks import Walker
 from stator_node.engine.transport.byte_limit import ByteLimit
 from stator_node.engine.transport.links import Links
 from stator_node.interfaces import ItemStore
+from stator_node.scheduler import scheduler_of
 
 T = TypeVar("T")
 Arguments = TypeVarTuple("Arguments")
@@ -57,9 +59,10 @@ class Moving:
         self.host = host
         self.walker = Walker(host.store)  # `node.py` sets these two.
         self.size_of: Callable[[HostedPartition], int] = lambda _: 0  # an estimate, in bytes
-        self.limit = ByteLimit(host.loop.time)
-        self.files = FileTransport(host.links, self.limit, host.settings.snapshot_chunk_bytes)
         self.clients = Clients(host.served)
+        is_scarce = partial(scheduler_of(host.loop).is_scarce_for, self.clients)
+        self.limit = ByteLimit(host.loop.time, is_scarce)
+        self.files = FileTransport(host.links, self.limit, host.settings.snapshot_chunk_bytes)
 
     def knows_files(self, node_id: str) -> bool:
         """False for a node of a release, and for one that is not reached."""

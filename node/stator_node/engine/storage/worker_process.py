@@ -24,6 +24,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import IO, Any, Final, NoReturn, TypeVar
 
+from stator_core.engine.scheduling import WORKER_SHARE
 from stator_node.engine.storage.overwritten import OldValues, as_it_was
 from stator_node.engine.storage.range_walks import RangeJob, Step, Steps, applied_index, slices_of
 from stator_node.engine.storage.still_view import StillView
@@ -32,8 +33,6 @@ from stator_node.interfaces import ItemStore, SeekingStore, StorageFailed
 T = TypeVar("T")
 
 NICENESS: Final = 10
-# Priority does not help under a limit on the pod's processor time, which both processes use up.
-CORE_SHARE: Final = 0.5
 REST_SECONDS_MIN: Final = 0.005
 SAVED_SECONDS_MAX: Final = 0.1  # Its share of so much waiting may be used later, for one portion.
 WORKING_SECONDS: Final = 1.0
@@ -73,7 +72,7 @@ class Keys:
 class Call:
     work: Callable[..., Steps[Any]] = field(repr=False)
     takes_store: bool = True
-    keeps_to_share: bool = True
+    core_share: float | None = WORKER_SHARE  # None: no limit
 
 
 class Working:
@@ -121,7 +120,7 @@ def main() -> NoReturn:
 
 def _work(incoming: IO[bytes], outgoing: IO[bytes]) -> NoReturn:
     """It raises EOFError when the node has closed the socket."""
-    share, store = _CoreShare(), None
+    share, store = _CoreShare(WORKER_SHARE), None
     order: Order = pickle.load(incoming)
     _end_before(order.node_pid)
     if order.database is not None:
@@ -133,12 +132,12 @@ def _work(incoming: IO[bytes], outgoing: IO[bytes]) -> NoReturn:
     while True:
         call: Call = pickle.load(incoming)
         steps = call.work(store) if call.takes_store else call.work()
-        send(outgoing, Done(_result_of(steps, share if call.keeps_to_share else None, outgoing)))
-        if not call.keeps_to_share:
-            share = _CoreShare()  # It owes nothing for that.
+        if call.core_share != share.share:
+            share = _CoreShare(call.core_share)  # It owes nothing for the calls before.
+        send(outgoing, Done(_result_of(steps, share, outgoing)))
 
 
-def _result_of(steps: Steps[Any], share: _CoreShare | None, outgoing: IO[bytes]) -> Any:
+def _result_of(steps: Steps[Any], share: _CoreShare, outgoing: IO[bytes]) -> Any:
     said_at = time.monotonic()
     while True:
         try:
@@ -148,18 +147,20 @@ def _result_of(steps: Steps[Any], share: _CoreShare | None, outgoing: IO[bytes])
         if (now := time.monotonic()) - said_at >= WORKING_SECONDS:
             send(outgoing, Working())
             said_at = now
-        if share is not None:
-            share.keep_to(now)
+        share.keep_to(now)
 
 
 class _CoreShare:
-    """Sleeps so much that the process takes `CORE_SHARE` of a core."""
+    """Sleeps so much that the process takes `share` of a core. With None it never sleeps."""
 
-    def __init__(self) -> None:
-        self._began = time.monotonic() - time.process_time() / CORE_SHARE
+    def __init__(self, share: float | None) -> None:
+        self.share = share
+        self._began = time.monotonic() - time.process_time() / (share or 1)
 
     def keep_to(self, now: float) -> None:
-        earned_in = time.process_time() / CORE_SHARE
+        if self.share is None:
+            return
+        earned_in = time.process_time() / self.share
         # Time in which it has waited gives no right to a whole core for long.
         self._began = max(self._began, now - earned_in - SAVED_SECONDS_MAX)
         if (rest := self._began + earned_in - now) >= REST_SECONDS_MIN:

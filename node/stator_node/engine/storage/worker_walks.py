@@ -26,7 +26,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any, Final, TypeVar
 
-from stator_core.engine.scheduling import Clients, WorkClass
+from stator_core.engine.scheduling import WORKER_SHARE, Clients, WorkClass, worker_share
 from stator_node.engine.storage.memory_budget import MIB, MemoryBudget, bytes_below_limit
 from stator_node.engine.storage.overwritten import Overwritten, WatchedItemStore
 from stator_node.engine.storage.range_walks import (
@@ -53,6 +53,7 @@ from stator_node.engine.storage.worker_process import (
     send,
 )
 from stator_node.interfaces import ItemStore, StorageFailed
+from stator_node.scheduler import running_scheduler
 
 logger = logging.getLogger(__name__)
 
@@ -200,9 +201,7 @@ class WorkerWalker(Walker):
         work_class: WorkClass,
         clients: Clients | None = None,
     ) -> T:
-        if clients is not None:
-            clients.look(asyncio.get_running_loop().time())
-        call = Call(portion, keeps_to_share=clients is None or clients.are_served)
+        call = Call(portion, core_share=_share_of(work_class, clients))
         if (done := await self._portion(call, since, job_bytes)) is None:
             return await super().read(portion, since, job_bytes, work_class)
         value: T = done.value
@@ -215,8 +214,7 @@ class WorkerWalker(Walker):
         work_class: WorkClass,
         clients: Clients,
     ) -> T:
-        clients.look(asyncio.get_running_loop().time())
-        call = Call(portion, takes_store=False, keeps_to_share=clients.are_served)
+        call = Call(portion, takes_store=False, core_share=_share_of(work_class, clients))
         if (done := await self._portion(call, None, job_bytes)) is None:
             return await super().compute(portion, job_bytes, work_class, clients)
         value: T = done.value
@@ -360,3 +358,11 @@ class WorkerWalker(Walker):
 
     async def _in_thread(self, function: Callable[..., T], *arguments: object) -> T:
         return await asyncio.get_running_loop().run_in_executor(self._thread, function, *arguments)
+
+
+def _share_of(work_class: WorkClass, clients: Clients | None) -> float | None:
+    if clients is None:
+        return WORKER_SHARE
+    clients.look(asyncio.get_running_loop().time())
+    is_scarce = running_scheduler().is_scarce_for(clients)
+    return worker_share(work_class, beside_clients=clients.are_served, is_scarce=is_scarce)

@@ -5,6 +5,7 @@ import os
 import signal
 import sys
 from dataclasses import replace
+from types import SimpleNamespace
 
 import pytest
 import uvloop
@@ -16,8 +17,10 @@ from stator_core.model.tables.table import Index, IndexProjection
 from stator_node.engine.replicas.scrub import Digest
 from stator_node.engine.storage.overwritten import BYTES_MAX
 from stator_node.engine.storage.range_walks import RangeJob, Walked, Walker
+from stator_node.engine.storage.worker_process import Done
 from stator_node.engine.storage.worker_walks import ATTEMPTS, BYTES_MIN, SCRATCH, WORKER_BYTES
 from stator_node.engine.tables.range_count import CountedRange
+from stator_node.scheduler import running_scheduler
 from support.scripted_links import music
 from support.worker_jobs import applied_up_to, computing, listing, reading, walker_in
 
@@ -246,5 +249,33 @@ def test_the_loop_does_the_portions_of_small_jobs_and_those_that_would_wait_for_
         assert await read(walker, walker.mark()) == (os.getpid(), ENTRIES)
         walk.cancel()
         await asyncio.wait([walk])
+
+    with_walker(tmp_path, story)
+
+
+@pytest.mark.parametrize(
+    "work_class, has_clients, waits_were_long, share",
+    [
+        (WorkClass.JOBS, False, True, None),
+        (WorkClass.JOBS, True, False, 0.5),
+        (WorkClass.JOBS, True, True, 0.1),
+        (WorkClass.REPAIR, True, True, 0.2),
+    ],
+)
+def test_a_worker_leaves_scarce_processors_to_clients(
+    tmp_path, work_class, has_clients, waits_were_long, share
+):
+    async def story(walker):
+        calls, loop = [], asyncio.get_running_loop()
+
+        async def noted(call, since, job_bytes):
+            calls.append(call)
+            return Done(None)
+
+        walker._portion = noted
+        running_scheduler().waits = SimpleNamespace(were_long=lambda now: waits_were_long)
+        clients = Clients(lambda: 1_000 * loop.time() * has_clients)
+        await walker.compute(computing, BYTES_MIN, work_class, clients)
+        assert [each.core_share for each in calls] == [share]
 
     with_walker(tmp_path, story)
