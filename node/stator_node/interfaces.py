@@ -183,3 +183,11 @@ class SeekingStore(DiskStore, Protocol):
     def cursor(
         self, family: Family, start: bytes, end: bytes, *, reverse: bool = False
     ) -> SeekingCursor: ...
+
+
+class ScratchCipher(Protocol):
+    """What keeps the scratch files of an encrypted folder unreadable: `encryption/scratch.py`."""
+
+    def encrypt(self, plain: bytes) -> bytes: ...
+
+    def decrypt(self, encrypted: bytes) -> bytes: ...

@@ -8,7 +8,7 @@ from stator_node.features.encryption.data_keys import FOLDER_KEY_SET, SECRET_BYT
 
 
 class EphemeralCipher:
-    """An `archive.changed_items.ScratchCipher`."""
+    """An `interfaces.ScratchCipher`."""
 
     def __init__(self) -> None:
         self._key_set = DataKeySet(FOLDER_KEY_SET, os.urandom(SECRET_BYTES))

@@ -11,11 +11,12 @@ import sqlite3
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from typing import NamedTuple, Protocol
+from typing import NamedTuple
 
 from stator_core.engine.full_disk import SPARED_MEBIBYTES
 from stator_core.model.formats.change_format import Change
 from stator_core.model.keys.key_format import PREFIX_BYTES
+from stator_node.interfaces import ScratchCipher
 
 LOOK_BYTES = 16 << 20  # are noted between two looks at the disk
 
@@ -46,14 +47,6 @@ _BETWEEN_ENCRYPTED = """
 SELECT key, old, new, last FROM changed WHERE (anchor, key) >= (?, ?) AND (anchor, key) < (?, ?)
 ORDER BY anchor, key
 """
-
-
-class ScratchCipher(Protocol):
-    """What keeps the scratch files of an encrypted folder unreadable: `encryption/scratch.py`."""
-
-    def encrypt(self, plain: bytes) -> bytes: ...
-
-    def decrypt(self, encrypted: bytes) -> bytes: ...
 
 
 class Changed(NamedTuple):

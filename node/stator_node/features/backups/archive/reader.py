@@ -33,10 +33,10 @@ from stator_node.features.backups.archive.changed_items import (
     Changed,
     ChangedItems,
     EncryptedChangedItems,
-    ScratchCipher,
 )
 from stator_node.features.backups.archive.state import State
 from stator_node.features.backups.archive.walk import Known, Walk, get_object
+from stator_node.interfaces import ScratchCipher
 
 T = TypeVar("T")
 

@@ -18,7 +18,8 @@ from xxhash import xxh3_128_intdigest
 from stator_core.engine.scheduling import WorkClass
 from stator_core.model.keys import keys
 from stator_core.model.tables.table import Table
-from stator_node.features.backups.archive.changed_items import Changed, ScratchCipher
+from stator_node.features.backups.archive.changed_items import Changed
+from stator_node.interfaces import ScratchCipher
 from stator_node.scheduler import running_scheduler
 
 Items = AsyncIterator[dict[str, Any]]

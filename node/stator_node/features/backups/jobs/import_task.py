@@ -23,11 +23,11 @@ from stator_core.model.feeds.indexes import size_in_units
 from stator_core.model.keys.keys import item_key
 from stator_core.model.tables.table import Table, from_json
 from stator_node.engine.ingestion import file_sinks
+from stator_node.engine.ingestion.spilled_items import SpilledItems
 from stator_node.features.backups.files.reading import rows_of
 from stator_node.features.backups.jobs import tasks, transfers
 from stator_node.features.backups.jobs.jobs import Job, with_retries
 from stator_node.features.backups.jobs.run_writing import write_run
-from stator_node.features.backups.jobs.spilled_items import SpilledItems
 from stator_node.features.backups.jobs.tasks import Json, Step, TaskContext
 from stator_node.features.backups.jobs.workers import TASKS_MAX
 from stator_node.scheduler import Batches

@@ -8,8 +8,9 @@ from contextlib import closing
 from types import SimpleNamespace
 
 from stator_core.engine.full_disk import RESERVE_BYTES_MAX, SPARED_MEBIBYTES, check_disk_space
+from stator_node.engine.ingestion import spilled_items
 from stator_node.features.backups.archive.reader import Reader
-from stator_node.features.backups.jobs import import_task, spilled_items
+from stator_node.features.backups.jobs import import_task
 from stator_node.features.backups.jobs.jobs import Job
 from support.memory_store import MemoryBucket
 

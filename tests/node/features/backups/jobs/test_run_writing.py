@@ -16,7 +16,7 @@ from stator_core.engine.partitions.state import place_key
 from stator_core.model.formats import item_format
 from stator_core.model.formats.entry_format import EntryKind
 from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.ingestion import file_maker, file_receiver, file_sinks
+from stator_node.engine.ingestion import file_maker, file_receiver, file_sinks, spilled_items
 from stator_node.engine.storage.kept_files import MemoryKeptFiles
 from stator_node.engine.storage.staging import MemoryStaging
 from stator_node.engine.transactions import deleted_tables
@@ -26,7 +26,6 @@ from stator_node.features.backups.jobs import (
     import_run,
     item_sinks,
     jobs,
-    spilled_items,
     table_loader,
 )
 from support import virtual_hosts

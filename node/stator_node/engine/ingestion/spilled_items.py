@@ -1,4 +1,4 @@
-"""Turns the unsorted items of an import into runs of bounded size, through a scratch file.
+"""Turns unsorted items, or index entries, into runs of bounded size, through a scratch file.
 
 Items are gathered in buckets by their hash, and written out whenever a few megabytes have come
 together. Read back bucket by bucket, they give runs that each cover a small part of the table, so
@@ -13,7 +13,7 @@ from __future__ import annotations
 import asyncio
 import os
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import IO, Final
 
@@ -24,7 +24,7 @@ from stator_core.engine.ingestion.item_batches import SizedItem
 from stator_core.engine.ingestion.sorted_runs import Piece, Run
 from stator_core.engine.partitions.state import place_key
 from stator_core.model.keys.key_format import IDENTIFIER_BYTES, segment_bounds
-from stator_node.features.backups.archive.changed_items import ScratchCipher
+from stator_node.interfaces import ScratchCipher
 
 BUCKETS: Final = 256  # by the first byte of the hash
 HELD_BYTES = 4 << 20
@@ -40,7 +40,7 @@ class SpilledItems:
         self._cipher = cipher
         self._held: list[list[bytes]] = [[] for _ in range(BUCKETS)]
         self._spilled_size = 0
-        # Of each bucket's batches of `bulk.py`: their offsets, lengths and checksums.
+        # Of each bucket's batches of `item_batches.py`: their offsets, lengths and checksums.
         self._places: list[deque[tuple[int, int, int]]] = [deque() for _ in range(BUCKETS)]
         self.size = 0  # of the items that were added since none was left
 
@@ -48,6 +48,13 @@ class SpilledItems:
         encoded = item_batches.encode_item(item)
         self._held[item[0][IDENTIFIER_BYTES]].append(encoded)
         self.size += len(encoded)
+
+    def add_encoded(self, buckets: Sequence[bytes]) -> None:
+        """For each bucket, `item_batches.encode_item` of some items, joined."""
+        for held, encoded in zip(self._held, buckets, strict=True):
+            if encoded:
+                held.append(encoded)
+                self.size += len(encoded)
 
     async def spill_if_due(self) -> bool:
         """Returns whether it has written."""

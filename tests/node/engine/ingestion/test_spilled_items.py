@@ -7,8 +7,8 @@ import pytest
 
 from stator_core.engine.ingestion import sorted_runs
 from stator_core.engine.partitions.state import place_key
-from stator_node.features.backups.jobs import spilled_items
-from stator_node.features.backups.jobs.spilled_items import SpilledItems
+from stator_node.engine.ingestion import spilled_items
+from stator_node.engine.ingestion.spilled_items import SpilledItems
 from stator_node.features.encryption.scratch import EphemeralCipher
 from support import virtual_hosts
 
