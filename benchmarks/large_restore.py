@@ -248,10 +248,14 @@ def alone(server: Server, case: Case, count: int) -> list[str]:
         memory = max(memory, greatest_megabytes(pid))
     took, used = time.perf_counter() - began, processor_seconds(pid) - before
     assert filling.items == count, filling.items
+    check_samples(server, count)
+    return [f"{took:.0f}", f"{count * ITEM_BYTES / 1e6 / used:.1f}", case.aim, f"{memory:.0f}"]
+
+
+def check_samples(server: Server, count: int) -> None:
     for number in range(0, count, count // CHECKED_ITEMS):
         asked = {"TableName": "filled", "Key": {"id": key_of(number)}, "ConsistentRead": True}
         assert call(server, "GetItem", **asked)["Item"] == sized(number, ITEM_BYTES)
-    return [f"{took:.0f}", f"{count * ITEM_BYTES / 1e6 / used:.1f}", case.aim, f"{memory:.0f}"]
 
 
 def added(parent: Path, case: Case, program: Path) -> list[str]:
@@ -277,6 +281,9 @@ def added(parent: Path, case: Case, program: Path) -> list[str]:
                 break
         took, used = time.perf_counter() - began, sum(map(processor_seconds, pids)) - before
         memory = max(map(greatest_megabytes, pids))
+        for far in servers[1:]:
+            check_samples(far, filling.items)
+            verify(far, case, filling.items)
     return [f"{took:.0f}", f"{filling.items * ITEM_BYTES / 1e6 / used:.1f}", "", f"{memory:.0f}"]
 
 
