@@ -5,9 +5,9 @@
 A run of both kinds writes its section of docs/performance.md.
 
 Three zones get one table, as table files. Each item is 1 KB that does not compress, under a
-partition key of its own. Then a node loses its folder twice: alone, for processor time and memory,
-and beside clients, for their latency. Both are measured from the first new replica until all vote.
-Processor time and memory are those of all processes. At the end `stator verify` compares them.
+partition key of its own. Then a node loses its folder, for processor time and memory. Up to 500 MB
+another does so beside clients, for their latency. Both count from the first new replica until all
+vote. Processor time and memory are those of all processes. `stator verify` then compares replicas.
 """
 
 from __future__ import annotations
@@ -92,7 +92,8 @@ def main() -> None:
         for megabytes in options.megabytes:
             with tempfile.TemporaryDirectory(prefix="stator-bench-", dir=options.folder) as parent:
                 key = Path(parent, "key") if keys == "encrypted" else None
-                rows.append([f"{megabytes:,}", keys, *measure(Path(parent), megabytes, key)])
+                found = measure(Path(parent), megabytes, key, megabytes <= MEGABYTES[0])
+                rows.append([f"{megabytes:,}", keys, *found])
             print(" | ".join(rows[-1]), flush=True)
     lines = [
         f"Three zones, {PARTITIONS} partitions, items of 1 KB that do not compress.",
@@ -106,26 +107,16 @@ def main() -> None:
         section.write(lines)
 
 
-def measure(parent: Path, megabytes: int, key: Path | None) -> list[str]:
-    items, chance = megabytes * 1_000_000 // ITEM_BYTES, random.Random(SEED)
+def measure(parent: Path, megabytes: int, key: Path | None, with_clients: bool) -> list[str]:
+    items = megabytes * 1_000_000 // ITEM_BYTES
     flags = [] if key is None else [f"--encryption-key={key}"]
     plain = stator_zones()
     server = replace(plain, words=[*plain.words, NO_HOT_SPLITS, *flags])
-
-    def request() -> bytes:
-        return SIGNER.request(
-            *ycsb.request({"id": key_of(chance.randrange(items))}, UPDATES, chance)
-        )
-
     try:
         load(server, parent, items, key)
         zones = Zones(server)
         alone = rebuild(zones, "zone-3", lambda: time.sleep(TURN_SECONDS))
-        rest(zones)
-        traffic = Traffic(server.port, request)
-        turn = partial(traffic.open, TURN_SECONDS, OTHERS_RATE)
-        without = together([turn() for _ in range(BASELINE_TURNS)]).percentile_ms(99)
-        beside = together(rebuild(zones, "zone-2", turn).turns).percentile_ms(99)
+        latency = beside_clients(zones, items) if with_clients else ""
         zones.wait("replicas that lack nothing", lambda: has_no_lag(zones))
         server.end()
         said = subprocess.check_output([STATOR, "verify", zones.data, *flags], text=True)
@@ -137,8 +128,25 @@ def measure(parent: Path, megabytes: int, key: Path | None) -> list[str]:
         f"{alone.seconds:.1f}",
         f"{megabytes / alone.processor_seconds:.0f}",
         f"{alone.memory_bytes / 1e6:,.0f}",
-        f"{beside:.1f}, and {without:.1f} without: {beside / without:.1f} times",
+        latency,
     ]
+
+
+def beside_clients(zones: Zones, items: int) -> str:
+    chance = random.Random(SEED)
+
+    def request() -> bytes:
+        return SIGNER.request(
+            *ycsb.request({"id": key_of(chance.randrange(items))}, UPDATES, chance)
+        )
+
+    rest(zones)
+    turn = partial(Traffic(zones.server.port, request).open, TURN_SECONDS, OTHERS_RATE)
+    without = together([turn() for _ in range(BASELINE_TURNS)]).percentile_ms(99)
+    found = rebuild(zones, "zone-2", turn)
+    beside = together(found.turns).percentile_ms(99)
+    times = beside / without
+    return f"{beside:.1f} for {found.seconds:.0f} s, and {without:.1f} without: {times:.1f} times"
 
 
 def load(server: Server, parent: Path, items: int, key: Path | None) -> None:

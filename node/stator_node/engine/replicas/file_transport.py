@@ -1,8 +1,8 @@
 """Carries a staged file from one pod to another. It knows nothing of partitions or of Raft.
 
 The holder offers a file, and tells the other pod of it in any way. That one fetches it in chunks,
-several at a time, and so sets the pace. Threads read, write and compute the checksums. A chunk that
-is damaged or lost is asked for again, so a short break costs no more than that.
+several at a time, and so sets the pace. Threads read and write. A chunk that is damaged or lost is
+asked for again, so a short break costs no more than that.
 
     FILE_CHUNK  JSON: token, offset, size
     answer      XXH3 of the bytes with the offset as seed, 8 bytes | the bytes
@@ -158,16 +158,17 @@ class FileTransport:
         self, node_id: str, offered: OfferedFile, offset: int, size: int
     ) -> memoryview:
         members = {"token": offered.token, "offset": offset, "size": size}
-        loop, code, reason = asyncio.get_running_loop(), OperationCode.FILE_CHUNK, ""
+        code, reason = OperationCode.FILE_CHUNK, ""
         for attempt in range(ATTEMPTS):
-            await asyncio.sleep(attempt * RETRY_SECONDS)
+            if attempt:
+                await asyncio.sleep(attempt * RETRY_SECONDS)
             await self._limit.take(size)
             try:
                 body = await ask(self._links, node_id, 0, code, members, CHUNK_SECONDS_MAX)
             except TransferFailed as error:
                 reason = str(error)
                 continue
-            if await loop.run_in_executor(None, _is_whole, body, offset, size):
+            if _is_whole(body, offset, size):  # It takes less time than a thread's call.
                 return memoryview(body)[_CHECKSUM_BYTES:]
             logger.warning(reason := f"a chunk of a file from node {node_id} has arrived damaged")
         raise TransferFailed(reason)
