@@ -8,6 +8,8 @@ from __future__ import annotations
 
 from collections import deque
 
+from stator_core.engine.hanging_disk import OVERDUE_SECONDS
+
 LOOK_SECONDS = 0.25
 REMEMBERED_LOOKS = 20  # five seconds
 
@@ -26,6 +28,11 @@ class SyncTimes:
     def slowest_seconds(self) -> float:
         """The longest wait for one sync in the last seconds."""
         return max(self._recent)
+
+    @property
+    def is_overdue(self) -> bool:
+        """Whether the sync under way takes so long that the disk should get no bulk work."""
+        return self.waited_seconds >= OVERDUE_SECONDS
 
     def begin(self) -> None:
         self.is_syncing = True

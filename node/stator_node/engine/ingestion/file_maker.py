@@ -12,11 +12,10 @@ from stator_core.engine.ingestion import sorted_runs
 from stator_core.engine.ingestion.sorted_runs import Segments
 from stator_core.engine.scheduling import Clients, WorkClass
 from stator_core.model.formats.item_format import HEADER_BYTES
-from stator_node.engine.storage.range_walks import Step, Steps, Walker
+from stator_node.engine.storage.range_walks import ALWAYS_WORTH_A_WORKER, Step, Steps, Walker
 from stator_node.engine.storage.staging import MemoryStaging, Place, TableFile
 
 STEP_ITEMS: Final = 64
-JOB_BYTES: Final = 1 << 40  # Only a job that is worth a worker makes files.
 
 
 class Made(NamedTuple):
@@ -35,7 +34,9 @@ class FileMaker:
     def obstacle(self) -> str | None:
         """Why this process makes and takes no files at present."""
         walker = self._walker
-        if not (walker.has_worker(JOB_BYTES) or isinstance(walker.staging, MemoryStaging)):
+        if not (
+            walker.has_worker(ALWAYS_WORTH_A_WORKER) or isinstance(walker.staging, MemoryStaging)
+        ):
             return "it has no worker process"  # Its loop would wait for the disk at a file's end.
         # A file would put a second form of a key beside the plain one (`encryption/store.py`).
         if "items" in getattr(walker.store, "plain", ()):
@@ -48,7 +49,7 @@ class FileMaker:
         """Raises StorageFailed, OSError, NotRestorable, and ValueError for what is no run."""
         clients = Clients(float) if is_at_full_speed else self._clients
         portion = partial(file_of, place, name, run, stamp)
-        return await self._walker.compute(portion, JOB_BYTES, WorkClass.JOBS, clients)
+        return await self._walker.compute(portion, ALWAYS_WORTH_A_WORKER, WorkClass.JOBS, clients)
 
 
 def file_of(place: Place, name: str, run: Segments, stamp: int) -> Steps[Made]:

@@ -15,7 +15,6 @@ import orjson
 from xxhash import xxh3_64
 
 from stator_core.engine.full_disk import check_disk_space
-from stator_core.engine.hanging_disk import OVERDUE_SECONDS
 from stator_core.engine.ingestion import messages
 from stator_core.engine.ingestion.messages import Built, Message, Stage
 from stator_core.engine.ingestion.sorted_runs import Segments
@@ -138,7 +137,7 @@ class FileReceiver:
             raise ValueError(f"its replica of partition {name.partition_id} is being rebuilt")
         if not takes_files(hosted.state):
             raise ValueError("the table is not being filled")
-        if self._host.sync.times.waited_seconds >= OVERDUE_SECONDS:
+        if self._host.sync.times.is_overdue:
             raise ValueError("a sync of its disk is overdue")
         if obstacle := self._files.obstacle():
             raise ValueError(obstacle)

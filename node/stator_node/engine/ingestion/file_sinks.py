@@ -35,8 +35,8 @@ from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.cluster.partition_call import PartitionCalls
 from stator_node.engine.commit.replica import Replica
 from stator_node.engine.ingestion.file_maker import FileMaker
+from stator_node.engine.replicas.file_transport import TransferFailed, ask
 from stator_node.engine.storage.staging import Staging
-from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.links import Links
 from stator_node.pending import side_by_side, wait
 from stator_node.scheduler import Batches
@@ -137,9 +137,9 @@ class ClusterFileSink:
 
     async def write(self, table: Table, run: Run, batches: Batches) -> Written | None:
         place = hash_of(run[0].start)
-        ask = partial(self._calls.send, table.identifier, (place,))
+        send = partial(self._calls.send, table.identifier, (place,))
         for _ in range(TICKETS_MAX):
-            ticket = Ticket.from_json(await wait(ask(OperationCode.RUN_TICKET, b"%x" % place)))
+            ticket = Ticket.from_json(await wait(send(OperationCode.RUN_TICKET, b"%x" % place)))
             end = min(run[-1].end, place_key(table.identifier, ticket.end))
             staging = _Staging(self._links, ticket, batches, self._hand_over)
             try:
@@ -150,7 +150,7 @@ class ClusterFileSink:
                 self._obstacle = str(error)
                 return None
             self._obstacle, name = "", orjson.dumps(list(ticket.name))
-            if not built.items or await wait(ask(OperationCode.RUN_INGEST, name)) == INGESTED:
+            if not built.items or await wait(send(OperationCode.RUN_INGEST, name)) == INGESTED:
                 return Written(end, built.items, built.size)
         return None
 
@@ -258,13 +258,10 @@ class _Staging:
         return await side_by_side(self._ask(each, body, seconds) for each in nodes)
 
     async def _ask(self, node_id: str, body: bytes, seconds: float = REQUEST_SECONDS) -> bytes:
-        asked = self._links.request(node_id, 0, OperationCode.RUN_STAGE, 0, body, seconds)
         try:
             async with asyncio.timeout(seconds):  # A request to this node itself has no other.
-                answer = await wait(asked)
+                return await ask(self._links, node_id, 0, OperationCode.RUN_STAGE, body, seconds)
         except TimeoutError:
             raise NotStaged(f"node {node_id} does not answer") from None
-        if answer.status is not Status.RESULT:
-            reason = answer.body[:200].decode("utf-8", "replace") or "it does not answer"
-            raise NotStaged(f"node {node_id}: {reason}")
-        return answer.body
+        except TransferFailed as error:
+            raise NotStaged(f"node {node_id}: {error}") from None

@@ -43,7 +43,7 @@ from stator_node.engine.replicas.hosted import HostedPartition
 from stator_node.engine.storage.kept_files import KeptFiles, ingest_kept
 from stator_node.engine.storage.staging import Staging, TableFile
 from stator_node.interfaces import StorageDamaged, StorageFailed
-from stator_node.pending import Pending, Tasks, rest, wait
+from stator_node.pending import Pending, Tasks, rest
 
 logger = logging.getLogger(__name__)
 
@@ -136,7 +136,7 @@ class IngestEntries:
 
         hosted.ingestions += 1
         try:
-            await self._durable()
+            await self._host.sync.durable()
             while is_next():
                 try:
                     assert hosted.state is not None
@@ -167,7 +167,9 @@ class IngestEntries:
                     await self.news.wait()
                 await rest(self.news, LOOK_SECONDS)
                 if needless := [each for each in self._kept.names if not self._is_needed(each)]:
-                    await self._durable()  # A crash must not undo what has made them needless.
+                    await (
+                        self._host.sync.durable()
+                    )  # A crash must not undo what has made them needless.
                     await self._remove(sorted(needless))
         finally:
             self._tasks.cancel()
@@ -188,11 +190,6 @@ class IngestEntries:
                 await self._kept.remove(name)
         except (OSError, StorageFailed) as error:
             logger.warning("a needless table file stays for now: %s", error)
-
-    async def _durable(self) -> None:
-        synced: Pending[None] = Pending()
-        self._host.sync.append((), partial(synced.resolve, None))
-        await wait(synced)
 
 
 def _file_of(state: PartitionState, name: Name) -> TableFile:

@@ -27,7 +27,7 @@ from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.links import Links
 from stator_node.engine.transport.server import Request
 from stator_node.interfaces import StorageFailed
-from stator_node.pending import wait
+from stator_node.pending import Pending, Tasks, wait
 
 logger = logging.getLogger(__name__)
 
@@ -53,8 +53,8 @@ class OfferedFile(NamedTuple):
 async def ask(
     links: Links, node_id: str, partition_id: int, code: OperationCode, members: Any, seconds: float
 ) -> bytes:
-    """The result of a request in JSON. Raises TransferFailed."""
-    body = orjson.dumps(members)
+    """The result of a request: its bytes, or members for JSON. Raises TransferFailed."""
+    body = members if isinstance(members, bytes) else orjson.dumps(members)
     answer = await wait(links.request(node_id, partition_id, code, 0, body, seconds))
     if answer.status is not Status.RESULT:
         raise TransferFailed(answer.body[:200].decode("utf-8", "replace") or answer.status.name)
@@ -70,7 +70,7 @@ class FileTransport:
         self._chunk_bytes = chunk_bytes
         self._offered: dict[str, tuple[Place, str]] = {}
         self._asked: set[str] = set()
-        self._answering: dict[asyncio.Task[None], None] = {}
+        self._answering = Tasks()
 
     def offer(self, place: Place, name: str, size_bytes: int) -> OfferedFile:
         """Any pod that is told of it can fetch it, until it is withdrawn."""
@@ -129,25 +129,20 @@ class FileTransport:
         self.answer_later(request, self._read(*self._offered[members["token"]], offset, size))
 
     def answer_later(self, request: Request, result: Coroutine[Any, Any, bytes]) -> None:
-        """Answer with its result, or with why it has raised TransferFailed or StorageFailed."""
+        """Answer with its result, or with why it has failed."""
 
-        async def answer() -> None:
-            try:
-                request.answer(Status.RESULT, await result)
-            except (TransferFailed, StorageFailed) as error:
-                request.answer(Status.UNAVAILABLE, str(error).encode())
+        def answer(ended: Pending[bytes]) -> None:
+            if ended.error is None:
+                request.answer(Status.RESULT, ended.result())
+                return
+            if not isinstance(ended.error, TransferFailed | StorageFailed):
+                logger.error("a request for a file has failed", exc_info=ended.error)
+            request.answer(Status.UNAVAILABLE, str(ended.error).encode())
 
-        def ended(task: asyncio.Task[None]) -> None:
-            del self._answering[task]
-            result.close()  # It may never have begun.
-
-        task = asyncio.get_running_loop().create_task(answer())
-        self._answering[task] = None
-        task.add_done_callback(ended)
+        self._answering.start(result).listen(answer)
 
     def stop(self) -> None:
-        for task in self._answering:
-            task.cancel()
+        self._answering.cancel()
 
     async def _read(self, place: Place, name: str, offset: int, size: int) -> bytes:
         await self._limit.take(size)

@@ -14,7 +14,7 @@ from stator_core.raft.settings import Settings
 from stator_node.engine.replicas.file_transport import FileTransport
 from stator_node.engine.replicas.hosted import HostedPartition
 from stator_node.engine.replicas.sync_loop import SyncLoop
-from stator_node.engine.storage.range_walks import Walker
+from stator_node.engine.storage.range_walks import ALWAYS_WORTH_A_WORKER, Walker
 from stator_node.engine.transport.byte_limit import ByteLimit
 from stator_node.engine.transport.links import Links
 from stator_node.interfaces import ItemStore
@@ -23,7 +23,6 @@ from stator_node.scheduler import scheduler_of
 T = TypeVar("T")
 Arguments = TypeVarTuple("Arguments")
 
-JOB_BYTES: Final = 1 << 40  # One worker serves many snapshots, so it is always worth its start.
 SMALL_FILE_BYTES: Final = 4 << 20
 
 
@@ -72,5 +71,5 @@ class Moving:
     def file_bytes(self) -> int:
         """Less where the disk is short of room, or the loop itself waits for each file's sync."""
         size = min(self.host.settings.snapshot_file_bytes, self.walker.staging.file_bytes)
-        is_easy = self.host.space is Space.AMPLE and self.walker.has_worker(JOB_BYTES)
+        is_easy = self.host.space is Space.AMPLE and self.walker.has_worker(ALWAYS_WORTH_A_WORKER)
         return size if is_easy else min(size, SMALL_FILE_BYTES)

@@ -22,7 +22,6 @@ from typing import Any, Final, TypeVar
 import orjson
 
 from stator_core.engine.full_disk import Space
-from stator_core.engine.hanging_disk import OVERDUE_SECONDS
 from stator_core.engine.partitions.received import Received, Replay, overlap, replay_of
 from stator_core.engine.partitions.state import OwnedRange
 from stator_core.engine.scheduling import WorkClass
@@ -32,7 +31,7 @@ from stator_node.engine.disk_reads import background
 from stator_node.engine.replicas.arrival import Arrival
 from stator_node.engine.replicas.file_transport import TransferFailed, ask
 from stator_node.engine.replicas.hosted import HostedPartition
-from stator_node.engine.replicas.moving import JOB_BYTES, Moving
+from stator_node.engine.replicas.moving import Moving
 from stator_node.engine.replicas.owned_data import delete_owned
 from stator_node.engine.replicas.snapshot_parts import (
     IS_BUSY,
@@ -45,6 +44,7 @@ from stator_node.engine.replicas.snapshot_parts import (
     without_checksum,
 )
 from stator_node.engine.storage.entry_files import table_file_of
+from stator_node.engine.storage.range_walks import ALWAYS_WORTH_A_WORKER
 from stator_node.engine.storage.staging import Place, TableFile
 from stator_node.interfaces import Operation, StorageDamaged, StorageFailed
 from stator_node.scheduler import running_scheduler
@@ -144,9 +144,7 @@ class SnapshotFetch:
                 break
             await self._take_entries(end.snapshot.index)
             if count % SYNC_EVERY == 0:
-                synced = asyncio.Event()
-                self._host.sync.append((), synced.set)
-                await synced.wait()
+                await self._host.sync.durable()
         if self._received.rest:
             return False
         await self._empty(end.state.forgotten_ranges())
@@ -192,7 +190,9 @@ class SnapshotFetch:
         if not ready.key:
             return file
         portion = partial(table_file_of, place, file, ready.key, next(self._names))
-        made = await moving.walker.compute(portion, JOB_BYTES, WorkClass.REPAIR, moving.clients)
+        made = await moving.walker.compute(
+            portion, ALWAYS_WORTH_A_WORKER, WorkClass.REPAIR, moving.clients
+        )
         staging.remove(place, file.name)
         return made
 
@@ -273,7 +273,7 @@ class SnapshotFetch:
         self._check()
         if self._host.space is Space.EXHAUSTED:
             raise _Over("this node's disk is full")
-        if self._host.sync.times.waited_seconds >= OVERDUE_SECONDS:
+        if self._host.sync.times.is_overdue:
             raise _Over("a sync of this node's disk is overdue")
 
     def _may_write(self) -> bool:

@@ -27,7 +27,7 @@ from stator_core.raft.messages import NORMAL
 from stator_node.engine.disk_reads import background
 from stator_node.engine.replicas.file_transport import CHUNK_SECONDS_MAX, TransferFailed
 from stator_node.engine.replicas.hosted import HostedPartition
-from stator_node.engine.replicas.moving import JOB_BYTES, Moving
+from stator_node.engine.replicas.moving import Moving
 from stator_node.engine.replicas.snapshot_parts import (
     IS_BUSY,
     LOG_IS_GONE,
@@ -38,7 +38,7 @@ from stator_node.engine.replicas.snapshot_parts import (
     with_checksum,
 )
 from stator_node.engine.storage.entry_files import KEY_BYTES, EntryFileWriter
-from stator_node.engine.storage.range_walks import Step, Steps, applied_index
+from stator_node.engine.storage.range_walks import ALWAYS_WORTH_A_WORKER, Step, Steps, applied_index
 from stator_node.engine.storage.staging import Place
 from stator_node.engine.transport.server import Request
 from stator_node.interfaces import ItemStore, StorageFailed
@@ -179,7 +179,9 @@ class SnapshotSource:
         portion = partial(write_file, place, next(self._names), hosted.partition_id, wanted)
         # The view that is open will do if nothing was applied since, or it is of this snapshot.
         for mark in (hosted.whole_since, walker.mark()):
-            ready = await walker.read(portion, mark, JOB_BYTES, WorkClass.REPAIR, moving.clients)
+            ready = await walker.read(
+                portion, mark, ALWAYS_WORTH_A_WORKER, WorkClass.REPAIR, moving.clients
+            )
             is_same()
             if ready is not None:
                 return replace(ready, newest=hosted.log.applied)

@@ -68,6 +68,12 @@ class SyncLoop:
         self._store.write(operations, sync=False)
         self.append((), lambda: None)
 
+    async def durable(self) -> None:
+        """Return when all that was written so far is durable."""
+        synced = asyncio.Event()
+        self.append((), synced.set)
+        await synced.wait()
+
     def probe(self, done: Done) -> None:
         """Call `done` once the disk has made a small write durable."""
         self.append([("meta", b"probe", b"")], done)

@@ -20,8 +20,8 @@ from typing import Generic, NamedTuple, Protocol, TypeVar
 from stator_core.engine.scheduling import Clients, WorkClass
 from stator_core.model.formats import log_format
 from stator_node.engine.disk_reads.background import STEP_BYTES, ReadAhead
-from stator_node.engine.storage.staging import MemoryStaging, Place, Staging, TableFile
-from stator_node.interfaces import Cursor, Family, ItemStore, KeyRange
+from stator_node.engine.storage.staging import MemoryStaging, Staging
+from stator_node.interfaces import Cursor, ItemStore, KeyRange
 from stator_node.scheduler import running_scheduler
 
 T = TypeVar("T")
@@ -29,6 +29,7 @@ T_co = TypeVar("T_co", covariant=True)
 
 Entries = list[tuple[bytes, bytes]]
 
+ALWAYS_WORTH_A_WORKER = 1 << 40  # as a job's bytes, where the job is known to be large
 SLICE_ENTRIES = 100  # Requests wait for a slice.
 
 
@@ -143,17 +144,6 @@ def slices(store: ItemStore, walked: KeyRange, entries: int = SLICE_ENTRIES) -> 
         if len(found) < entries:
             return
         start = found[-1][0] + b"\0"
-
-
-def write_table_file(
-    place: Place, name: str, family: Family, entries: Sequence[tuple[bytes, bytes]]
-) -> Steps[TableFile | None]:
-    """A portion for `Walker.compute`, or a part of one. The entries are in key order."""
-    writer = place.table_writer(name, family)
-    for at in range(0, len(entries), SLICE_ENTRIES):
-        writer.add(list(entries[at : at + SLICE_ENTRIES]))
-        yield Step(SLICE_ENTRIES)
-    return writer.finish()
 
 
 def slices_of(cursors: Iterable[Cursor]) -> Iterator[Entries]:

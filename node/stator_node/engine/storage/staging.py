@@ -2,7 +2,7 @@
 
     place = await staging.new_place(table_identifier)
     try:
-        file = await walker.compute(partial(write_table_file, place, "1", "items", entries), ...)
+        file = await walker.compute(portion, ...)  # It calls `place.table_writer`.
         await staging.ingest(place, file, is_wanted)
     finally:
         staging.clear(place)
@@ -21,7 +21,7 @@ from typing import IO, Literal, NamedTuple, Protocol, cast
 from stator_core.model.formats.entry_format import StoredWrite, decode_writes, encode_writes
 from stator_node.interfaces import Family, ItemStore, StorageFailed
 
-Mode = Literal["rb", "wb", "ab"]
+Mode = Literal["rb", "wb", "ab", "w+b"]
 
 
 class TableFile(NamedTuple):
@@ -144,7 +144,7 @@ class MemoryPlace:
             return io.BytesIO(self.files[name].getvalue())
         if self._staging.fail_with is not None:
             raise OSError(errno.ENOSPC, self._staging.fail_with)
-        if mode == "wb" or name not in self.files:
+        if mode.startswith("w") or name not in self.files:
             self.files[name] = _KeptBytes()
         return self.files[name]
 

@@ -12,7 +12,6 @@ from functools import partial
 import orjson
 
 from stator_core.engine.full_disk import Space
-from stator_core.engine.hanging_disk import OVERDUE_SECONDS
 from stator_core.engine.partitions import state as partition_state
 from stator_core.model.formats.entry_format import EntryKind
 from stator_node.engine.cluster.operation_codes import OperationCode
@@ -105,7 +104,7 @@ def _keep_log(host: PartitionHost, request: Request) -> None:
 
 
 def _refuse_if_overdue(host: PartitionHost) -> None:
-    if host.sync.times.waited_seconds >= OVERDUE_SECONDS:
+    if host.sync.times.is_overdue:
         raise ChunkRefused("a sync of this node's disk is overdue")
 
 

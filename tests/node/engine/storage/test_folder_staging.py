@@ -9,10 +9,10 @@ import pytest
 
 from stator_core.engine.scheduling import Clients, WorkClass
 from stator_node.engine.storage.folder_staging import FolderPlace, FolderStaging
-from stator_node.engine.storage.range_walks import write_table_file
 from stator_node.engine.storage.rocksdb import RocksItemStore
 from stator_node.engine.storage.table_files import damage_of, read_index
 from stator_node.interfaces import StorageFailed
+from support.table_files import write_table_file
 from support.worker_jobs import walker_in
 
 

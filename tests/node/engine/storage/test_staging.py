@@ -6,9 +6,10 @@ from functools import partial
 import pytest
 
 from stator_core.engine.scheduling import Clients, WorkClass
-from stator_node.engine.storage.range_walks import Walker, write_table_file
+from stator_node.engine.storage.range_walks import Walker
 from stator_node.interfaces import StorageFailed
 from stator_node.memory import MemoryItemStore
+from support.table_files import write_table_file
 
 
 async def written(walker, place, *keys):
