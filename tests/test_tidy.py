@@ -152,6 +152,7 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "node/cli/triggers/arguments.py": "test_actions",
     "node/engine/feeds/sources.py": "by its consumers: triggers and senders to other Regions",
     "node/engine/local/feed_source.py": "likewise",
+    "node/engine/feeds/index_reading.py": "test_index_rounds",
     "node/engine/ingestion/": "on running pods: backups/jobs/test_run_writing",
     "node/engine/storage_node/ingestion_requests.py": "likewise",
     "core/model/formats/object_format.py": "backups/archive/test_objects",

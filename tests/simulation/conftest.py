@@ -44,6 +44,8 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
         _give(metafunc, "transaction_seed", range(count // 2) if only is None else [only])
     if "archive_seed" in metafunc.fixturenames:
         metafunc.parametrize("archive_seed", range(count // 8) if only is None else [only])
+    if "index_seed" in metafunc.fixturenames:
+        _give(metafunc, "index_seed", range(count // 8) if only is None else [only], quick=0)
     if "trigger_seed" in metafunc.fixturenames:
         _give(metafunc, "trigger_seed", range(count // 8) if only is None else [only], quick=0)
     if "cache_seed" in metafunc.fixturenames:

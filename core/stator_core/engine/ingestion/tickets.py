@@ -12,16 +12,19 @@ from its peers, and if all were without it, the partition would never serve agai
 - the leader takes a ticket back once, so no file is named twice;
 - no clock deletes a file. Only an applied entry does, which shows that no later one can name it.
 
-A replica that is added later begins with a snapshot that has the items.
+A replica that is added later begins with a snapshot that has the items. A ticket for a global index
+has more rules: `index_files.py`.
 """
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import asdict, astuple, dataclass
 from typing import Final, NamedTuple
 
 import orjson
 
+from stator_core.engine.ingestion.index_files import Origin
 from stator_core.engine.partitions.descriptor import PartitionDescriptor
 from stator_core.engine.partitions.state import PartitionState
 from stator_core.model.formats.entry_format import EntryRefused
@@ -101,7 +104,13 @@ class Ingest:
 
 def takes_files(state: PartitionState) -> bool:
     """Nothing may follow from the writes of a file: no index entry and no change record."""
-    return state.table.is_being_filled and state.table.is_plain
+    return is_being_filled(state) and (state.is_of_index or state.table.is_plain)
+
+
+def is_being_filled(state: PartitionState) -> bool:
+    """Whether its table, or its global index, is not read by clients yet."""
+    index = state.index
+    return state.table.is_being_filled if index is None else state.table.is_filling(index)
 
 
 def may_be_named(name: Name, state: PartitionState, last: Ingest | None) -> bool:
@@ -109,7 +118,7 @@ def may_be_named(name: Name, state: PartitionState, last: Ingest | None) -> bool
 
     `state` is that of the replica's applied index. `last` is any INGEST up to there.
     """
-    if not state.table.is_being_filled:
+    if not is_being_filled(state):
         return False
     if last is None or last.term != name.term:
         return last is None or last.term < name.term
@@ -120,6 +129,7 @@ class _Open(NamedTuple):
     until: float
     range_epoch: int
     replica_ids: frozenset[int]
+    origin: Origin | None
 
 
 class Tickets:
@@ -131,18 +141,39 @@ class Tickets:
         self._given = 0
         self._open: dict[int, _Open] = {}
 
-    def give(self, descriptor: PartitionDescriptor, stamp: int, now: float) -> Ticket:
+    def give(
+        self, descriptor: PartitionDescriptor, stamp: int, now: float, origin: Origin | None = None
+    ) -> Ticket:
+        """`origin`: in a global index."""
+        if origin is not None:
+            self._make_void(origin.overlaps)
         self._given += 1
-        until = now + TICKET_SECONDS
-        self._open[self._given] = _Open(until, descriptor.range_epoch, _replica_ids(descriptor))
+        valid_for = now + TICKET_SECONDS, descriptor.range_epoch, _replica_ids(descriptor)
+        self._open[self._given] = _Open(*valid_for, origin)
         nodes = tuple(each.node_id for each in descriptor.replicas)
         held = descriptor.range
         name = Name(self._partition_id, self.term, self._given)
         return Ticket(name, held.start, held.end, nodes, stamp)
 
+    def are_open(self, now: float) -> bool:
+        self._open = {number: each for number, each in self._open.items() if now < each.until}
+        return bool(self._open)
+
+    def note_entry(self, item_hash: int, stamp: int) -> None:
+        """An index entry of that item has arrived, whether or not it is stored."""
+        self._make_void(lambda origin: origin.outdated_by(item_hash, stamp))
+
+    def make_all_void(self) -> None:
+        self._open.clear()
+
+    def _make_void(self, is_void: Callable[[Origin], bool]) -> None:
+        for number in [n for n, each in self._open.items() if each.origin and is_void(each.origin)]:
+            del self._open[number]
+
     def take_back(self, name: Name, descriptor: PartitionDescriptor, now: float) -> Ingest | None:
         """The entry to propose. None: the ticket is not valid, and never will be."""
-        self._open = {number: each for number, each in self._open.items() if now < each.until}
+        if not self.are_open(now):
+            return None
         if name[:2] != (self._partition_id, self.term) or name.number not in self._open:
             return None
         given = self._open.pop(name.number)

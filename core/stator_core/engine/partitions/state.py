@@ -26,7 +26,7 @@ from stator_core.model.formats.entry_format import StoredFamily
 from stator_core.model.keys.key_format import HASH_SPACE, IDENTIFIER_BYTES
 from stator_core.model.tables import table
 from stator_core.model.tables.status import DELETED
-from stator_core.model.tables.table import Table
+from stator_core.model.tables.table import Index, Table
 
 STATE_VERSION = 2
 # Version 2 is written for a partition that has to do with a merge: code that knows nothing of
@@ -92,6 +92,12 @@ class PartitionState:
     def is_of_index(self) -> bool:
         """Whether this holds entries of a global index, and not items."""
         return self.descriptor.table_identifier != self.table.identifier
+
+    @property
+    def index(self) -> Index | None:
+        """The global index that it holds entries of, while its table has that."""
+        own = self.descriptor.table_identifier
+        return next((each for each in self.table.global_indexes if each.identifier == own), None)
 
     def check_table(self, table_id: str) -> None:
         """Raises ValueError unless this is a partition of that table, or of an index of it."""

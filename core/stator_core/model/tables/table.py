@@ -325,6 +325,11 @@ class Table:
     def is_being_filled(self) -> bool:
         return self.fill is not None and not self.fill.is_done
 
+    def is_filling(self, index: Index) -> bool:
+        """Whether a global index gets the items that are there, and no client reads it yet."""
+        is_added = index.status == "CREATING" and index.backfilling is not None
+        return is_added or self.is_being_filled
+
     @property
     def partitions_on_creation(self) -> int:
         return 1 if self.fill is None else self.fill.partitions

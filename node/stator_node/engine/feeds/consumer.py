@@ -168,6 +168,13 @@ class BatchConsumer(Consumer):
     async def read_items(self, start: bytes, *, is_urgent: bool) -> Items:
         return await self.reader.items(start, self.limit, is_urgent=is_urgent)
 
+    async def fill(self, start: bytes, *, is_urgent: bool) -> bytes | None:
+        """Deliver some items from this key on. Returns the key to go on from; None: all is done."""
+        items = await self.read_items(start, is_urgent=is_urgent)
+        await self.take_items(items)
+        _check_taken(items)
+        return items.following
+
     async def run(self) -> None:
         try:
             await super().run()
@@ -183,10 +190,7 @@ class BatchConsumer(Consumer):
         has_more_items = False
         if (start := position.fill_at) is not None and self._turns.is_turn(self.name, self.news):
             # While changes pile up, items do not wait for slices: the changes would wait too.
-            items = await self.read_items(start, is_urgent=not changes.is_all)
-            await self.take_items(items)
-            _check_taken(items)
-            position.fill(items.following)
+            position.fill(await self.fill(start, is_urgent=not changes.is_all))
             if not (has_more_items := position.fill_at is not None):
                 self._turns.leave(self.name, self.news)
         self.problem = None

@@ -3,7 +3,8 @@
 For each led partition and each index of its table, a feed consumer (`consumer.py`) makes entries
 of the changes (`stator_core.model.feeds.index_entries`), and has the partitions of the index store
 them (INDEX_WRITE, through `partition_call.py` and this pod's own view of the cluster). An index
-that was added to a table with items is filled in the same way, while changes go on.
+that was added to a table with items is filled in the same way, while changes go on. From a large
+partition it is filled by table files (`index_rounds.py`), and changes wait for the end of a round.
 
 The newest stamp wins in the index, so entries may come twice and in any order. One index that does
 not answer holds up no other.
@@ -13,7 +14,8 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Iterator
+import math
+from collections.abc import Awaitable, Callable, Iterator
 from dataclasses import dataclass
 from functools import partial
 
@@ -31,8 +33,10 @@ from stator_node.engine.cluster.view import ClusterView
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.feeds.consumer import BatchConsumer, Consumers, NotTaken
 from stator_node.engine.feeds.fill_turns import FillTurns
-from stator_node.engine.feeds.portions import Changes, Items, Limit
+from stator_node.engine.feeds.index_rounds import Filled, IndexRounds
+from stator_node.engine.feeds.portions import Changes, FeedReader, Items, Limit
 from stator_node.engine.feeds.sources import HostedSource, Source
+from stator_node.engine.ingestion.file_sinks import ClusterFileSink
 from stator_node.engine.replicas.host import PartitionHost
 from stator_node.engine.replicas.hosted import HostedPartition
 from stator_node.interfaces import Clock
@@ -45,6 +49,7 @@ FILL_VECTORS = 16  # in a batch, since their entries are large
 BATCH_BYTES_MAX = 512 * 1024
 CALL_SECONDS = 2.0  # for one batch, until the cluster is looked at anew
 LOOK_SECONDS = 0.25
+LEVEL_SECONDS = 1.0  # No round begins while changes are older.
 # Writes to a table are throttled while a change waits for its index for longer than this.
 LAG_SECONDS_MAX = 10.0
 # A new leader inherits changes that have waited for an election, or for a zone to return, and not
@@ -83,6 +88,7 @@ class IndexFeeder:
         self._feeds: Consumers[Feed] = Consumers()
         self._looked_at = -LOOK_SECONDS
         self.fill_turns = FillTurns()
+        self.file_sink = ClusterFileSink(partition_calls)  # `node.py` sets one that copies less.
 
     def wake(self, hosted: HostedPartition) -> None:
         """Something followed was applied to this partition, or it is led, or described, anew."""
@@ -119,6 +125,11 @@ class IndexFeeder:
     def now_milliseconds(self) -> int:
         """The wall clock."""
         return int(self._clock.now() * 1000)
+
+    def rounds(
+        self, reader: FeedReader, deliver: Callable[[list[IndexEntry]], Awaitable[None]]
+    ) -> IndexRounds:
+        return IndexRounds(reader, self._host.moving, self.file_sink, deliver)
 
     async def deliver(self, identifier: int, entries: list[IndexEntry]) -> bool:
         """Have the partitions of an index store entries. False: not all of them have, yet."""
@@ -176,10 +187,17 @@ class Feed(BatchConsumer):
         self._seen_clear = False
         self._waits_since: float | None = None  # by the loop's time, if its beginning was seen
         self._began_at = self.now()
+        self._rounds = feeder.rounds(self.reader, self._deliver)
+        # Of the last round, until the changes up to that stamp have followed it.
+        self._filled: tuple[Filled, int] | None = None
+        # So long changes have waited for a round, also a former leader's, and not for the index.
+        self._excused_seconds = 0.0 if cursor.filled is None else math.inf
 
     def is_late(self, seconds_max: float) -> bool:
         """Whether a change has waited for longer than this, and the index has had its chance."""
         if self.lag_seconds() <= seconds_max:
+            return False
+        if self._waited_seconds() - self._excused_seconds <= seconds_max:
             return False
         return self.now() - self._began_at > FIRST_TRIES_PART * seconds_max
 
@@ -190,10 +208,13 @@ class Feed(BatchConsumer):
         """
         if not self._oldest:
             return 0.0
-        waited = (self._feeder.now_milliseconds() - milliseconds_of(self._oldest)) / 1000
+        waited = self._waited_seconds()
         if self._waits_since is not None:
             waited = min(waited, self.now() - self._waits_since)
         return max(0.0, waited)
+
+    def _waited_seconds(self) -> float:
+        return (self._feeder.now_milliseconds() - milliseconds_of(self._oldest)) / 1000
 
     async def take_changes(self, changes: Changes) -> None:
         described, count = self._index(), 0
@@ -203,12 +224,33 @@ class Feed(BatchConsumer):
                 if not self._oldest and self._seen_clear:
                     self._waits_since = self.now()
                 self._oldest = change_format.stamp_of(key)
+                self._excused_seconds = max(0, min(self._excused_seconds, self._waited_seconds()))
             count += 1
             entries += index_entries.entries_of_change(*described, change_format.decode(key, value))
         self.waiting = count
         await self._deliver(entries)
         if changes.is_all:
             self.waiting, self._oldest, self._seen_clear = 0, 0, True
+            self._excused_seconds = 0.0
+
+    async def fill(self, start: bytes, *, is_urgent: bool) -> bytes | None:
+        """A round counts only once its backlog is delivered: an ACTIVE index must not lack that."""
+        table, index = self._index()
+        is_level = not is_urgent or self._waited_seconds() < LEVEL_SECONDS
+        if not self._filled and is_level and self._rounds.is_due(index, start):
+            await self._round(table, index, start)
+        elif not self._filled:
+            return await super().fill(start, is_urgent=is_urgent)
+        if self._filled is None or self.position.delivered < self._filled[1]:
+            return start
+        (filled, _), self._filled = self._filled, None
+        return filled.following
+
+    async def _round(self, table: Table, index: Index, start: bytes) -> None:
+        self.note()  # A successor need not repeat the round before.
+        delivered, self._excused_seconds = self.position.delivered, math.inf
+        if filled := await self._rounds.run(table, index, start, delivered):
+            self._filled = filled, self.reader.last_stamp(delivered)
 
     async def read_items(self, start: bytes, *, is_urgent: bool) -> Items:
         limit = self.limit if self._index()[1].vector is None else Limit(FILL_VECTORS)
@@ -217,9 +259,13 @@ class Feed(BatchConsumer):
     async def take_items(self, items: Items) -> None:
         described, cursor = self._index(), self.position.delivered
         entries: list[IndexEntry] = []
+        start, count, size = self.position.fill_at, 0, 0
         async for key, value in items:
             entries += index_entries.entries_of_item(*described, key, value, cursor)
+            count, size = count + 1, size + len(value)
         await self._deliver(entries)
+        assert start is not None
+        self._rounds.count(start, count, size)
 
     def _index(self) -> tuple[Table, Index]:
         """The table and the index as they are by now. Raises NotLeading."""

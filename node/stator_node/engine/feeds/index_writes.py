@@ -9,11 +9,13 @@ outside the range is not touched, and then none of its batch.
 
 from __future__ import annotations
 
+from collections.abc import Callable, Sequence
+
 from stator_core.engine.full_disk import check_following_write
 from stator_core.engine.partitions.partition import NOTHING
 from stator_core.errors import InternalServerError
 from stator_core.model.feeds import index_entries
-from stator_core.model.feeds.index_entries import BATCH_SECONDS_MAX, TOMBSTONE_SECONDS
+from stator_core.model.feeds.index_entries import BATCH_SECONDS_MAX, TOMBSTONE_SECONDS, IndexEntry
 from stator_core.model.tables.table import Table
 from stator_node.engine.commit.raft_commit import RaftCommit
 from stator_node.engine.commit.storage_errors import STORAGE_ERRORS, STORAGE_FAILED, for_client
@@ -32,8 +34,16 @@ class IndexWrites:
     """Stores entries for one replica."""
 
     def __init__(
-        self, table: Table, fence: Fence, commit: RaftCommit, clock: Clock, disk_reads: DiskReads
+        self,
+        table: Table,
+        fence: Fence,
+        commit: RaftCommit,
+        clock: Clock,
+        disk_reads: DiskReads,
+        on_entries: Callable[[Sequence[IndexEntry]], None] = lambda _: None,
     ) -> None:
+        """`on_entries` is told of each batch before any of it is evaluated."""
+        self._on_entries = on_entries
         self._disk = disk_reads
         self._table = table
         self._fence = fence
@@ -52,6 +62,7 @@ class IndexWrites:
             self._disk.need([(family, each.key) for each in entries for family in READ_FAMILIES])
         for entry in entries:
             self._fence.check(entry.key)
+        self._on_entries(entries)
         commit = self._commit
         in_flight = False
         try:

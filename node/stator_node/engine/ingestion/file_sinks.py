@@ -1,6 +1,7 @@
-"""Gives sorted runs to a table that is being filled, as table files.
+"""Gives sorted runs to a table or global index that is being filled, as table files.
 
-    RUN_TICKET   to a leader: a hash, in hexadecimal. Answer: a `Ticket` for its partition
+    RUN_TICKET   to a leader: a hash, and for an index the three numbers of an `Origin`, in
+                 hexadecimal and parted by spaces. Answer: a `Ticket` for its partition
     RUN_STAGE    to each node of the ticket: the steps of `ingestion/messages.py`
     RUN_INGEST   to the leader: the ticket's name. Answer: INGESTED, or nothing
 
@@ -15,7 +16,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable, Iterator
+from collections.abc import Awaitable, Callable, Iterator
 from functools import partial
 from typing import Any, Final, NamedTuple, Protocol
 
@@ -24,12 +25,13 @@ from xxhash import xxh3_64
 
 from stator_core.engine.full_disk import check_disk_space
 from stator_core.engine.ingestion import messages, sorted_runs
+from stator_core.engine.ingestion.index_files import Origin
 from stator_core.engine.ingestion.messages import Built, Stage
 from stator_core.engine.ingestion.sorted_runs import Run
 from stator_core.engine.ingestion.tickets import Name, Ticket
 from stator_core.engine.partitions.state import place_key
 from stator_core.errors import ResourceNotFoundException
-from stator_core.model.keys.key_format import hash_of
+from stator_core.model.keys.key_format import hash_of, identifier_of
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.cluster.partition_call import PartitionCalls
@@ -59,6 +61,7 @@ LOOK_SECONDS: Final = 0.1
 
 # Gives a run to this node's own transfer, in place of the steps RUN, which would copy every byte.
 HandOver = Callable[[Name, sorted_runs.Segments], None]
+Confirm = Callable[[], Awaitable[None]]
 
 
 class Written(NamedTuple):
@@ -136,17 +139,40 @@ class ClusterFileSink:
         self._obstacle = ""  # the last that was logged
 
     async def write(self, table: Table, run: Run, batches: Batches) -> Written | None:
-        place = hash_of(run[0].start)
-        send = partial(self._calls.send, table.identifier, (place,))
+        return await self._write(table.name, run, batches)
+
+    def is_known(self) -> bool:
+        """False while a node of an older release is about."""
+        return self._calls.view.all_know(RUNS)
+
+    async def write_entries(
+        self, name: str, run: Run, batches: Batches, origin: Origin, confirm: Confirm
+    ) -> Written | None:
+        """The same for the global index of that name. `confirm` is step 3 of `index_files.py`."""
+        return await self._write(name, run, batches, origin, confirm)
+
+    async def _write(
+        self,
+        table_name: str,
+        run: Run,
+        batches: Batches,
+        origin: Origin | tuple[()] = (),
+        confirm: Confirm | None = None,
+    ) -> Written | None:
+        identifier, place = identifier_of(run[0].start), hash_of(run[0].start)
+        send = partial(self._calls.send, identifier, (place,))
+        asked = b" ".join(b"%x" % each for each in (place, *origin))
         for _ in range(TICKETS_MAX):
-            ticket = Ticket.from_json(await wait(send(OperationCode.RUN_TICKET, b"%x" % place)))
-            end = min(run[-1].end, place_key(table.identifier, ticket.end))
+            ticket = Ticket.from_json(await wait(send(OperationCode.RUN_TICKET, asked)))
+            if confirm is not None:
+                await confirm()
+            end = min(run[-1].end, place_key(identifier, ticket.end))
             staging = _Staging(self._links, ticket, batches, self._hand_over)
             try:
                 built = await staging.stage(sorted_runs.within(run, run[0].start, end))
             except NotStaged as error:
                 if self._obstacle != str(error):
-                    logger.warning("items for table %s go through the log: %s", table.name, error)
+                    logger.warning("items for table %s go through the log: %s", table_name, error)
                 self._obstacle = str(error)
                 return None
             self._obstacle, name = "", orjson.dumps(list(ticket.name))

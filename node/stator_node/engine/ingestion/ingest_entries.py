@@ -14,12 +14,13 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Final
 
 import orjson
 
+from stator_core.engine.ingestion.index_files import Origin, item_hash_of
 from stator_core.engine.ingestion.tickets import (
     Ingest,
     Name,
@@ -29,6 +30,7 @@ from stator_core.engine.ingestion.tickets import (
 )
 from stator_core.engine.partitions.state import PartitionState, place_key
 from stator_core.errors import ResourceNotFoundException
+from stator_core.model.feeds.index_entries import IndexEntry
 from stator_core.model.formats.entry_format import EntryKind
 from stator_core.raft.refusals import Refusal
 from stator_node.engine.cluster.operation_codes import OperationCode
@@ -42,7 +44,7 @@ from stator_node.engine.replicas.host import PartitionHost
 from stator_node.engine.replicas.hosted import HostedPartition
 from stator_node.engine.storage.kept_files import KeptFiles, ingest_kept
 from stator_node.engine.storage.staging import Staging, TableFile
-from stator_node.interfaces import StorageDamaged, StorageFailed
+from stator_node.interfaces import Clock, StorageDamaged, StorageFailed
 from stator_node.pending import Pending, Tasks, rest
 
 logger = logging.getLogger(__name__)
@@ -70,24 +72,30 @@ class IngestEntries:
         self, hosted: HostedPartition, replica: Replica, fence: Fence
     ) -> dict[int, Callable[[bytes], Answer]]:
         """What the leader of this replica answers."""
-        tickets, now = Tickets(hosted.partition_id, 0), self._host.clock.monotonic
+        now, description_epoch = self._host.clock.monotonic, 0
 
         def state() -> PartitionState:
-            nonlocal tickets
+            nonlocal description_epoch
             if hosted.state is None or not takes_files(hosted.state):
                 raise ResourceNotFoundException("The table is not being filled")
-            if tickets.term != hosted.raft.term:
-                tickets = Tickets(hosted.partition_id, hosted.raft.term)
+            if hosted.tickets.term != hosted.raft.term:
+                hosted.tickets = Tickets(hosted.partition_id, hosted.raft.term)
+            # An index may be described as ACTIVE for a moment, in which its files are deleted.
+            if hosted.state.is_of_index and description_epoch != hosted.state.description_epoch:
+                description_epoch = hosted.state.description_epoch
+                hosted.tickets.make_all_void()
             return hosted.state
 
         def give(body: bytes) -> Answer:
-            descriptor = state().descriptor
-            fence.check_held(place_key(descriptor.table_identifier, int(body, 16)))
-            return tickets.give(descriptor, replica.write_view().stamp(), now()).to_json()
+            held, (place, *of_index) = state(), (int(each, 16) for each in body.split())
+            fence.check_held(place_key(held.descriptor.table_identifier, place))
+            origin = Origin(*of_index) if held.is_of_index else None
+            stamp = replica.write_view().stamp() if origin is None else origin.stamp
+            return hosted.tickets.give(held.descriptor, stamp, now(), origin).to_json()
 
         def take_back(body: bytes) -> Answer:
             descriptor, name = state().descriptor, Name(*orjson.loads(body))
-            entry = tickets.take_back(name, descriptor, now())
+            entry = hosted.tickets.take_back(name, descriptor, now())
             return b"" if entry is None or hosted.is_closed else self._propose(hosted, name, entry)
 
         return {OperationCode.RUN_TICKET: give, OperationCode.RUN_INGEST: take_back}
@@ -140,7 +148,8 @@ class IngestEntries:
             while is_next():
                 try:
                     assert hosted.state is not None
-                    asked = hosted.state.table.identifier, _file_of(hosted.state, name), is_next
+                    identifier = hosted.state.descriptor.table_identifier
+                    asked = identifier, _file_of(hosted.state, name), is_next
                     if await ingest_kept(self._staging, self._kept, *asked):
                         self._ingested = name
                         host.guard(hosted, hosted.process)
@@ -190,6 +199,14 @@ class IngestEntries:
                 await self._kept.remove(name)
         except (OSError, StorageFailed) as error:
             logger.warning("a needless table file stays for now: %s", error)
+
+
+def note_entries(hosted: HostedPartition, clock: Clock, entries: Sequence[IndexEntry]) -> None:
+    """They have arrived at the leader of an index. No file may replace them with older ones."""
+    state = hosted.state
+    if hosted.tickets.are_open(clock.monotonic()) and state and (index := state.index):
+        for stamp, key, _ in entries:
+            hosted.tickets.note_entry(item_hash_of(state.table, index, key), stamp)
 
 
 def _file_of(state: PartitionState, name: Name) -> TableFile:

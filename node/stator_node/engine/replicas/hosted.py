@@ -25,6 +25,7 @@ import contextlib
 import logging
 from collections.abc import Callable
 
+from stator_core.engine.ingestion.tickets import Tickets
 from stator_core.engine.partitions.state import PartitionState
 from stator_core.model.formats.entry_format import EntryKind
 from stator_core.raft.messages import (
@@ -84,6 +85,7 @@ class HostedPartition:
         self.bundled = 0  # The archive has its changes up to here, though its cursor is behind.
         self.on_stored: dict[str, Callable[[list[Operation]], None]] = {}  # by feature
         self.ingestions = 0  # of table files under way: the entry that names one waits for it
+        self.tickets = Tickets(self.partition_id, 0)  # for such files, of its last term as leader
         self.writing = 0  # Ready writes under way
         self.range_since: int | None = (
             None  # when its range last changed, if since this process started

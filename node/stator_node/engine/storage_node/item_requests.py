@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable
+from functools import partial
 
 import orjson
 
@@ -24,6 +25,7 @@ from stator_node.engine.disk_reads.waiting import DiskReads
 from stator_node.engine.feeds.feed_reading import read_changes
 from stator_node.engine.feeds.index_writes import IndexWrites
 from stator_node.engine.feeds.read_positions import ReadPositions
+from stator_node.engine.ingestion.ingest_entries import note_entries
 from stator_node.engine.operations.fence import Fence
 from stator_node.engine.operations.items import ItemOperation, ItemOperations
 from stator_node.engine.operations.plain import PlainOperations
@@ -72,7 +74,8 @@ class ItemRequests:
                 code: _of_json(usual[NAMES[code]]) for code in OF_INDEX
             }
             table, disk_reads = hosted.state.table, replica.disk_reads
-            writes = IndexWrites(table, fence, hosted.commit, host.clock, disk_reads)
+            on_entries = partial(note_entries, hosted, host.clock)
+            writes = IndexWrites(table, fence, hosted.commit, host.clock, disk_reads, on_entries)
             operations[OperationCode.INDEX_WRITE] = writes.write
             return operations
         usual = ItemOperations(_serving(hosted), replica, fence).by_name()

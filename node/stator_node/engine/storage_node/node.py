@@ -211,7 +211,8 @@ def build(
     parts = host, feeder, server, links, requests, items, members
     disks = loads.free_bytes, *_watch_disks(host, view, requests, background)
     taking = host, items, requests, folder, lambda: node.room_bytes(), background
-    files = walker, ClusterFileSink(looking, ingestion_requests.register(*taking))
+    feeder.file_sink = ClusterFileSink(looking, ingestion_requests.register(*taking))
+    files = walker, feeder.file_sink
     node: Node = Node(
         *parts, partition_calls, looking, catching_up, background, ended, *disks, *files
     )
