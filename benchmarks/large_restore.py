@@ -281,10 +281,27 @@ def added(parent: Path, case: Case, program: Path) -> list[str]:
                 break
         took, used = time.perf_counter() - began, sum(map(processor_seconds, pids)) - before
         memory = max(map(greatest_megabytes, pids))
+        if case.adds == "index":
+            check_index(near, filling.items)
+            verify(near, case, filling.items)
         for far in servers[1:]:
             check_samples(far, filling.items)
             verify(far, case, filling.items)
     return [f"{took:.0f}", f"{filling.items * ITEM_BYTES / 1e6 / used:.1f}", "", f"{memory:.0f}"]
+
+
+def check_index(server: Server, count: int) -> None:
+    of_index = {"TableName": "filled", "IndexName": INDEX["IndexName"]}
+    found, start = 0, dict[str, object]()
+    while True:
+        page = call(server, "Scan", **of_index, Select="COUNT", **start)
+        found, start = found + page["Count"], {"ExclusiveStartKey": page.get("LastEvaluatedKey")}
+        if "LastEvaluatedKey" not in page:
+            break
+    assert found == count, found
+    for item in (sized(number, ITEM_BYTES) for number in range(0, count, count // CHECKED_ITEMS)):
+        named = {"name": {"ComparisonOperator": "EQ", "AttributeValueList": [item["name"]]}}
+        assert call(server, "Query", **of_index, KeyConditions=named)["Items"] == [item]
 
 
 def processor_seconds(pid: int) -> float:
