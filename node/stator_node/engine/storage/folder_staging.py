@@ -12,7 +12,6 @@ import asyncio
 import itertools
 import os
 import shutil
-import zlib
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
@@ -40,7 +39,8 @@ STAGING: Final = "staging"
 RETRY_SECONDS: Final = 0.01
 FIRST_LEVEL_FILES_MAX: Final = 10  # RocksDB compacts from 4 on, and slows writes from 20 on.
 SAMPLE_BYTES: Final = 64 << 10
-COMPRESSED_SHARE_MAX: Final = 0.8
+BLOCK_BYTES: Final = 4096  # RocksDB's
+COMPRESSED_SHARE_MAX: Final = 7 / 8  # RocksDB stores a block as it is unless it gets so small.
 
 
 class Sealer(Protocol):
@@ -142,11 +142,14 @@ class _Writer:
 def _is_worth_compressing(sample: Entries) -> bool:
     """To try LZ4 on every block in vain takes twice as long as all the rest of writing a file.
 
-    Deflate with fixed codes and a block's window finds the repeats that LZ4 would, and few more.
+    At a negative level zstd finds the repeats that LZ4 would, and leaves the other bytes alone.
     """
+    import zstandard  # Few nodes need its memory.
+
     content = b"".join(itertools.chain.from_iterable(sample))[:SAMPLE_BYTES]
-    deflate = zlib.compressobj(1, wbits=-12, strategy=zlib.Z_FIXED)
-    return len(deflate.compress(content) + deflate.flush()) < COMPRESSED_SHARE_MAX * len(content)
+    blocks = (content[at : at + BLOCK_BYTES] for at in range(0, len(content), BLOCK_BYTES))
+    compressed = map(zstandard.ZstdCompressor(level=-1).compress, blocks)
+    return sum(map(len, compressed)) < COMPRESSED_SHARE_MAX * len(content)
 
 
 class FolderStaging:

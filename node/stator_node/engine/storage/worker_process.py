@@ -13,6 +13,7 @@ any time. Invariant: it ends with its node, at once on Linux, and elsewhere at i
 from __future__ import annotations
 
 import contextlib
+import gc
 import os
 import pickle
 import signal
@@ -36,6 +37,10 @@ NICENESS: Final = 10
 REST_SECONDS_MIN: Final = 0.005
 SAVED_SECONDS_MAX: Final = 0.1  # Its share of so much waiting may be used later, for one portion.
 WORKING_SECONDS: Final = 1.0
+OBJECTS_BETWEEN_COLLECTIONS: Final = 50_000
+# Once it has seen such a block freed, glibc keeps twice as much free memory. Otherwise each page of
+# each portion's megabytes would cost a page fault.
+KEPT_BLOCK_BYTES: Final = 30 << 20
 _PR_SET_PDEATHSIG: Final = 1
 
 COMMAND: Final = (
@@ -108,6 +113,8 @@ def folded(
 
 
 def main() -> NoReturn:
+    gc.set_threshold(OBJECTS_BETWEEN_COLLECTIONS)
+    bytes(KEPT_BLOCK_BYTES)
     node = socket.socket(fileno=0)
     incoming, outgoing = node.makefile("rb"), node.makefile("wb")
     with contextlib.suppress(OSError):  # The node is gone.
@@ -135,6 +142,7 @@ def _work(incoming: IO[bytes], outgoing: IO[bytes]) -> NoReturn:
         if call.core_share != share.share:
             share = _CoreShare(call.core_share)  # It owes nothing for the calls before.
         send(outgoing, Done(_result_of(steps, share, outgoing)))
+        del call, steps  # The next call's megabytes take their place.
 
 
 def _result_of(steps: Steps[Any], share: _CoreShare, outgoing: IO[bytes]) -> Any:

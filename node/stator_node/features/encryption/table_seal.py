@@ -5,7 +5,10 @@ A worker process does that, with the secret of one key set that its node hands i
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from dataclasses import dataclass, field
+from operator import itemgetter
+from typing import Final
 
 from stator_core.model.keys.key_format import PREFIX_BYTES, successor
 from stator_node.engine.storage.folder_staging import TableSeal
@@ -19,6 +22,8 @@ from stator_node.features.encryption.key_layout import (
 )
 from stator_node.features.encryption.key_sets import DataKeySets
 from stator_node.interfaces import Family, KeyRange, StorageFailed
+
+_KEY: Final = itemgetter(0)
 
 
 @dataclass(frozen=True)
@@ -67,12 +72,13 @@ class _Sealer:
         if self._waiting and self._waiting[-1][0].startswith(anchor):
             self._waiting += sealed
             return []
-        sealed += self._waiting
-        self._waiting = [each for each in sealed if each[0] >= anchor]
-        return sorted([each for each in sealed if each[0] < anchor])
+        sealed = sorted(self._waiting + sealed, key=_KEY)
+        first_waiting = bisect_left(sealed, anchor, key=_KEY)
+        self._waiting = sealed[first_waiting:]
+        return sealed[:first_waiting]
 
     def rest(self) -> Entries:
-        return sorted(self._waiting)
+        return sorted(self._waiting, key=_KEY)
 
     def _stored_keys(self, entries: Entries) -> list[bytes]:
         family, token, table = self._family, self._key_set.token, self._table

@@ -57,6 +57,15 @@ def test_only_what_compresses_is_compressed(tmp_path, random_bytes, compression)
     store.close()
 
 
+def test_random_text_is_not_compressed_although_it_has_few_letters(tmp_path):
+    writer, chance = FolderPlace(tmp_path, None).table_writer("1", "items"), random.Random(1)
+    values = (bytes(80) + chance.randbytes(460).hex().encode() for _ in range(100))
+    writer.add([(b"%03d" % at, value) for at, value in enumerate(values)])
+    writer.finish()
+
+    assert b"NoCompression" in (tmp_path / "1").read_bytes()[-2_000:]
+
+
 @pytest.mark.parametrize("is_queued", [False, True])
 def test_a_file_is_newer_than_the_writes_before_it(tmp_path, is_queued):
     async def story():
