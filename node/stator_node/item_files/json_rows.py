@@ -34,9 +34,8 @@ class JsonRows:
             text = text.replace("\r\n", "\n").replace("\r", "\n")
         *ended, rest = text.split("\n")
         for part in ended:
-            self._text.add(part)
             try:
-                if line := self._text.take().strip(" \t\ufeff\x1a"):
+                if line := self._text.take(part).strip(" \t\ufeff\x1a"):
                     yield Row(self.line, _item(line))
             except WrongRow as wrong:
                 yield Row(self.line, None, str(wrong))
@@ -59,7 +58,8 @@ def _item(line: str) -> dict[str, Any]:
     item = row.get("Item") if isinstance(row, dict) else None
     if not isinstance(item, dict):
         raise WrongRow(f"{_FORM}, not {shown(line)}")
-    check_only_item(row)
+    if len(row) > 1:
+        check_only_item(row)
     if line.count('"Item"') > 1 and count_members(line) > 1:
         raise WrongRow(ITEM_TWICE)
     return item

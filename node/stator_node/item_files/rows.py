@@ -65,8 +65,11 @@ class RowText:
         else:
             self._parts.append(text)
 
-    def take(self) -> str:
-        """All since the last call. Raises WrongRow."""
+    def take(self, end: str = "") -> str:
+        """All since the last call, and then `end`. Raises WrongRow."""
+        if not self._length and len(end) <= ROW_CHARACTERS_MAX and end.isascii():
+            return end
+        self.add(end)
         text, length = "".join(self._parts), self._length
         self._parts, self._length = [], 0
         if length > ROW_CHARACTERS_MAX:

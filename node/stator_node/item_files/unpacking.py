@@ -16,6 +16,7 @@ from typing import Any, Final
 from stator_node.item_files.rows import Unreadable
 
 PIECE_BYTES: Final = 32 << 10  # then the event loop serves others
+THREAD_BYTES_MIN = 512 << 10  # A thread unpacks a chunk of this size, and gives as much at a time.
 ZSTD_WINDOW_BYTES_MAX: Final = 32 << 20  # levels up to 20
 # So many bytes unpack to at most 4 MB.
 _STEP_BYTES: Final = {"GZIP": 4096, "ZSTD": 128}
@@ -89,12 +90,33 @@ class _Unpacker:
 async def unpacked(chunks: AsyncIterable[bytes], compression: str) -> AsyncIterator[bytes]:
     unpacker = _Unpacker(compression)
     async for chunk in chunks:
-        for piece in unpacker.feed(chunk):
+        pieces = unpacker.feed(chunk)
+        while len(chunk) >= THREAD_BYTES_MIN:
+            content, error = await asyncio.to_thread(_next_pieces, pieces)
+            yield content
+            if error is not None:
+                raise error
+            if len(content) < THREAD_BYTES_MIN:
+                break
+        for piece in pieces:
             if piece:
                 yield piece
             else:
                 await asyncio.sleep(0)
     unpacker.end()
+
+
+def _next_pieces(pieces: Iterator[bytes]) -> tuple[bytes, Unreadable | None]:
+    """Less than `THREAD_BYTES_MIN` only at their end. What comes before a fault is still read."""
+    found, size = [], 0
+    try:
+        for piece in pieces:
+            found.append(piece)
+            if (size := size + len(piece)) >= THREAD_BYTES_MIN:
+                break
+    except Unreadable as error:
+        return b"".join(found), error
+    return b"".join(found), None
 
 
 def unpacked_whole(content: bytes, bytes_max: int) -> bytes:

@@ -1,23 +1,25 @@
-"""Turns unsorted items, or index entries, into runs of bounded size, through a scratch file.
+"""Turns unsorted items, or index entries, into runs that do not overlap, through a scratch file.
 
-Items are gathered in buckets by their hash, and written out whenever a few megabytes have come
-together. Read back bucket by bucket, they give runs that each cover a small part of the table, so
-a partition gets few and large table files. A piece is sorted by whoever makes the file.
+Items are gathered in buckets by their hash, and written out as a *block* whenever a few megabytes
+have come together. A run is some neighbouring buckets of all blocks. So RocksDB need not compact
+the table files of these runs. A piece is sorted by whoever makes the file.
+
+    block   for each bucket that has items:  XXH3, 8 bytes | a batch, encrypted if there is a cipher
 
 Invariant: of two items with one key, the later is in the same piece behind the other, or in a later
-run. Every method raises OSError where the disk refuses.
+run. Every method raises OSError where the disk refuses. The worker imports this module.
 """
 
 from __future__ import annotations
 
 import asyncio
 import os
-from collections import deque
-from collections.abc import Callable, Sequence
+from array import array
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from typing import IO, Final
 
-from xxhash import xxh3_64_intdigest
+from xxhash import xxh3_64_digest
 
 from stator_core.engine.ingestion import item_batches
 from stator_core.engine.ingestion.item_batches import SizedItem
@@ -26,35 +28,56 @@ from stator_core.engine.partitions.state import place_key
 from stator_core.model.keys.key_format import IDENTIFIER_BYTES, segment_bounds
 from stator_node.interfaces import ScratchCipher
 
-BUCKETS: Final = 256  # by the first byte of the hash
-HELD_BYTES = 4 << 20
+BUCKETS: Final = 256  # Each has an equal range of hashes, so that is by a hash's first byte.
+HELD_BYTES = 8 << 20
+_CHECKSUM_BYTES: Final = 8
+_BATCHES_IN_A_WRITE: Final = 32
+
+
+def bucketed(items: Iterable[SizedItem], buckets: int = BUCKETS) -> list[bytes]:
+    """For `add_encoded`. All the work for each item is here, so that a worker process can do it."""
+    found: list[list[bytes]] = [[] for _ in range(buckets)]
+    encode, at = item_batches.encode_item, IDENTIFIER_BYTES
+    for item in items:
+        key = item[0]
+        found[(key[at] << 8 | key[at + 1]) * buckets >> 16].append(encode(item))
+    return [*map(b"".join, found)]
 
 
 class SpilledItems:
+    """Items may be added again once `take_run` has said that none is left."""
+
     def __init__(
-        self, identifier: int, new_file: Callable[[], IO[bytes]], cipher: ScratchCipher | None
+        self,
+        identifier: int,
+        new_file: Callable[[], IO[bytes]],
+        cipher: ScratchCipher | None,
+        buckets: int = BUCKETS,
     ) -> None:
+        """`buckets` is a power of two, up to 2**16. A worker holds one bucket's items at a time."""
+        assert 2**16 % buckets == 0
         self._identifier = identifier
         self._new_file = new_file
         self._file: IO[bytes] | None = None
         self._cipher = cipher
-        self._held: list[list[bytes]] = [[] for _ in range(BUCKETS)]
-        self._spilled_size = 0
-        # Of each bucket's batches of `item_batches.py`: their offsets, lengths and checksums.
-        self._places: list[deque[tuple[int, int, int]]] = [deque() for _ in range(BUCKETS)]
-        self.size = 0  # of the items that were added since none was left
+        self._buckets = buckets
+        self._held: list[list[bytes]] = [[] for _ in range(buckets)]
+        self._clear()
 
-    def add(self, item: SizedItem) -> None:
-        encoded = item_batches.encode_item(item)
-        self._held[item[0][IDENTIFIER_BYTES]].append(encoded)
-        self.size += len(encoded)
+    def _clear(self) -> None:
+        self.size = 0  # of the items that were added since none was left
+        self._spilled_size = 0
+        # Where each block begins in the file, and where its buckets begin and the last one ends.
+        self._blocks: list[tuple[int, array[int]]] = []
+        self._bucket_bytes = [0] * self._buckets  # in the file, and not taken yet
+        self._next_bucket = self._next_block = 0  # to take
 
     def add_encoded(self, buckets: Sequence[bytes]) -> None:
         """For each bucket, `item_batches.encode_item` of some items, joined."""
         for held, encoded in zip(self._held, buckets, strict=True):
             if encoded:
                 held.append(encoded)
-                self.size += len(encoded)
+        self.size += sum(map(len, buckets))
 
     async def spill_if_due(self) -> bool:
         """Returns whether it has written."""
@@ -64,7 +87,7 @@ class SpilledItems:
         return True
 
     async def take_run(self, run_bytes: int) -> Run:
-        """The next run, which ends as soon as it has so many bytes. Empty: no item is left."""
+        """The next run, of about so many bytes at most. Empty: no item is left."""
         return await asyncio.to_thread(self._take_run, run_bytes)
 
     def close(self) -> None:
@@ -73,36 +96,74 @@ class SpilledItems:
             with suppress(OSError):  # It tries to write the rest of its buffer.
                 file.close()
 
-    def _spill(self) -> IO[bytes]:
+    def _spill(self) -> None:
         self._file = file = self._file or self._new_file()
-        offset = file.seek(0, os.SEEK_END)
-        for held, places in zip(self._held, self._places, strict=True):
+        start, offsets = file.seek(0, os.SEEK_END), array("I", [0])
+        parts: list[bytes] = []
+        for bucket, held in enumerate(self._held):
+            length = 0
             if held:
                 batch = b"".join([item_batches.VERSION, *held])
                 stored = self._cipher.encrypt(batch) if self._cipher else batch
-                places.append((offset, len(stored), xxh3_64_intdigest(stored)))
-                offset += file.write(stored)
+                parts += (xxh3_64_digest(stored), stored)
+                length = _CHECKSUM_BYTES + len(stored)
+                self._bucket_bytes[bucket] += length
                 held.clear()
+            offsets.append(offsets[-1] + length)
+            if parts and (len(parts) >= 2 * _BATCHES_IN_A_WRITE or bucket + 1 == self._buckets):
+                file.write(b"".join(parts))
+                parts.clear()
+        self._blocks.append((start, offsets))
         self._spilled_size = self.size
-        return file
 
     def _take_run(self, room: int) -> Run:
-        file, run = self._spill(), []
-        for bucket, places in enumerate(self._places):
-            batches = []
-            while places and room > 0:
-                offset, length, checksum = places.popleft()
-                file.seek(offset)
-                if xxh3_64_intdigest(batch := file.read(length)) != checksum:
-                    raise OSError("a scratch file does not hold what was written to it")
-                batches.append(self._cipher.decrypt(batch) if self._cipher else batch)
-                room -= length
-            if batches:
-                start, end = (
-                    place_key(self._identifier, e) for e in segment_bounds(bucket, BUCKETS)
-                )
-                run.append(Piece(start, end, tuple(batches)))
+        if self.size > self._spilled_size:
+            self._spill()
+        buckets, blocks = self._next_part(room)
+        batches: dict[int, list[bytes]] = {bucket: [] for bucket in buckets}
+        for start, offsets in blocks:
+            assert self._file is not None
+            first = offsets[buckets.start]
+            self._file.seek(start + first)
+            content = self._file.read(offsets[buckets.stop] - first)
+            for bucket in buckets:
+                at, end = offsets[bucket] - first, offsets[bucket + 1] - first
+                if at < end:
+                    batches[bucket].append(self._batch(content, at, end))
+        run = [self._piece(bucket, found) for bucket, found in batches.items() if found]
         if not run:
             self.close()
-            self.size = self._spilled_size = 0
+            self._clear()
         return run
+
+    def _next_part(self, room: int) -> tuple[range, list[tuple[int, array[int]]]]:
+        """The buckets and blocks of the next run, which count as taken from now on.
+
+        A run ends where a bucket does, or its file would overlap the next one. Only a bucket that
+        is larger than a run, as of one large item collection, is taken in parts.
+        """
+        sizes, first, blocks = self._bucket_bytes, self._next_bucket, self._blocks
+        first = end = next(
+            (each for each in range(first, self._buckets) if sizes[each]), self._buckets
+        )
+        if first < self._buckets and (self._next_block or sizes[first] > room):
+            begun = block = self._next_block
+            while room > 0 and sizes[first]:
+                length = blocks[block][1][first + 1] - blocks[block][1][first]
+                sizes[first], room, block = sizes[first] - length, room - length, block + 1
+            self._next_bucket, self._next_block = first, block if sizes[first] else 0
+            return range(first, first + 1), blocks[begun:block]
+        while end < self._buckets and sizes[end] <= room:
+            room, end = room - sizes[end], end + 1
+        self._next_bucket = end
+        return range(first, end), blocks
+
+    def _batch(self, content: bytes, at: int, end: int) -> bytes:
+        stored = content[at + _CHECKSUM_BYTES : end]
+        if not content.startswith(xxh3_64_digest(stored), at):
+            raise OSError("a scratch file does not hold what was written to it")
+        return self._cipher.decrypt(stored) if self._cipher else stored
+
+    def _piece(self, bucket: int, batches: list[bytes]) -> Piece:
+        start, end = (place_key(self._identifier, e) for e in segment_bounds(bucket, self._buckets))
+        return Piece(start, end, tuple(batches))

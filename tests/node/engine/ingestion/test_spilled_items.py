@@ -8,7 +8,7 @@ import pytest
 from stator_core.engine.ingestion import sorted_runs
 from stator_core.engine.partitions.state import place_key
 from stator_node.engine.ingestion import spilled_items
-from stator_node.engine.ingestion.spilled_items import SpilledItems
+from stator_node.engine.ingestion.spilled_items import SpilledItems, bucketed
 from stator_node.features.encryption.scratch import EphemeralCipher
 from support import virtual_hosts
 
@@ -21,7 +21,7 @@ async def filled(places, cipher=None):
     for number in range(300):
         key = place_key(9, chance.choice(places)) + b"%d" % chance.randrange(10)
         last[key] = key, SECRET + b"%d" % number, 1
-        spilled.add(last[key])
+        spilled.add_encoded(bucketed([last[key]]))
         await spilled.spill_if_due()
     return spilled, files[0], last
 
@@ -55,5 +55,25 @@ def test_a_flipped_byte_in_the_scratch_file_is_noticed():
         file.getbuffer()[40] ^= 1
         with pytest.raises(OSError, match="does not hold what was written"):
             await spilled.take_run(1000)
+
+    virtual_hosts.run(story())
+
+
+@pytest.mark.parametrize("buckets", [256, 1024])
+def test_runs_do_not_overlap_and_the_file_serves_again(buckets):
+    async def story():
+        spilled, chance = SpilledItems(9, io.BytesIO, None, buckets), random.Random(1)
+        for _ in range(2):
+            items = [(place_key(9, chance.getrandbits(64)), SECRET, 1) for _ in range(2000)]
+            for at in range(0, len(items), 200):
+                spilled.add_encoded(bucketed(items[at : at + 200], buckets))
+                await spilled.spill_if_due()
+
+            found, runs = [], 0
+            while run := await spilled.take_run(5000):
+                assert sum(piece.size for piece in run) <= 5000
+                found += [item for piece in run for item in sorted_runs.items_of(piece)]
+                runs += 1
+            assert found == sorted(items) and runs < 25
 
     virtual_hosts.run(story())

@@ -5,12 +5,13 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncIterable, AsyncIterator, Callable, Iterator, Mapping
 from functools import partial
-from typing import Any, Final, TypeVar
+from typing import Any, Final, NamedTuple, TypeVar
 
 from stator_core.errors import DynamoDBError
 from stator_core.features.backups.bulk_put.records import fault_of
 from stator_core.model.tables.table import Table
 from stator_core.requests.items import put_item
+from stator_core.requests.items.put_item import PutItem
 from stator_node.item_files.csv_rows import CsvRows
 from stator_node.item_files.ion_rows import IonRows
 from stator_node.item_files.json_rows import JsonRows
@@ -22,11 +23,19 @@ T = TypeVar("T")
 LONG_ROW_CHARACTERS: Final = 96 << 10
 
 
+class Text(NamedTuple):
+    """A piece of an object. With a `fault` it is the last, and says why no more can be read."""
+
+    content: str
+    is_last: bool = False
+    fault: str = ""
+
+
 def rows_of(
     chunks: AsyncIterable[bytes], asked: Mapping[str, Any], table: Table
 ) -> AsyncIterator[Row]:
     """`asked` has ImportTable's members. Items are canonical, and fit the table."""
-    return checked_rows(chunks, asked, _format(asked, table), partial(_checked, table))
+    return checked_rows(chunks, asked, format_of(asked, table), partial(_checked, table))
 
 
 async def checked_rows(
@@ -36,41 +45,41 @@ async def checked_rows(
     check: Callable[[Row], T],
 ) -> AsyncIterator[T]:
     """What `check` makes of each row, in order, maybe in a thread. `asked` has the compression."""
+    held = 0  # characters since the last row
+    async for text in texts_of(chunks, asked):
+        held += len(text.content)
+        rows = ((check(row), row.ends_file) for row in rows_in(reader, text))
+        is_long = held > LONG_ROW_CHARACTERS
+        for checked, ends_file in await asyncio.to_thread(list, rows) if is_long else rows:
+            held = len(text.content)
+            yield checked
+            if ends_file:
+                return
+
+
+async def texts_of(chunks: AsyncIterable[bytes], asked: Mapping[str, Any]) -> AsyncIterator[Text]:
     if (compression := asked.get("InputCompressionType", "NONE")) != "NONE":
         chunks = unpacked(chunks, compression)
-    held = 0  # characters since the last row
     try:
-        async for text, is_last in _pieces(chunks):
-            held += len(text)
-            rows = ((check(row), row.ends_file) for row in _rows(reader, text, is_last))
-            is_long = held > LONG_ROW_CHARACTERS
-            for checked, ends_file in await asyncio.to_thread(list, rows) if is_long else rows:
-                held = len(text)
-                yield checked
-                if ends_file:
-                    return
+        async for content in decoded(chunks):
+            yield Text(content)
     except Unreadable as error:
-        yield check(_unreadable(reader, error))
+        yield Text("", is_last=True, fault=str(error))
+    else:
+        yield Text("\n", is_last=True)
 
 
-async def _pieces(chunks: AsyncIterable[bytes]) -> AsyncIterator[tuple[str, bool]]:
-    async for text in decoded(chunks):
-        yield text, False
-    yield "\n", True
-
-
-def _rows(reader: Format, text: str, is_last: bool) -> Iterator[Row]:
+def rows_in(reader: Format, text: Text) -> Iterator[Row]:
+    """Those that this piece ends."""
     try:
-        yield from reader.feed(text, is_last)
+        if text.fault:
+            raise Unreadable(text.fault)
+        yield from reader.feed(text.content, text.is_last)
     except Unreadable as error:
-        yield _unreadable(reader, error)
+        yield Row(reader.line, None, str(error), ends_file=True)
 
 
-def _unreadable(reader: Format, error: Unreadable) -> Row:
-    return Row(reader.line, None, str(error), ends_file=True)
-
-
-def _format(asked: Mapping[str, Any], table: Table) -> Format:
+def format_of(asked: Mapping[str, Any], table: Table) -> Format:
     if asked["InputFormat"] == "CSV":
         options = asked.get("InputFormatOptions", {}).get("Csv", {})
         types = {each.name: each.type for each in table.attribute_definitions}
@@ -78,12 +87,20 @@ def _format(asked: Mapping[str, Any], table: Table) -> Format:
     return IonRows() if asked["InputFormat"] == "ION" else JsonRows()
 
 
-def _checked(table: Table, row: Row) -> Row:
+def checked_put(table: Table, row: Row) -> PutItem | Row:
+    """What writes a valid row, whose item is made canonical; else the row with its fault."""
     if row.ends_file:
         return row._replace(fault=f"{row.fault}. The rest of the file was not read")
+    if row.item is None:
+        return row
     try:
-        if row.item is not None:
-            put_item.parse({"TableName": table.name, "Item": row.item}).check(table)
+        put = put_item.parse({"TableName": table.name, "Item": row.item})
+        put.check(table)
     except DynamoDBError as error:
         return Row(row.line, None, fault_of(error))
-    return row
+    return put
+
+
+def _checked(table: Table, row: Row) -> Row:
+    put = checked_put(table, row)
+    return put if isinstance(put, Row) else row

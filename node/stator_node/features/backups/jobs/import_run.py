@@ -1,6 +1,7 @@
 """Runs one attempt of an import: divides its objects into shares, and logs their wrong rows.
 
 A share is a range of names, whose objects are read in order, each by a task (`import_task.py`).
+A large import gives many objects to one task, which sorts them (`large_import_task.py`).
 Invariant: a share's progress is saved only after its wrong rows are logged.
 """
 
@@ -19,6 +20,7 @@ from stator_core.features.access.authorization.requester import Requester
 from stator_core.model.tables.table import Table, to_json
 from stator_node.engine.ingestion import file_sinks
 from stator_node.engine.object_store.bucket import AccessRefused, Listed, StoreFailed
+from stator_node.features.backups.jobs import large_import_task
 from stator_node.features.backups.jobs.context import BackupContext
 from stator_node.features.backups.jobs.jobs import Job
 from stator_node.features.backups.jobs.tasks import Step
@@ -34,10 +36,9 @@ OBJECTS_MAX: Final = 50_000
 ERRORS_IN_BUCKET_MAX: Final = 100_000
 ERRORS_IN_OWN_LOG_MAX: Final = 100
 AUTHORIZED_IN_A_TURN: Final = 20
-FILE_BYTES_MIN = 1 << 20  # that an object gives each partition, on average
-# The more a task gathers, the fewer files overlap, and the less is compacted.
-SPILL_RUNS_MIN: Final = 8
-SPILL_BYTES_MAX: Final = 1 << 30
+FILE_BYTES_MIN = 1 << 20  # that a task of a large import gives each partition, on average
+TASK_OBJECTS_MAX = 1_000  # Their names are in each request to the task.
+SHARE_BYTES = 4 << 30  # of objects: about what a task can sort at once, if they are compressed
 
 
 @dataclass(slots=True)
@@ -53,6 +54,13 @@ class Progress:
     bytes_before: int = 0
     imported: int = 0
     errors: int = 0
+
+    def turn_to(self, listed: Listed) -> None:
+        """Make it the current object, unless it is."""
+        if listed.name != self.name:
+            self.bytes_before += self.size
+            self.name, self.size = listed
+            self.rows, self.bytes_read, self.is_read = 0, 0, False
 
     @classmethod
     def of(cls, job: Job) -> list[Progress]:
@@ -91,28 +99,28 @@ class ImportRun:
         self._bucket = context.store.bucket(self._source["S3Bucket"])
         self._requester = requester_of(job)
         self._shares = Progress.of(job)
-        self._spill_bytes = 0
 
     async def run(self) -> None:
         """Each attempt lists anew, and authorizes all that it will read before it reads any."""
         found = await self._listed()
         count = self._context.filling.divide(self._job, size=sum(each.size for each in found))
+        if sorts := self._sorts_needed(found):
+            count = min(count, sorts)  # Each further share would give RocksDB more to merge.
         self._shares = self._shares or [*map(Progress, first_names(found, count))]
-        self._spill_bytes = self._worth_spilling(found)
         remaining = [self._remaining(found, share) for share in range(len(self._shares))]
         names = (each.name for some in remaining for each in some)
         await authorize_reading(self._requester, self._source["S3Bucket"], names)
-        await side_by_side(self._read(*each) for each in enumerate(remaining))
+        read = self._read_by_files if sorts else self._read
+        await side_by_side(read(*each) for each in enumerate(remaining))
 
-    def _worth_spilling(self, found: list[Listed]) -> int:
-        """How much a task gathers for table files. 0: these would be small, and are not made."""
+    def _sorts_needed(self, found: list[Listed]) -> int:
+        """About how many make its table files. 0: these would be small, and are not made."""
         size, table = sum(each.size for each in found), self._context.filling.table_of(self._job)
         if table is None or not self._context.workers.suit_files(table, size):
             return 0
         partitions = 1 if self._context.workers.view is None else table.partitions_on_creation
-        if size < len(found) * partitions * FILE_BYTES_MIN:  # A task reads one object.
-            return 0
-        return min(SPILL_BYTES_MAX, max(partitions, SPILL_RUNS_MIN) * file_sinks.RUN_BYTES)
+        sorts = max(-(-size // SHARE_BYTES), -(-len(found) // TASK_OBJECTS_MAX))
+        return sorts if size >= sorts * partitions * FILE_BYTES_MIN else 0
 
     async def _listed(self) -> list[Listed]:
         bucket, prefix = self._source["S3Bucket"], self._source.get("S3KeyPrefix", "")
@@ -132,28 +140,55 @@ class ImportRun:
         return [e for e in found if first <= e.name and not (later and later[0].first <= e.name)]
 
     async def _read(self, share: int, objects: list[Listed]) -> None:
-        done, table = self._shares[share], self._table
-        facts = {"work": "import", "shown": self._job.facts["shown"], "table": to_json(table)}
-        facts["spill_bytes"] = self._spill_bytes
-        for name, size in objects:
-            if name != done.name:
-                done.bytes_before += done.size
-                done.name, done.size = name, size
-                done.rows, done.bytes_read, done.is_read = 0, 0, False
-            task = Task(share, facts | {"object": name}, table.identifier)
-            progress = {"rows": done.rows, "bytes_read": done.bytes_read, "is_done": done.is_read}
-            await self._context.workers.run(self._job, task, progress, partial(self._note, share))
+        done = self._shares[share]
 
-    async def _note(self, share: int, step: Step) -> None:
-        done, job, reached = self._shares[share], self._job, step.progress
-        await self._log(share, step.found)
-        done.errors += len(step.found)
-        done.imported += reached["rows"] - done.rows - len(step.found)
-        done.rows, done.bytes_read = reached["rows"], reached["bytes_read"]
-        done.is_read = reached["is_done"]
-        job.facts.pop("progress", None)
-        job.facts["shares"] = [*map(asdict, self._shares)]
-        self._context.jobs.save(job)
+        async def note(step: Step) -> None:
+            at = step.progress
+            await self._note(share, at["rows"], at["bytes_read"], at["is_done"], step.found)
+            self._save()
+
+        for each in objects:
+            done.turn_to(each)
+            task = Task(
+                share, self._facts("import") | {"object": each.name}, self._table.identifier
+            )
+            progress = {"rows": done.rows, "bytes_read": done.bytes_read, "is_done": done.is_read}
+            await self._context.workers.run(self._job, task, progress, note)
+
+    async def _read_by_files(self, share: int, objects: list[Listed]) -> None:
+        done = self._shares[share]
+
+        async def note(some: list[Listed], step: Step) -> None:
+            for number, *reached in step.found:
+                done.turn_to(some[number])
+                await self._note(share, *reached)
+            self._save()
+
+        for at in range(1 if done.is_read else 0, len(objects), TASK_OBJECTS_MAX):
+            some = objects[at : at + TASK_OBJECTS_MAX]
+            facts = self._facts(large_import_task.WORK) | {"objects": [each.name for each in some]}
+            task = Task(share, facts, self._table.identifier, needs=file_sinks.RUNS)
+            done.turn_to(some[0])
+            progress = large_import_task.progress_of(rows=done.rows)
+            await self._context.workers.run(self._job, task, progress, partial(note, some))
+
+    def _facts(self, work: str) -> dict[str, Any]:
+        return {"work": work, "shown": self._job.facts["shown"], "table": to_json(self._table)}
+
+    async def _note(
+        self, share: int, rows: int, bytes_read: int, is_read: bool, wrong: list[Any]
+    ) -> None:
+        """How far the share's current object is written."""
+        done = self._shares[share]
+        await self._log(share, wrong)
+        done.errors += len(wrong)
+        done.imported += rows - done.rows - len(wrong)
+        done.rows, done.bytes_read, done.is_read = rows, bytes_read, is_read
+
+    def _save(self) -> None:
+        self._job.facts.pop("progress", None)
+        self._job.facts["shares"] = [*map(asdict, self._shares)]
+        self._context.jobs.save(self._job)
 
     async def _log(self, share: int, wrong: list[Any]) -> None:
         done, arn, bucket = self._shares[share], self._job.name, self._source["S3Bucket"]

@@ -18,7 +18,13 @@ from stator_node.engine.storage_node.node import Node
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.server import Request
 from stator_node.features.backups.archive.reader import Reader
-from stator_node.features.backups.jobs import bulk_task, export_task, import_task, restore_task
+from stator_node.features.backups.jobs import (
+    bulk_task,
+    export_task,
+    import_task,
+    large_import_task,
+    restore_task,
+)
 from stator_node.features.backups.jobs.item_sinks import TASKS, ClusterSink
 from stator_node.features.backups.jobs.tasks import Json, TaskContext, TaskRunner
 from stator_node.interfaces import ItemStore
@@ -31,6 +37,7 @@ WORKS = {
     "restore": restore_task.steps,
     "export": export_task.steps,
     "import": import_task.steps,
+    large_import_task.WORK: large_import_task.steps,
     "bulk": bulk_task.steps,
 }
 

@@ -8,6 +8,7 @@ import pytest
 import zstandard
 
 from stator_node.features.backups.files import reading
+from stator_node.item_files import unpacking
 from stator_node.item_files.rows import TOO_LONG, TOO_MANY_VALUES
 from support.file_rows import boat, read, read_chunks
 
@@ -22,6 +23,23 @@ def test_joined_files_are_read_whole_and_a_cut_is_reported(compression):
 
     assert read(packed * 2 + b"\0\0", JSON, compression) == [boat("Pip")] * 2
     assert "is cut off" in read(packed + packed[:-1], JSON, compression)[-1]
+
+
+@pytest.mark.parametrize("compression", PACK)
+def test_a_thread_unpacks_a_large_chunk_up_to_its_damage(monkeypatch, compression):
+    def noted(pieces):
+        threads.add(threading.current_thread())
+        return next_pieces(pieces)
+
+    threads, next_pieces = set(), unpacking._next_pieces
+    monkeypatch.setattr(unpacking, "THREAD_BYTES_MIN", 100)
+    monkeypatch.setattr(unpacking, "_next_pieces", noted)
+    packed = PACK[compression](PIP) * 10
+
+    assert read_chunks([packed, packed], JSON, compression) == [boat("Pip")] * 20
+    *items, fault = read_chunks([packed + b"damaged!"], JSON, compression)
+    assert items == [boat("Pip")] * 10 and "cannot be unpacked" in fault
+    assert threads and threading.current_thread() not in threads
 
 
 @pytest.mark.parametrize("compression", PACK)

@@ -158,7 +158,7 @@ async def an_import_with_repeated_keys(fill):
     rows = [b"%02d,1,%d\n" % (number * 7 % 20, number) for number in range(60)]
     fill.bucket.objects["a.csv"] = b"pk,sk,n\n" + b"".join([*rows[:30], b"wrong,,,\n", *rows[30:]])
     fill.patch.setattr(import_run, "FILE_BYTES_MIN", 1)
-    fill.patch.setattr(import_run, "SPILL_RUNS_MIN", 3)
+    fill.patch.setattr(import_run, "SHARE_BYTES", 200)
     fill.patch.setattr(file_sinks, "RUN_BYTES", 600)
     fill.patch.setattr(spilled_items, "HELD_BYTES", 300)
     fill.patch.setattr(table_loader, "WRITER_BYTES", 200)
