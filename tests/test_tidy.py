@@ -153,6 +153,7 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "node/engine/feeds/sources.py": "by its consumers: triggers and senders to other Regions",
     "node/engine/local/feed_source.py": "likewise",
     "node/engine/feeds/index_reading.py": "test_index_rounds",
+    "node/engine/feeds/local_index_filling.py": "backups/jobs/test_run_writing",
     "node/engine/ingestion/": "on running pods: backups/jobs/test_run_writing",
     "node/engine/storage_node/ingestion_requests.py": "likewise",
     "core/model/formats/object_format.py": "backups/archive/test_objects",

@@ -1,6 +1,6 @@
 """The end of a seed of `archive_run.py`: a real restore by the storage nodes, under faults.
 
-Every other one is into a table with indexes, through the log. The others are by table files.
+It goes by table files. Every other one is into a table with indexes, which are filled afterwards.
 """
 
 from __future__ import annotations

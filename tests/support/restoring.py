@@ -106,7 +106,7 @@ class Restoring:
         assert (shown["Status"], shown["Items"], shown["Percent"]) == ("COMPLETED", len(items), 100)
         for of in ({}, {"IndexName": "local"}, {"IndexName": "global"}):
             found = (await self.call("Scan", TableName=name, **of))["Items"]
-            assert sorted(found, key=lambda each: each["pk"]["S"]) == items
+            assert sorted(found, key=lambda each: (each["pk"]["S"], each["sk"]["S"])) == items
 
 
 def with_music(story):

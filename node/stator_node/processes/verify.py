@@ -475,8 +475,9 @@ class Collections:
         self._key = b""  # the counter of the collection under way
         self._name = ""
         self._bytes = 0
-        # Nothing is kept of a table without local indexes, nor right of one being deleted.
-        self._counted = bool(table.local_indexes) and table.status != "DELETING"
+        # Nothing is kept of a table without local indexes, nor right of one that comes or goes.
+        is_settled = table.status != "DELETING" and not table.is_being_filled
+        self._counted = bool(table.local_indexes) and is_settled
 
     def add(self, item: dict[str, dict[str, object]], size: int) -> None:
         """One more item, of that many bytes with its local entries."""

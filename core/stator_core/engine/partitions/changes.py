@@ -27,6 +27,7 @@ from stator_core.engine.partitions.descriptor import (
 )
 from stator_core.engine.partitions.state import (
     EXPIRIES,
+    LOCAL_INDEXES,
     FeedConsumer,
     PartitionState,
     archive_consumer,
@@ -276,9 +277,13 @@ def _consumers_of(
     names = [
         index_consumer(index.identifier)
         for index in description.global_indexes
-        if index.status != "DELETING"
+        if index.status != "DELETING" and not description.defers_indexes
     ]
     kept = {each.name: each for each in state.followers}
+    was_deferred = state.table.defers_indexes or LOCAL_INDEXES in kept
+    is_filled_now = description.is_being_filled and not description.defers_indexes
+    if description.local_indexes and was_deferred and is_filled_now:
+        names.append(LOCAL_INDEXES)
     if description.expires_by is not None:
         names.append(EXPIRIES)
     if description.expires_by != state.table.expires_by:

@@ -35,6 +35,7 @@ PLAIN_VERSION = 1
 # The follower that fills the index by expiry (`FeedConsumer.name`). Once it is filled writes keep
 # it in their own batch: it reads no feed, so trimming does not wait for it.
 EXPIRIES = "expiries"
+LOCAL_INDEXES = "local indexes"  # the follower that fills them after `Fill.defers_indexes`
 _INDEX = "index "  # how the names of global indexes begin
 
 # A range of stored keys that belongs to a partition.

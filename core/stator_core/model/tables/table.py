@@ -26,6 +26,7 @@ DESCRIPTOR_VERSION = 1
 STREAM_TAG = "aws:stream:"
 ARCHIVE_TAG = "aws:archive"  # likewise: "DAYS LINE", where the table feeds a line
 FILL_TAG = "aws:fill"  # likewise
+DEFERRED_TAG = "aws:deferred-indexes"  # likewise
 REPLICATION_TAG = "aws:replication"  # likewise
 PARTED_TAG = "aws:parted"  # likewise
 HISTORY_TAG = "aws:history"  # likewise: [[KIND, TIME], ...]
@@ -165,6 +166,9 @@ class Fill:
     restore_summary: dict[str, Any] | None = None
     is_done: bool = False
     partitions: int = 1  # that it and each global index begin with; 0: its size is not known yet
+    # Its items are stored without index entries, as in a table without indexes, and so by table
+    # files. When this ends, each partition fills the indexes from its items.
+    defers_indexes: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -298,7 +302,8 @@ class Table:
         ttl = self.time_to_live
         in_force = ttl is not None and ttl.status in ("ENABLING", "ENABLED")
         set_derived(self, "expires_by", ttl.attribute_name if ttl and in_force else None)
-        plain = not self.indexes and self.stream_view is None and self.expires_by is None
+        has_entries = self.indexes and not self.defers_indexes
+        plain = not has_entries and self.stream_view is None and self.expires_by is None
         has_own = any(each.stream_label is None for each in self.triggers)
         set_derived(self, "records_all", has_own or self.archive_line is not None)
         set_derived(self, "is_plain", plain and not (self.records_all or self.replication))
@@ -324,6 +329,10 @@ class Table:
     @property
     def is_being_filled(self) -> bool:
         return self.fill is not None and not self.fill.is_done
+
+    @property
+    def defers_indexes(self) -> bool:
+        return self.fill is not None and self.fill.defers_indexes
 
     def is_filling(self, index: Index) -> bool:
         """Whether a global index gets the items that are there, and no client reads it yet."""
@@ -387,6 +396,8 @@ def to_json(table: Table) -> dict[str, Any]:
     stored: dict[str, Any] = orjson.loads(written)
     stored["tags"] += [[STREAM_TAG + key, value] for key, value in stored.pop("stream_tags")]
     if (fill := stored.pop("fill")) is not None:
+        if fill.pop("defers_indexes"):  # Older processes refuse a member that they do not know.
+            stored["tags"].append([DEFERRED_TAG, "1"])
         stored["tags"].append([FILL_TAG, orjson.dumps(fill).decode()])
     if (replication := stored.pop("replication")) is not None:
         if replication["strong"] is None:  # Older processes refuse a member that they do not know.
@@ -444,8 +455,8 @@ def from_json(stored: dict[str, Any]) -> Table:
         days, members["archive_line"] = dict(stored["tags"])[ARCHIVE_TAG].split(" ")
         members["recovery_days"] = int(days)
     if fill := dict(tags).get(FILL_TAG):
-        members["fill"] = Fill(**orjson.loads(fill))
-        tags = [each for each in tags if each[0] != FILL_TAG]
+        members["fill"] = Fill(**orjson.loads(fill), defers_indexes=DEFERRED_TAG in dict(tags))
+        tags = [each for each in tags if each[0] not in (FILL_TAG, DEFERRED_TAG)]
     if replication := dict(tags).get(REPLICATION_TAG):
         members["replication"] = replication_of(orjson.loads(replication))
         tags = [each for each in tags if each[0] != REPLICATION_TAG]

@@ -23,7 +23,7 @@ from stator_core.model.keys.key_format import hash_of, identifier_of
 from stator_core.model.tables.table import Table
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.commit.replica import Replica
-from stator_node.engine.feeds.expiry_filling import fill_slice, settle
+from stator_node.engine.feeds.expiry_filling import fill_slice
 from stator_node.engine.feeds.expiry_sweep import (
     ROUND_SECONDS,
     Expiries,
@@ -33,6 +33,7 @@ from stator_node.engine.feeds.expiry_sweep import (
     SweepPass,
 )
 from stator_node.engine.feeds.index_feeder import IndexFeeder
+from stator_node.engine.feeds.sources import settle
 from stator_node.engine.replicas.host import PartitionHost
 from stator_node.engine.replicas.hosted import HostedPartition
 from stator_node.engine.tables.catalog import SERVING

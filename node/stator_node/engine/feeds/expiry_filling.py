@@ -21,17 +21,8 @@ from stator_core.model.tables.table import Table
 from stator_node.engine.commit.group_commit import Commit, Group
 from stator_node.engine.commit.sliced_walk import Entries, SlicedWalk
 from stator_node.interfaces import Operation
-from stator_node.pending import wait
 
 SLICE_ENTRIES = 200  # from one wait for the disk to the next
-
-
-async def settle(commit: Commit) -> None:
-    """Wait until all writes that may have been evaluated before this moment are applied.
-
-    Those that were evaluated before the attribute was known have no entries beside them.
-    """
-    await wait(commit.answer_after(commit.stage_beside(()), b""))
 
 
 async def fill_slice(

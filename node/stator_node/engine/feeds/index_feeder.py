@@ -20,7 +20,7 @@ from dataclasses import dataclass
 from functools import partial
 
 from stator_core.clock import milliseconds_of
-from stator_core.engine.partitions.state import FeedConsumer, index_consumer
+from stator_core.engine.partitions.state import LOCAL_INDEXES, FeedConsumer, index_consumer
 from stator_core.errors import DynamoDBError
 from stator_core.model.feeds import index_entries
 from stator_core.model.feeds.index_entries import IndexEntry
@@ -34,8 +34,9 @@ from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.feeds.consumer import BatchConsumer, Consumers, NotTaken
 from stator_node.engine.feeds.fill_turns import FillTurns
 from stator_node.engine.feeds.index_rounds import Filled, IndexRounds
+from stator_node.engine.feeds.local_index_filling import LocalIndexFilling
 from stator_node.engine.feeds.portions import Changes, FeedReader, Items, Limit
-from stator_node.engine.feeds.sources import HostedSource, Source
+from stator_node.engine.feeds.sources import HostedSource, Source, settle
 from stator_node.engine.ingestion.file_sinks import ClusterFileSink
 from stator_node.engine.replicas.host import PartitionHost
 from stator_node.engine.replicas.hosted import HostedPartition
@@ -86,6 +87,7 @@ class IndexFeeder:
         self._clock = clock
         self._lag_seconds_max = lag_seconds_max
         self._feeds: Consumers[Feed] = Consumers()
+        self._local: Consumers[LocalIndexFilling] = Consumers()
         self._looked_at = -LOOK_SECONDS
         self.fill_turns = FillTurns()
         self.file_sink = ClusterFileSink(partition_calls)  # `node.py` sets one that copies less.
@@ -100,6 +102,8 @@ class IndexFeeder:
             for index in state.table.global_indexes:
                 make = partial(Feed, self, source, index.identifier)
                 self._feeds.wake(source, index_consumer(index.identifier), make)
+            if state.table.fill is not None:
+                self._local.wake(source, LOCAL_INDEXES, partial(LocalIndexFilling, source))
 
     def late(self, partition_id: int, table: Table) -> Index | None:
         """The index that is so far behind that the partition shall take no writes; else None."""
@@ -121,6 +125,7 @@ class IndexFeeder:
     def stop(self) -> None:
         """The pod is about to end."""
         self._feeds.stop()
+        self._local.stop()
 
     def now_milliseconds(self) -> int:
         """The wall clock."""
@@ -187,6 +192,7 @@ class Feed(BatchConsumer):
         self._seen_clear = False
         self._waits_since: float | None = None  # by the loop's time, if its beginning was seen
         self._began_at = self.now()
+        self._is_settled = False  # All writes from before the index are applied.
         self._rounds = feeder.rounds(self.reader, self._deliver)
         # Of the last round, until the changes up to that stamp have followed it.
         self._filled: tuple[Filled, int] | None = None
@@ -235,6 +241,9 @@ class Feed(BatchConsumer):
 
     async def fill(self, start: bytes, *, is_urgent: bool) -> bytes | None:
         """A round counts only once its backlog is delivered: an ACTIVE index must not lack that."""
+        if not self._is_settled:
+            await settle(self.source.commit)
+            self._is_settled = True
         table, index = self._index()
         is_level = not is_urgent or self._waited_seconds() < LEVEL_SECONDS
         if not self._filled and is_level and self._rounds.is_due(index, start):

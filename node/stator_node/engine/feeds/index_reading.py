@@ -8,9 +8,9 @@ from __future__ import annotations
 from typing import Final, NamedTuple
 
 from stator_core.engine.ingestion import index_files
-from stator_core.engine.ingestion.item_batches import encode_item
-from stator_core.model.keys.key_format import IDENTIFIER_BYTES
+from stator_core.engine.ingestion.item_batches import SizedItem
 from stator_core.model.tables.table import from_json
+from stator_node.engine.ingestion.spilled_items import bucketed
 from stator_node.engine.storage.range_walks import Step, Steps
 from stator_node.interfaces import ItemStore
 
@@ -36,14 +36,13 @@ def read_entries(
     index = table.index(index_name)
     assert index is not None
     yield Step(0, 0, ("items", *bounds))
-    buckets: list[list[bytes]] = [[] for _ in range(256)]
+    entries: list[SizedItem] = []
     cursor, items, size, following = store.cursor("items", *bounds), 0, 0, None
     while following is None and (found := cursor.take(STEP_ITEMS)):
-        for entry in index_files.entries_of(table, index, found):
-            buckets[entry[0][IDENTIFIER_BYTES]].append(encode_item(entry))
+        entries += index_files.entries_of(table, index, found)
         read, rest = sum([len(value) for _, value in found]), found[-1][0] + b"\0"
         items, size = items + len(found), size + read
         if size >= bytes_max:
             following = rest
         yield Step(len(found), read, ("items", rest, end))
-    return EntriesRead([*map(b"".join, buckets)], items, size, following)
+    return EntriesRead(bucketed(entries), items, size, following)

@@ -70,6 +70,14 @@ async def until_durable(commit: Commit) -> None:
         await wait(commit.answer_after(commit.syncing, b""))
 
 
+async def settle(commit: Commit) -> None:
+    """Wait until all writes that may have been evaluated before this moment are applied.
+
+    One that was evaluated just before a new description has no entry or record beside it.
+    """
+    await wait(commit.answer_after(commit.stage_beside(()), b""))
+
+
 class HostedSource:
     """Its cursors are in the log. `outlasts_table`: as the stream of a deleted table does."""
 

@@ -21,7 +21,7 @@ from stator_core.model.keys.key_format import IDENTIFIER_BYTES, identifier_of
 from stator_core.model.tables.table import Table
 from stator_node.engine.commit.replica import Replica
 from stator_node.engine.commit.storage_errors import name_of
-from stator_node.engine.feeds.expiry_filling import fill_slice, settle
+from stator_node.engine.feeds.expiry_filling import fill_slice
 from stator_node.engine.feeds.expiry_sweep import (
     ROUND_SECONDS,
     Expiries,
@@ -30,6 +30,7 @@ from stator_node.engine.feeds.expiry_sweep import (
     SweepCounts,
     SweepPass,
 )
+from stator_node.engine.feeds.sources import settle
 from stator_node.engine.tables.catalog import SERVING, Catalog
 from stator_node.interfaces import Clock, ItemStore, StorageDamaged
 

@@ -36,10 +36,15 @@ class Descriptions:
     async def round(self) -> None:
         """Bring the descriptions that partitions hold up to those on record."""
         for table in (*self._catalog.tables.values(), *self._catalog.deleted.values()):
-            if table.status in ("CREATING", "DELETING"):
+            if table.status in ("CREATING", "DELETING") and not self._defers_too_long(table):
                 continue
             if table.identifier not in self._coming:
                 await self._describe_as(table)
+
+    def _defers_too_long(self, table: Table) -> bool:
+        """Whether a partition has not heard yet that it is to fill its table's indexes."""
+        leaders = self._view.leaders_of(table.identifier) if table.is_being_filled else ()
+        return not table.defers_indexes and any(each.table.defers_indexes for each in leaders)
 
     def let_deleted_go(self, gone: Container[int]) -> None:
         """Of a deleted table whose stream nobody can read any more, nothing is to stay."""

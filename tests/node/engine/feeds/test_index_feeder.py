@@ -5,11 +5,14 @@ from __future__ import annotations
 import asyncio
 from typing import Any
 
+import orjson
 import pytest
 
 from stator_core.engine.partitions.state import index_consumer
 from stator_core.engine.placement.types import SplitPartition
 from stator_core.errors import InternalServerError, ThrottlingException
+from stator_core.model.formats import item_format
+from stator_core.model.keys import keys
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_node.engine.feeds import index_feeder, portions
 from stator_node.engine.feeds.index_feeder import (
@@ -353,5 +356,29 @@ def test_a_wall_clock_that_jumps_makes_no_index_late(monkeypatch: pytest.MonkeyP
             for feeder, deliver in delivers.items():
                 monkeypatch.setattr(feeder, "deliver", deliver)
             await follows(cluster, {f"song-{number}": "genre-0" for number in (1, 2, 3)})
+
+    virtual_hosts.run(run())
+
+
+def test_a_write_that_was_evaluated_just_before_a_new_index_is_in_it() -> None:
+    async def run() -> None:
+        async with SmallCluster() as cluster:
+            await cluster.create_table()
+            (base,) = leading(cluster, cluster.catalog.tables["Music"].identifier)
+            key, host = keys.item_key(base.state.table, song(1)), cluster.leader().node.host
+
+            def wake_behind_a_write(hosted, wake=host.on_feed_changed):
+                """It has no change record, and is still on its way when the fill begins."""
+                if hosted is base and base.state.followers:
+                    host.on_feed_changed = wake
+                    stored = item_format.encode(key, orjson.dumps(song(1)), 1, 1)
+                    base.commit.stage(key, stored, ())
+                    base.commit.answer_piggybacked(b"", 0.1)
+                wake(hosted)
+
+            host.on_feed_changed = wake_behind_a_write
+            await cluster.execute("UpdateTable", **ADD)
+            await cluster.active()
+            assert await told_by(cluster) == [("song-1", "genre-0")]
 
     virtual_hosts.run(run())

@@ -12,9 +12,10 @@ import orjson
 
 from stator_core.engine.full_disk import check_disk_space
 from stator_core.engine.ingestion import item_batches
-from stator_core.engine.partitions.state import PartitionState, place_key
+from stator_core.engine.partitions.state import LOCAL_INDEXES, PartitionState, place_key
 from stator_core.errors import ResourceNotFoundException
 from stator_core.model.keys import keys
+from stator_core.model.tables.table import Table
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.commit.replica import Replica
 from stator_node.engine.feeds.feed_maintenance import has_delivered
@@ -39,17 +40,21 @@ def _of(
             raise ResourceNotFoundException("The table is not being filled")
         return hosted.state
 
-    def load_batch(body: bytes) -> Answer:
+    def loaded_table() -> Table:
+        if state().follower(LOCAL_INDEXES) is not None:
+            raise ResourceNotFoundException("The table has got all its items")
         check_disk_space(free_bytes())
-        table = state().table
+        return state().table
+
+    def load_batch(body: bytes) -> Answer:
+        table = loaded_table()
         items = item_batches.decode(table.identifier, body)
         for key, _, _ in (min(items), max(items)):
             fence.check_held(key)
         return load(replica, table, items)
 
     def fill(body: bytes) -> Answer:
-        check_disk_space(free_bytes())
-        table, items = state().table, orjson.loads(body)
+        table, items = loaded_table(), orjson.loads(body)
         for item in items:
             fence.check_held(keys.item_key(table, item))
         return put_all(replica, table, items)
@@ -58,7 +63,7 @@ def _of(
         held = state()
         fence.check_held(place_key(held.table.identifier, int(body, 16)))
         is_filled = all(each.filled is None for each in held.followers)
-        is_so = is_filled and has_delivered(replica.store, held)
+        is_so = is_filled and not held.table.defers_indexes and has_delivered(replica.store, held)
         return b"%x" % held.descriptor.range.end if is_so else b""
 
     return {

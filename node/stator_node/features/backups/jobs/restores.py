@@ -225,7 +225,7 @@ class Restores:
             if not facts["shares"] or any(len(each) == 3 for each in facts["shares"]):
                 facts["shares"] = [(0, 0, False, "")] * count  # Releases keep no positions.
             shares = range(len(facts["shares"]))
-            by_files = self._context.workers.suit_files(table, size)
+            by_files = self._context.workers.suit_files(self._filling.table_of(job) or table, size)
             await side_by_side(self._copy(job, table, reader, each, by_files) for each in shares)
 
     async def _reader_of(self, job: Job) -> Reader:

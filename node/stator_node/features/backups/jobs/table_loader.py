@@ -83,14 +83,23 @@ class TableLoader:
         table, workers = self.table_of(job), self._workers.count
         if table is not None and table.fill is not None and not table.fill.partitions:
             fill = replace(table.fill, partitions=partitions_for(items, size, workers))
-            self._lifecycle.save(table.changed(fill=fill))
+            deferring = table.changed(fill=replace(fill, defers_indexes=True))
+            # One process writes the entries with their item.
+            defers = (
+                table.indexes
+                and self._workers.view is not None
+                and self._workers.suit_files(deferring, size)
+            )
+            self._lifecycle.save(deferring if defers else table.changed(fill=fill))
         return shares_for(items, size, workers)
 
     async def finish(self, job: Job, amend: Callable[[Table], Table] = lambda it: it) -> None:
         """Return when the table is ACTIVE. `amend` changes it as its filling ends."""
         while (table := self.table_of(job)) is not None and table.fill is not None:
             is_indexed = partial(self._sink.is_indexed, table)
-            if table.is_being_filled and await with_retries(job, is_indexed):
+            if table.defers_indexes:
+                self._lifecycle.save(table.changed(fill=replace(table.fill, defers_indexes=False)))
+            elif table.is_being_filled and await with_retries(job, is_indexed):
                 self._lifecycle.save(amend(table).changed(fill=replace(table.fill, is_done=True)))
             await asyncio.sleep(LOOK_SECONDS)
 
@@ -111,7 +120,8 @@ class TableLoader:
             if table.is_being_filled and table.table_id not in desired:
                 # A rebuilt record may come from a stale replica. A leader that serves refuses this.
                 with contextlib.suppress(DynamoDBError):
-                    if not table.partitions_on_creation or await self._sink.is_indexed(table):
+                    is_idle = not table.partitions_on_creation or await self._sink.is_indexed(table)
+                    if is_idle or table.defers_indexes:
                         logger.error("table %s is deleted: the job to fill it is gone", table.name)
                         self.delete(table)
 
