@@ -22,9 +22,8 @@ from typing import Final, NamedTuple
 from stator_core.engine.scheduling import WorkClass
 from stator_core.model.tables.table import Table, from_json
 from stator_node.engine.ingestion import file_sinks
-from stator_node.engine.ingestion.file_maker import JOB_BYTES
 from stator_node.engine.ingestion.spilled_items import SpilledItems
-from stator_node.engine.storage.range_walks import Steps
+from stator_node.engine.storage.range_walks import ALWAYS_WORTH_A_WORKER, Steps
 from stator_node.features.backups.files import portions, reading
 from stator_node.features.backups.files.portions import Parsed, WrongRow
 from stator_node.features.backups.jobs import transfers
@@ -161,8 +160,8 @@ class _Object:
 
     async def _computed(self, portion: partial[Steps[Parsed]]) -> Parsed:
         walker, clients = self._context.walker, self._context.clients
-        if walker.has_worker(JOB_BYTES):
-            return await walker.compute(portion, JOB_BYTES, WorkClass.JOBS, clients)
+        if walker.has_worker(ALWAYS_WORTH_A_WORKER):
+            return await walker.compute(portion, ALWAYS_WORTH_A_WORKER, WorkClass.JOBS, clients)
         return await asyncio.to_thread(_result_of, portion())  # One long row may take a second.
 
     async def _chunks(self) -> AsyncIterator[bytes]:
