@@ -45,7 +45,7 @@ def decrypt_object(name: str, encrypted: bytes, keys: Mapping[bytes, bytes]) -> 
         )
     try:
         return zstandard.decompress(
-            AESGCM(keys[key_id]).decrypt(nonce, encrypted[_TEXT_AT:], name.encode())
+            AESGCM(keys[key_id]).decrypt(nonce, memoryview(encrypted)[_TEXT_AT:], name.encode())
         )
     except InvalidTag:
         raise ObjectDamaged(f"{name} is damaged: it is not what was sealed") from None

@@ -75,6 +75,15 @@ def partition_key_end(family: Family, key: bytes, at: int) -> int:
     return min(filter(None, ends), default=0)
 
 
+def text_key_end(key: bytes) -> int:
+    """`partition_key_end` of an item whose partition key is usual text, in one call; else 0."""
+    end = key.find(_TERMINATOR, PREFIX_BYTES) + 2
+    if end == 1 or key[PREFIX_BYTES : PREFIX_BYTES + 1] in _NUMBER_SIGNS:
+        return 0
+    is_whole = xxh3_64_digest(b"S" + key[PREFIX_BYTES:end]) == key[IDENTIFIER_BYTES:PREFIX_BYTES]
+    return end if is_whole else 0
+
+
 def _run_end(key: bytes, at: int, place: bytes) -> int:
     if key[at : at + 1] in _NUMBER_SIGNS:
         end = _number_end(key, at)

@@ -19,6 +19,7 @@ from stator_node.features.encryption.key_layout import (
     FAMILY_TAGS,
     anchor_end,
     partition_key_end,
+    text_key_end,
 )
 from stator_node.features.encryption.key_sets import DataKeySets
 from stator_node.interfaces import Family, KeyRange, StorageFailed
@@ -82,11 +83,17 @@ class _Sealer:
 
     def _stored_keys(self, entries: Entries) -> list[bytes]:
         family, token, table = self._family, self._key_set.token, self._table
+        is_of_items = family == "items"
         found: list[bytes] = []
         plain, stored = ENCRYPTED, b""  # how the last collection's keys begin; no plain key does so
         for key, _ in entries:
             if key.startswith(plain):
                 found.append(stored + key[len(plain) :])
+            elif is_of_items and key.startswith(table) and (end := text_key_end(key)):
+                # What follows for any key, with fewer calls: each replica pays for each item.
+                plain, anchor = key[:end], key[:PREFIX_BYTES]
+                stored = ENCRYPTED + anchor + token(key[PREFIX_BYTES:end], anchor)
+                found.append(stored + key[end:])
             elif not (at := anchor_end(family, key)):
                 found.append(ENCRYPTED + key)
             elif not (anchor := key[at - PREFIX_BYTES : at]).startswith(table):

@@ -60,3 +60,27 @@ def test_a_file_is_refused_with_another_table_s_entry_or_once_its_keys_are_gone(
                 await walker.staging.ingest(place, writer.finish())
 
     asyncio.run(story())
+
+
+def test_the_store_finds_items_with_any_kind_of_partition_key(tmp_path):
+    components = [
+        (b"S", b"text\x00\x01"),
+        (b"S", b"\x02like a number\x00\x01"),
+        (b"B", b"bytes\x00\x01"),
+        (b"S", b"two\x00\x01Sattributes\x00\x01"),
+        (b"N", b"\x02"),
+    ]
+    keys = [
+        TABLE + xxh3_64_digest(kind + each) + each.replace(b"\x01S", b"\x01") + rest
+        for kind, each in components
+        for rest in (b"", b"a\x00\x01")
+    ]
+
+    async def story():
+        with walker_in(tmp_path, MovedKeys()) as walker:
+            place = await walker.staging.new_place(7)
+            (writer := place.table_writer("1", "items")).add([(k, k) for k in sorted(keys)])
+            await walker.staging.ingest(place, writer.finish())
+            assert [walker.store.get_from("items", key) for key in keys] == keys
+
+    asyncio.run(story())
