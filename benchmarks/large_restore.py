@@ -35,7 +35,7 @@ from servers import SIGNER, STATOR, Server, free_port
 from stator_core.engine.partitions.state import place_key
 from stator_core.features.backups.archive import objects
 from stator_core.features.backups.archive.schedule import OBJECT_BYTES
-from stator_core.model.formats import item_format
+from stator_core.model.formats import item_format, object_format
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.keys.keys import item_key
 from stator_core.model.values.item import item_size
@@ -196,7 +196,7 @@ async def replace_base(store: EncryptedObjects, count: int) -> None:
             for (key, item), size in zip(items, sizes, strict=True)
         ]
         name = f"{objects.slices_of(timeline.name, began)}{at}"
-        await store.put(name, objects.encode_slice(name, entries))
+        await store.put(name, objects.encode_slice(name, [object_format.pack(entries)]))
         slices.append(objects.Slice(name, start, end, len(entries), sum(sizes)))
     name = objects.base_name(timeline.name, began, ended)
     await store.put(name, objects.encode_base(name, slices))

@@ -8,7 +8,7 @@ from stator_core.engine.ingestion import item_batches, sorted_runs
 from stator_core.engine.ingestion.sorted_runs import Piece
 from stator_core.engine.partitions.state import place_key
 from stator_core.features.backups.archive import objects
-from stator_core.model.formats import item_format
+from stator_core.model.formats import item_format, object_format
 from stator_core.model.formats.object_format import NotRestorable
 
 SOURCE, TARGET, STAMP = 7, 9, 55
@@ -27,7 +27,7 @@ def item(number, text="old", table=TARGET):
 def slice_of(numbers):
     items = [item(number, table=SOURCE) for number in numbers]
     entries = [(key, item_format.encode(key, *rest, 1, origin_region=3)) for key, *rest in items]
-    return objects.encode_slice("name", entries)
+    return objects.encode_slice("name", [object_format.pack(entries)])
 
 
 def entries(piece):
@@ -71,7 +71,9 @@ def test_the_last_item_of_each_key_within_the_bounds_is_stored(seed):
 def test_damage_in_a_slice_or_in_one_of_its_items_is_named(read):
     whole = Piece(place_key(TARGET, 0), place_key(TARGET + 1, 0), (), "name")
     stored = item_format.encode(key(1, SOURCE), b"{}", 0, 1)
-    under_another_key = objects.encode_slice("name", [(key(2, SOURCE), stored)])
+    under_another_key = objects.encode_slice(
+        "name", [object_format.pack([(key(2, SOURCE), stored)])]
+    )
 
     for damaged in (slice_of([1])[:-1] + b"!", under_another_key):
         with pytest.raises(NotRestorable, match="name is damaged"):

@@ -110,9 +110,9 @@ def covers_from_json(stored: Iterable[list[str]]) -> list[Cover]:
     return [Cover(*(int(number, 16) for number in cover)) for cover in stored]
 
 
-def encode_slice(name: str, items: Iterable[Entry] = (), packed: Iterable[bytes] = ()) -> bytes:
-    """Its items are `items`, and then those in `packed`, which `pack` has made step by step."""
-    return encode(name, None, items, packed)
+def encode_slice(name: str, packed: Iterable[bytes]) -> bytes:
+    """`object_format.pack` has made its items step by step."""
+    return encode(name, None, packed=packed)
 
 
 def read_slice(name: str, stored: bytes) -> Iterator[Entry]:

@@ -78,14 +78,12 @@ def first_slice(
         for at, (key, stored) in enumerate(found):
             if held >= bytes_max:
                 made = Slice(name, start, following, items, size)
-                return made, objects.encode_slice(
-                    name, packed=[*packed, object_format.pack(found[:at])]
-                )
+                return made, objects.encode_slice(name, [*packed, object_format.pack(found[:at])])
             size += item_format.payload_and_size(key, stored)[1]
             items, held, following = items + 1, held + len(key) + len(stored), key + b"\x00"
         packed.append(object_format.pack(found))
         yield Step(len(found), held - before, ("items", following, end))
-    return Slice(name, start, end, items, size), objects.encode_slice(name, packed=packed)
+    return Slice(name, start, end, items, size), objects.encode_slice(name, packed)
 
 
 def _place(key: bytes) -> int:

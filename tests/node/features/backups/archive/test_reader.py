@@ -11,7 +11,7 @@ from stator_core.engine.partitions.archive_coverage import Cover
 from stator_core.engine.partitions.state import place_key
 from stator_core.features.backups.archive import objects, retention
 from stator_core.features.backups.archive.timelines import Moment, Timeline
-from stator_core.model.formats import change_format, item_format
+from stator_core.model.formats import change_format, item_format, object_format
 from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.keys.key_format import HASH_SPACE, hash_of
 from stator_node.features.backups.archive.reader import Reader
@@ -67,7 +67,7 @@ class History:
             for k, v in self.at(stamp, "stamp")
             if start <= k < end
         ]
-        self.store.objects[name] = objects.encode_slice(name, items)
+        self.store.objects[name] = objects.encode_slice(name, [object_format.pack(items)])
         return objects.Slice(name, start, end, len(items), 0)
 
     async def read(self, time, scratch=None):
