@@ -93,6 +93,8 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "core/features/capacity/scaling/specs.py": "node/scaling/test_objects",
     "core/features/capacity/scaling/targets.py": "types, and their JSON: node/scaling/test_book",
     "core/features/global_tables/legacy_requests.py": "conformance/test_global_tables",
+    "core/engine/placement/first_partitions.py": "test_table_loader",
+    "core/features/global_tables/membership/copying.py": "by what arrives: test_copy_sending",
     "core/features/global_tables/membership/membership.py": (
         "tests/node/features/global_tables/membership"
     ),

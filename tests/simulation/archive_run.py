@@ -27,6 +27,7 @@ from simulation.promise import PromiseBroken
 from simulation.restore_run import RestoreRun
 from simulation.workloads import TABLES
 from stator_core.engine import scheduling
+from stator_core.engine.placement import first_partitions
 from stator_core.errors import ServiceUnavailable
 from stator_core.features.backups.archive.timelines import Moment
 from stator_core.model.formats import change_format, item_format
@@ -48,7 +49,7 @@ from stator_node.features.backups.archive import (
 )
 from stator_node.features.backups.archive.reader import Reader
 from stator_node.features.backups.archive.wiring import cluster_archive_manager
-from stator_node.features.backups.jobs import table_loader, tasks
+from stator_node.features.backups.jobs import tasks
 from stator_node.interfaces import StorageFailed
 from support import virtual_time
 from support.memory_store import MemoryBucket, at_once
@@ -75,8 +76,8 @@ SMALLER = (
     (archive_manager, "ROUND_SECONDS", 0.2),
     (timeline_maintenance, "RETRY_SECONDS", 0.3),
     (timeline_maintenance, "BASE_WEIGHT_MIN", 3000),
-    (table_loader, "WRITER_ITEMS", 2),
-    (table_loader, "PARTITIONS_MAX", 2),
+    (first_partitions, "WRITER_ITEMS", 2),
+    (first_partitions, "PARTITIONS_MAX", 2),
     (file_sinks, "TABLE_BYTES_MIN", 1),
     (file_sinks, "RUN_BYTES", 1),
     (file_sinks, "CHUNK_BYTES", 1000),

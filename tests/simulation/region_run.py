@@ -22,9 +22,13 @@ from simulation.commands import Commands
 from simulation.last_writer_checker import check_item
 from simulation.promise import PromiseBroken
 from simulation.region_clients import TABLE, UNKNOWN, RegionClients, value_of
-from simulation.region_scenarios import PLOTS
+from simulation.region_scenarios import PLOTS, copied
 from simulation.region_world import OneProcess, ThreeZones
+from stator_core.engine.placement import first_partitions
 from stator_core.errors import ResourceInUseException, ResourceNotFoundException
+from stator_node.engine.ingestion import file_sinks
+from stator_node.features.global_tables.replication import copy_receiving, copy_sending
+from stator_node.features.global_tables.replication.copy_reading import Sizes
 from stator_node.features.global_tables.replication.sender import Sender
 from support.table_bodies import create_body
 
@@ -34,6 +38,14 @@ CLIENTS = 2  # in each Region
 BATCH_WRITES = 4  # so that a few dozen items take many batches
 LOOK_SECONDS = 0.1
 SECONDS_MAX = 30.0
+# With these every new replica is filled by a copy of many runs.
+COPYING = (
+    (file_sinks, "TABLE_BYTES_MIN", 0),
+    (first_partitions, "WRITER_ITEMS", 8),
+    (first_partitions, "PARTITIONS_MAX", 2),
+    (copy_sending, "SIZES", Sizes(chunk_bytes=100, run_bytes=200, tombstones=3)),
+    (copy_receiving, "SILENT_SECONDS", 3.0),
+)
 
 
 class RegionRun:
@@ -59,6 +71,7 @@ class RegionRun:
             region.on_start = self.admit
             self.regions.append(region)
         self.members = []
+        self.copied = set()  # the names of Regions that were filled by a copy
         self.stream = STREAM  # None: the first replica switches it on.
 
     def admit(self, region):
@@ -94,11 +107,11 @@ class RegionRun:
 
         return self.result(region, insist())
 
-    def create(self, region):
+    def create(self, region, **members):
         self.members = [region]
         if self.cluster.machines:
             self.commands.begin()
-        self.ask(region, "CreateTable", **create_body(StreamSpecification=self.stream))
+        self.ask(region, "CreateTable", **create_body(StreamSpecification=self.stream, **members))
         self.need(self.why_not_active)
         ends = {"Enabled": True, "AttributeName": "ends"}
         self.ask(region, "UpdateTimeToLive", TableName=TABLE, TimeToLiveSpecification=ends)
@@ -110,6 +123,8 @@ class RegionRun:
         asked, create = self.world.random.choice(self.members), {"RegionName": region.name}
         self.ask(asked, "UpdateTable", TableName=TABLE, ReplicaUpdates=[{"Create": create}])
         self.members.append(region)
+        if not file_sinks.TABLE_BYTES_MIN:
+            self.copied.add(region.name)
 
     def why_not_active(self):
         indexes = set()
@@ -124,11 +139,20 @@ class RegionRun:
         return ""
 
     def why_not_equal(self):
-        (name, first), *others = (c for region in self.members for c in region.copies().items())
+        (name, first), *others = (c for region in self.members for c in self._copies(region))
         for other, copy in others:
             if differing := sorted(first.items() ^ copy.items()):
                 return f"{name} and {other} differ by {differing[:4]}"
         return "an item does not expire" * any(b'"ends"' in each.payload for each in first.values())
+
+    def _copies(self, region):
+        """A run that is repeated may put an item beside its older tombstone, which never counts."""
+        for name, copy in region.copies().items():
+            for family, key in tuple(copy) if region.name in self.copied else ():
+                older = copy.get(("transactions", key))
+                if family == "items" and older and older.timestamp < copy[family, key].timestamp:
+                    del copy["transactions", key]
+            yield name, copy
 
     def why_not_calm(self):
         reasons = (region.why_not_calm() for region in self.members)
@@ -145,11 +169,13 @@ class RegionRun:
                 if (shown := self._scan(region, IndexName=index.name)) != items:
                     raise PromiseBroken(f"the index in {region.name} has {shown}, not {items}")
         streams = {region.name: self._stream(region) for region in self.members}
+        begun_late = self.copied | ({self.members[0].name} if self.stream is None else set())
         for name, writes in self.clients.writes.items():
             own = {region: records[name] for region, records in streams.items()}
-            value, first = value_of(items.get(name)), own[self.members[0].name]
-            if self.stream is None and (before_stream := first[0][0] if first else value):
-                first.insert(0, (None, before_stream))
+            value = value_of(items.get(name))
+            for records in (own[each] for each in own if each in begun_late):
+                if before_stream := records[0][0] if records else value:
+                    records.insert(0, (None, before_stream))
             check_item(name, writes, value, own)
 
     def _scan(self, region, **body):
@@ -190,6 +216,8 @@ def play(kind, plots, seed, plot, shape) -> Report:
     with pytest.MonkeyPatch.context() as patch, cluster_run.ending(one.world):
         patch.setattr(uuid, "uuid4", lambda: uuid.UUID(int=names.getrandbits(128)))
         patch.setattr(Sender, "limit", Sender.limit._replace(entries=BATCH_WRITES))
+        for setting in COPYING if plot is copied or random.Random(-seed).random() < 0.3 else ():
+            patch.setattr(*setting)
         plot(one)
         one.judge()
         seen = one.clients.outcomes, one.faults, one.commands.done, one.cluster.observer.counts

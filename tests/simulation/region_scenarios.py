@@ -11,7 +11,7 @@ from simulation.promise import PromiseBroken
 from simulation.region_clients import TABLE
 from stator_core.model.tables.replication import region_number
 from stator_node.interfaces import FAMILIES
-from support.table_bodies import new_index
+from support.table_bodies import attributes, index, new_index
 
 # Clocks jump in `jump` alone, where the clients' history hears of it.
 FAULTS = {kind: weight for kind, weight in EVERYTHING.items() if kind != "clock jump"}
@@ -111,6 +111,36 @@ def joining(run):
     run.add(new)
     with stormy(run):
         run.pass_time(2.5)
+
+
+def copied(run):
+    """A replica is filled by files, while clients rewrite and delete what is on its way."""
+    chance = run.world.random
+    first, *others, new = chance.sample(run.regions, len(run.regions))
+    indexed = {"AttributeDefinitions": attributes(pk="S", v="S")}
+    indexed["GlobalSecondaryIndexes"] = [index("by-v", "v")]
+    run.create(first, **chance.choice(({}, indexed)))
+    for region in others:
+        run.add(region)
+    run.need(run.why_not_active)
+    for names in ("abcdefghijkl", "mnopqrstuvwx"):
+        run.result(first, run.clients.write(first, "TransactWriteItems", *names))
+    run.result(first, run.clients.write(first, "PutItem", "y"))
+    run.pass_time(1.0)
+    for one, other in itertools.product(new.nodes, (n for it in run.members for n in it.nodes)):
+        run.world.network.link(other.name, one.name).delay_seconds_mean = 0.04
+    run.add(new)
+    if others:  # So the source's files are older than what the third Region sends.
+        cut(run, first, *others)
+    # A restart brings a repair round, which would cover a mistake up.
+    with stormy(run) if chance.random() < 0.6 else contextlib.nullcontext():
+        for _ in range(8):
+            region = chance.choice(run.members[:-1])
+            if region.front.running:
+                names = chance.sample("abcdefghijklmnopqrstuvwx", 3)
+                region.start(run.clients.write(region, "TransactWriteItems", *names))
+            run.pass_time(0.4)
+    run.world.network.heal()
 
 
 def outage(run):
@@ -214,5 +244,6 @@ PLOTS = {
     unsynced: ((1, 1), (3, 1)),
     put_back: ((3, 1, 1), (3, 1)),
     given_up: ((3, 1, 1), (3, 3, 1)),
+    copied: ((3, 3), (3, 1, 1), (1, 1, 1), (3, 1), (3, 3, 1)),
     removed: ((3, 1, 1), (3, 1), (3, 3)),
 }

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from functools import partial
 
 import pytest
 
@@ -10,8 +11,11 @@ from simulation import region_run
 from simulation import region_scenarios as plots
 from simulation.world import SimulationFailed
 from stator_core.engine.partitions import partition
+from stator_core.features.global_tables.batches import WRITES_MAX
+from stator_core.features.global_tables.membership.copying import Duty
 from stator_core.model.replicas.versions import following
 from stator_node.engine.feeds import portions
+from stator_node.engine.feeds.consumer import BatchConsumer
 from stator_node.features.global_tables import node_requests
 from stator_node.features.global_tables.membership.controller import Controller
 from stator_node.features.global_tables.replication import reading
@@ -27,6 +31,20 @@ async def one_ahead(changes):
 
 def at_once(*_):
     return asyncio.sleep(0)
+
+
+async def third_region_goes_on(sender):
+    """And the replica takes what it sends."""
+    if sender._present_duty() is Duty.WAITS:
+        sender.limit = portions.Limit(WRITES_MAX)  # Its round is over before the copy is.
+        sender._send = partial(Sender._send, sender, is_copy=True)
+        await BatchConsumer.step(sender)
+
+
+async def passed_over(sender):
+    changes = await sender.reader.changes(sender.position.delivered, sender.limit)
+    await own_writes(changes)
+    sender.position.advance(changes.until)
 
 
 NO_ROUND = Controller, "_next_round", lambda _self, _agreement, _member, peer, _state: peer
@@ -59,6 +77,14 @@ MISTAKES = {
     "writes pass older locks": (
         (node_requests, "_check_older_locks", lambda *_: None),
         (plots.outage, (3, 1), WRONG_ITEM),
+    ),
+    "changes arrive amid files": (
+        (Sender, "_hold_changes", third_region_goes_on),
+        (plots.copied, (1, 1, 1), ANY_HARM),
+    ),
+    "a copy holds no changes back": (
+        (Sender, "_hold_changes", passed_over),
+        (plots.copied, (1, 1), ANY_HARM),
     ),
     "the last round passes locks": (
         (Sender, "_until_unlocked", at_once),

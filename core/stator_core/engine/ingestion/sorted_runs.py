@@ -21,7 +21,7 @@ from typing import Final, NamedTuple
 
 import orjson
 
-from stator_core.engine.ingestion import item_batches
+from stator_core.engine.ingestion import copied_items, item_batches
 from stator_core.engine.ingestion.item_batches import SizedItem
 from stator_core.engine.partitions.state import place_key
 from stator_core.model.formats import item_format, object_format
@@ -130,6 +130,10 @@ def items_of(piece: Piece) -> Iterator[SizedItem]:
 
 def entries_of(piece: Piece, stamp: int, count: int) -> Iterator[list[object_format.Entry]]:
     """What stores `items_of` in a table that `is_plain`, at most `count` at a time."""
+    if piece.slice_name == copied_items.NAME:
+        with _as_not_restorable(piece):
+            yield from copied_items.entries_of(piece.slice, piece.start, piece.end, count)
+        return
     if piece.batches or not piece.slice:
         items = items_of(piece)
         while some := list(itertools.islice(items, count)):

@@ -104,7 +104,8 @@ class Ingest:
 
 def takes_files(state: PartitionState) -> bool:
     """Nothing may follow from the writes of a file: no index entry and no change record."""
-    return is_being_filled(state) and (state.is_of_index or state.table.is_plain)
+    is_copied = state.table.replication is not None  # Indexes come later (`partitions/changes.py`).
+    return is_being_filled(state) and (state.is_of_index or state.table.is_plain or is_copied)
 
 
 def is_being_filled(state: PartitionState) -> bool:

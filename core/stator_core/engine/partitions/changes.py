@@ -288,6 +288,8 @@ def _consumers_of(
         names.append(EXPIRIES)
     if description.expires_by != state.table.expires_by:
         kept.pop(EXPIRIES, None)
+    if description.fill is not None and description.replication is not None:
+        names = []  # A copy writes no change records, so these begin with its items, after it.
     if description.archive_line is not None:  # A base has what was there before.
         names.append(archive_consumer(description.archive_line))
         kept.setdefault(names[-1], FeedConsumer(names[-1], stamp))

@@ -13,7 +13,7 @@ from __future__ import annotations
 
 import struct
 from collections.abc import Iterable
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 import orjson
 from xxhash import xxh3_64_intdigest
@@ -44,6 +44,7 @@ class Head(NamedTuple):
     target_id: str
     is_offer: bool = False
     forgets_before: int = 0  # of the sender, which tells the age of its data; 0: unknown
+    is_copy: bool = False  # part of a new replica's copy; sent only if so
 
 
 class Write(NamedTuple):
@@ -66,7 +67,10 @@ def stored_key(table: Table, write: Write) -> bytes:
 
 
 def encode(head: Head, writes: Iterable[Write]) -> bytes:
-    text = orjson.dumps(head._asdict())
+    members = head._asdict()
+    if not head.is_copy:
+        del members["is_copy"]
+    text = orjson.dumps(members)
     parts = [_HEAD.pack(VERSION, len(text)), text]
     for key, version, replaced, digest, item in writes:
         sent = b"" if head.is_offer else item
@@ -82,15 +86,21 @@ def decode(data: bytes) -> tuple[Head, list[Write]]:
         raise ValidationException(f"This is no batch of replicated writes: {error}") from None
 
 
+def head_of(members: Any) -> Head:
+    """Raises ValueError, KeyError or TypeError."""
+    members = {"is_copy": False} | members
+    head = Head(*(members[name] for name in Head._fields))
+    if list(map(type, head)) != [str, str, str, str, bool, int, bool]:
+        raise ValueError("a member of its head has the wrong type")
+    return head
+
+
 def _decode(data: bytes) -> tuple[Head, list[Write]]:
     version, head_bytes = _HEAD.unpack_from(data)
     if version != VERSION:
         raise ValueError(f"it has version {version}, and this Region reads {VERSION}")
     at = _HEAD.size + head_bytes
-    members = orjson.loads(data[_HEAD.size : at])
-    head = Head(*(members[name] for name in Head._fields))
-    if list(map(type, head)) != [str, str, str, str, bool, int]:
-        raise ValueError("a member of its head has the wrong type")
+    head = head_of(orjson.loads(data[_HEAD.size : at]))
     writes: list[Write] = []
     while at < len(data):
         stamp, region, old_stamp, old_region, digest, key_bytes, size = _WRITE.unpack_from(data, at)
@@ -120,6 +130,8 @@ def admitted(table: Table | None, head: Head) -> tuple[Table, Replication]:
         raise ResourceNotFoundException("This Region does not know the sender as a replica")
     if peer.is_paused:
         raise ResourceNotFoundException("This Region has paused the link")
+    if table.is_being_filled and not head.is_copy:  # A file could replace what it writes.
+        raise ResourceNotFoundException("The replica takes changes when its copy has ended")
     oldest = table.replication.forgets_before - stamp_at(TOMBSTONE_MILLISECONDS)
     if 0 < head.forgets_before < oldest:
         raise ResourceNotFoundException("The sender's data is older than the deletions kept here")

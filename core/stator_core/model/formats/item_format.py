@@ -140,6 +140,21 @@ def moved(
     return entries
 
 
+def copied(found: Iterable[tuple[bytes, bytes]], identifier: bytes) -> list[tuple[bytes, bytes]]:
+    """Stored items under the keys of another table, with their own versions. Raises Damaged."""
+    entries, digest, skipped = [], xxh3_64_digest, len(identifier)
+    for key, stored in found:
+        own, checked = identifier + key[skipped:], stored[_CHECKSUM_BYTES:]
+        if (
+            digest(key + checked) != stored[:_CHECKSUM_BYTES]
+            or len(stored) < HEADER_BYTES
+            or stored[_CHECKSUM_BYTES] != VERSION
+        ):
+            payload_of(key, stored)  # It says what is wrong.
+        entries.append((own, digest(own + checked) + checked))
+    return entries
+
+
 def size_of(stored: bytes) -> int:
     """DynamoDB's size of a stored item, from its header alone: for counting, not for answers."""
     return int.from_bytes(stored[_SIZE_AT:HEADER_BYTES], "big")

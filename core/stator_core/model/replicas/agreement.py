@@ -5,8 +5,8 @@
     compare        a person has asked for a round         updating:KEY   it has overrides to apply
     legacy         when CreateGlobalTable made the table  unguarded:KEY  it may be disassociated
 
-The others are those of `settings.py` and `strong.py`. Of two facts with one name the greater stays,
-so Regions agree whatever the order of their messages, and hand on facts that they do not know.
+The others are those of `settings.py`, `strong.py` and `copying.py`. Of two facts with one name the
+greater stays, so Regions agree whatever the order of their messages, and hand on unknown facts.
 """
 
 from __future__ import annotations

@@ -161,7 +161,7 @@ class TimeToLive:
 
 @dataclass(frozen=True, slots=True)
 class Fill:
-    """A restore or an import gives a new table its items. It stays CREATING until `is_done`."""
+    """A restore, import or copy gives a new table its items. It stays CREATING until `is_done`."""
 
     restore_summary: dict[str, Any] | None = None
     is_done: bool = False

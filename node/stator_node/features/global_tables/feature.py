@@ -69,7 +69,7 @@ class GlobalTables(Feature):
         data, calls = role.data, _calls(role, regions)
         if isinstance(data, LocalData):
             parts = role.catalog, data.commit, data.replica, data.streams
-            local = LocalReplication(*parts, calls.carry, role.clock)
+            local = LocalReplication(*parts, calls.carry, role.clock, data.walker, data.room_bytes)
             self._take = local.arrivals.take
             role.run(local.run)
             role.add_metrics(local.families)

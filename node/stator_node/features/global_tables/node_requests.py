@@ -14,8 +14,9 @@ from functools import partial
 
 import orjson
 
+from stator_core.engine.scheduling import Clients
 from stator_core.exposition import Family
-from stator_core.features.global_tables import batches
+from stator_core.features.global_tables import batches, copy_messages
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.cluster.partition_call import PartitionCalls
 from stator_node.engine.commit.open_records import ItemsLocked
@@ -35,8 +36,10 @@ from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.server import Request
 from stator_node.features.global_tables.replication import tombstone_sweep
 from stator_node.features.global_tables.replication.applying import BatchApplier, reads_of
+from stator_node.features.global_tables.replication.copy_sending import CopyMeans
 from stator_node.features.global_tables.replication.progress import Carrier
 from stator_node.features.global_tables.replication.remote import (
+    COPIES,
     REGION_LOGS,
     REPLICATION,
     ClusterReplication,
@@ -60,7 +63,8 @@ class ReplicationRequests:
         self, host: PartitionHost, carrier: Carrier, partition_calls: PartitionCalls
     ) -> None:
         self._host = host
-        self._senders = Senders(carrier, host.clock)
+        means = CopyMeans(host.moving.walker, Clients(host.meters.consumed))
+        self._senders = Senders(carrier, host.clock, means)
         self.samples = self._senders.samples
         self._taking = BatchApplier(host.clock)
         self._cluster = ClusterReplication(partition_calls)
@@ -74,6 +78,7 @@ class ReplicationRequests:
         requests.register({OperationCode.REPLICATION_CONFLICTS: self._conflicts})
         requests.reported[REPLICATION] = lambda: batches.VERSION
         requests.reported[REGION_LOGS] = lambda: 1
+        requests.reported[COPIES] = lambda: copy_messages.VERSION
         host.on_feed_changed = partial(self._wake, host.on_feed_changed)
         life = host.loop.create_task(tombstone_sweep.run(self._led))
         life.add_done_callback(lambda _: self._senders.stop())

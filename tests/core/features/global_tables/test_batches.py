@@ -59,3 +59,10 @@ def test_only_a_replica_is_admitted(member):
     assert batches.admitted(stored, HEAD) == (TABLE, TABLE.replication)
     with pytest.raises(ResourceNotFoundException):
         batches.admitted(stored, HEAD._replace(**{member: "another"}))
+
+
+def test_a_replica_that_takes_files_takes_only_its_copy():
+    filled, of_copy = TABLE.changed(fill=table.Fill()), HEAD._replace(is_copy=True)
+    assert batches.admitted(filled, batches.decode(batches.encode(of_copy, []))[0])
+    with pytest.raises(ResourceNotFoundException, match="when its copy has ended"):
+        batches.admitted(filled, HEAD)

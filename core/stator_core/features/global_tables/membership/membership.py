@@ -11,7 +11,7 @@ from dataclasses import replace
 from typing import Any
 
 from stator_core.errors import ValidationException
-from stator_core.features.global_tables.membership import repair_rounds
+from stator_core.features.global_tables.membership import copying, repair_rounds
 from stator_core.model.replicas import settings
 from stator_core.model.replicas.agreement import Agreement, Member, State
 from stator_core.model.tables.description import DAY_SECONDS, stream_label
@@ -62,7 +62,8 @@ def advance(
 ) -> None:
     """This member's next step. The keys are of those whose round to it, or from it, is over."""
     me, partners = agreement.me, agreement.partners()
-    if me.state is State.FILLING and table.status == "ACTIVE":
+    lacks_index = me.is_made and any(it.backfilling is not None for it in table.global_indexes)
+    if me.state is State.FILLING and table.status == "ACTIVE" and not lacks_index:
         sources = [each for each in partners if each.key == me.source] or partners
         if all(it.key in received and (me.is_made or it.key in delivered) for it in sources):
             agreement.move(me.key, State.FILLED)
@@ -81,9 +82,10 @@ def described(
     """The table under this agreement. `why` is kept where that ends its time as a replica."""
     me, before = agreement.me, Agreement.of(table)
     was = before.me.state if before else State.INVITED
+    table = copying.described(table, agreement)
     if me.state is State.GONE or not agreement.others():
         if State.DELETING in (was, me.state):
-            return table.changed(replication=None, status="DELETING")
+            return table.changed(replication=None, status="DELETING", fill=None)
         if was is State.LEAVING:
             why = LEFT
         elif me.state is State.GONE and why == ALONE:

@@ -15,33 +15,20 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
+from stator_core.engine.placement.first_partitions import partitions_for
 from stator_core.engine.placement.readiness import power_of_two
-from stator_core.engine.placement.types import Configuration
 from stator_core.errors import DynamoDBError
 from stator_core.model.tables.table import Fill, Table
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle
 from stator_node.features.backups.jobs.item_sinks import ItemSink
 from stator_node.features.backups.jobs.jobs import Job, Jobs, with_retries
-from stator_node.features.backups.jobs.workers import WORKERS_MIN, Workers
+from stator_node.features.backups.jobs.workers import Workers
 from stator_node.interfaces import Caller
 
 logger = logging.getLogger(__name__)
 LOOK_SECONDS = 0.05
 FOR_DELETION = "its table is being deleted"
-# So much is worth a partition, until there are as many as any cluster has workers.
-WRITER_ITEMS = 50_000
-WRITER_BYTES = 32 << 20
-NODE_BYTES = 256 << 20  # and so much, until each node has one
-PARTITION_BYTES = 5 << 30  # half of what the planner splits
-PARTITIONS_MAX = Configuration().partitions_per_table_max
-
-
-def partitions_for(items: int, size: int, workers: int) -> int:
-    """A power of two, so that shares of the hashes end where partitions do."""
-    busy = min(WORKERS_MIN, max(items // WRITER_ITEMS, size // WRITER_BYTES))
-    busy = max(busy, min(workers, size // NODE_BYTES))
-    return power_of_two(min(PARTITIONS_MAX, max(busy, -(-size // PARTITION_BYTES))))
 
 
 def shares_for(items: int, size: int, workers: int) -> int:
@@ -117,7 +104,8 @@ class TableLoader:
         """Take away the tables that nobody fills any more."""
         desired = {job.facts.get("table_id") for job in jobs.running()}
         for table in list(self._catalog.tables.values()):
-            if table.is_being_filled and table.table_id not in desired:
+            # Another Region fills a replica.
+            if table.is_being_filled and not table.replication and table.table_id not in desired:
                 # A rebuilt record may come from a stale replica. A leader that serves refuses this.
                 with contextlib.suppress(DynamoDBError):
                     is_idle = not table.partitions_on_creation or await self._sink.is_indexed(table)

@@ -16,6 +16,7 @@ from dataclasses import dataclass
 import orjson
 
 from stator_core.engine.full_disk import SPARED_MEBIBYTES
+from stator_core.engine.placement.first_partitions import WRITERS_MIN
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.cluster.view import ClusterView, NodeView
@@ -30,7 +31,6 @@ from stator_node.pending import wait
 logger = logging.getLogger(__name__)
 
 OWN = ""  # in place of a node's id
-WORKERS_MIN = 4  # of a cluster
 TASKS_MAX = 4  # on one node: each holds two slices, a cache and maybe a file in memory
 REQUEST_SECONDS = ANSWER_SECONDS + 4.0
 LOOK_SECONDS = 0.1
@@ -66,7 +66,7 @@ class Workers:
     @property
     def count(self) -> int:
         """Into how many shares a large job is worth dividing."""
-        return 1 if self.view is None else max(WORKERS_MIN, len(self.view.nodes))
+        return 1 if self.view is None else max(WRITERS_MIN, len(self.view.nodes))
 
     def suit_files(self, table: Table, size: int) -> bool:
         """Whether about so many bytes should fill a new table as table files (`file_sinks.py`)."""

@@ -68,6 +68,8 @@ class Link:
     digest: str | None = None
     has_filled_us: bool = False
     is_paused_there: bool = False
+    knows_copies: bool = True
+    is_behind: bool = False  # it lacks changes that were held back for its copy
     trouble: Problem | None = None
     state: LinkState | None = None
     occasion: tuple[int, ...] | None = None  # of the present round

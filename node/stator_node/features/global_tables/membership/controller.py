@@ -11,7 +11,7 @@ import logging
 from collections import defaultdict
 
 from stator_core.errors import DynamoDBError, ResourceInUseException
-from stator_core.features.global_tables.membership import membership, repair_rounds
+from stator_core.features.global_tables.membership import copying, membership, repair_rounds
 from stator_core.features.operator_api.specs import replica_steps
 from stator_core.features.operator_api.specs.table_steps import Step
 from stator_core.model.replicas.agreement import Agreement, Member, State
@@ -25,6 +25,7 @@ from stator_node.features.global_tables.membership.context import (
     with_peers,
 )
 from stator_node.features.global_tables.membership.strong_tables import StrongTables
+from stator_node.features.global_tables.replication.copy_sending import NOT_UNDERSTOOD
 from stator_node.features.global_tables.replication.progress import LinkState, Progress, link_state
 from stator_node.pending import Tasks
 
@@ -73,8 +74,13 @@ class Controller:
             assert peer is not None
             before, state = link.state, link_state(reports, table, peer)
             link.state = state
-            if state.is_filled and not (before and before.is_filled):
+            was_filled = before and before.is_filled and not link.is_behind
+            link.is_behind = copying.is_behind(
+                agreement, member, state.lag_seconds, context.clock.now()
+            )
+            if state.is_filled and not link.is_behind and not was_filled:
                 context.wake()
+            self._end_copy(agreement, member, peer, state)
             if link.has_filled_us:
                 received.append(member.key)
             if state.is_filled and link.digest == digest:
@@ -98,6 +104,19 @@ class Controller:
             context.save(with_peers(table, peers), agreement)
         for link in beginning:  # Only now, because a round that could not be saved is still due.
             link.occasion = occasion
+
+    def _end_copy(self, agreement: Agreement, member: Member, peer: Peer, state: LinkState) -> None:
+        """From or to this member, when it is complete or cannot go on. That is always safe."""
+        context, me = self._context, agreement.me
+        if member.source == me.key and copying.is_copied(agreement, member):
+            is_too_long = state.lag_seconds > copying.HELD_SECONDS_MAX or peer.since
+            is_able = context.replicating.copying_nodes() and state.trouble != NOT_UNDERSTOOD
+            if state.is_filled or is_too_long or not is_able:
+                copying.end(agreement, member, context.clock.now())
+        elif me.source == member.key and copying.is_copied(agreement, me):
+            is_able = context.replicating.copying_nodes() and context.links[member.key].knows_copies
+            if peer.is_paused or not is_able:  # Partitions hear of no pause while they are filled.
+                copying.end(agreement, me, context.clock.now())
 
     def _occasion(self, agreement: Agreement) -> tuple[int, int, int]:
         """A round is due whenever this changes."""

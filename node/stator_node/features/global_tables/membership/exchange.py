@@ -2,7 +2,8 @@
 
     asked     {"tables": {NAME: WORD}, "look": [NAME]}
     answered  {"boot", "now", "tables": {NAME: WORD or END}, "looks": {NAME: LOOK}, "wanted"}
-    WORD      {"from": KEY, "to": KEY, "table_id", "digest", "filled", "paused", "facts", "invites"}
+    WORD      {"from": KEY, "to": KEY, "table_id", "digest", "filled", "paused", "copies", "facts",
+              "invites"}
     END       {"end": "absent", "deleting", "parted", "refused" or "later", "why"}
 
 Facts are sent only while the digests differ. Unknown members are ignored. Any message may be lost,
@@ -127,8 +128,9 @@ class Exchange:
             "to": member.key,
             "table_id": member.table_id,
             "digest": agreement.digest(),
-            "filled": link.state is not None and link.state.is_filled,
+            "filled": link.state is not None and link.state.is_filled and not link.is_behind,
             "paused": peer is not None and peer.is_paused,
+            "copies": True,  # An earlier release would never end a copy.
         }
         if link.digest != message["digest"] or member.state is State.GONE:
             message["facts"] = agreement.facts
@@ -196,4 +198,4 @@ class Exchange:
         if said[:2] != (link.digest, link.has_filled_us):
             context.news.set()
         link.digest, link.has_filled_us, link.is_paused_there = said
-        link.trouble, link.is_missing = None, False
+        link.trouble, link.is_missing, link.knows_copies = None, False, "copies" in word

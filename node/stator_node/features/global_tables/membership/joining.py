@@ -11,7 +11,7 @@ import uuid
 from typing import NamedTuple
 
 from stator_core.errors import ValidationException
-from stator_core.features.global_tables.membership import membership, strong
+from stator_core.features.global_tables.membership import copying, membership, strong
 from stator_core.features.operator_api.specs import replica_steps
 from stator_core.model.replicas import settings
 from stator_core.model.replicas.agreement import Agreement, Member, State
@@ -19,6 +19,7 @@ from stator_core.model.tables import encryption
 from stator_core.model.tables.arn import table_arn
 from stator_core.model.tables.table import Table, TimeToLive
 from stator_core.requests.tables.replica_updates import exists_already
+from stator_node.engine.ingestion import file_sinks
 from stator_node.features.global_tables.membership.context import (
     UNREADABLE,
     Members,
@@ -103,6 +104,16 @@ def invite(
     return member
 
 
+def propose_copy(
+    context: RegionsContext, table: Table, agreement: Agreement, member: Member
+) -> None:
+    """To a member that was just invited, if the table is large."""
+    counted = context.life.statistics(table)
+    if counted.size_bytes >= file_sinks.TABLE_BYTES_MIN and context.replicating.copying_nodes():
+        sizes = counted.item_count, counted.size_bytes
+        copying.propose(agreement, member, *sizes, context.clock.now())
+
+
 def _inherit_key(context: RegionsContext, name: str, agreement: Agreement) -> None:
     """A replica that names no key takes the one of the same name as its source's, if it is here."""
     source = agreement.member(agreement.me.source)
@@ -146,6 +157,8 @@ def accept(context: RegionsContext, name: str, agreement: Agreement, likeness: M
         table = table.changed(table_id=me.table_id)
         if attribute := agreement.get("expires_by:"):
             table = table.changed(time_to_live=TimeToLive(attribute, "ENABLED", table.created))
+        if nodes := context.replicating.copying_nodes():
+            table = copying.begun(table, agreement, nodes, context.clock.now())
     elif table is None or table.table_id != me.table_id:
         raise ValidationException("The table was deleted meanwhile")
     elif agreement.is_strong and table.table_id in context.failures:

@@ -105,6 +105,7 @@ class ReplicaChanges:
         if there or agreement.in_region(region):
             raise exists_already(name)
         member = joining.invite(context, agreement, region, None)
+        joining.propose_copy(context, table, agreement, member)
         settings.override(agreement, member.key, overrides, context.clock.now())
         context.save(table, agreement)
 

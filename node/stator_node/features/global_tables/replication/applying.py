@@ -64,7 +64,10 @@ class BatchApplier:
                 if beaten is None or head.is_offer:
                     continue
                 done = evaluate_winner(table, write, key, stored, view, write_view.stamp())
-                replica.stage([("items", key, done.value), *done.beside])
+                beside = done.beside
+                if table.is_being_filled:  # Like a file, it leaves no record and no index entry.
+                    beside = [each for each in beside if each[0] == "transactions"]
+                replica.stage([("items", key, done.value), *beside])
                 if table.strong is None:  # Counted, never throttled: it is written elsewhere.
                     for budget, _, units in replica.meters.of(table).costs(done, view):
                         budget.count(units)

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+import sys
+from collections.abc import Callable, Iterable
 
 import orjson
 
+from stator_core.engine.scheduling import Clients
 from stator_core.errors import ServiceUnavailable
 from stator_core.exposition import Family
 from stator_core.features.global_tables import batches
@@ -15,11 +17,16 @@ from stator_node.engine.commit.group_commit import GroupCommit
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.commit.replica import Replica
 from stator_node.engine.disk_reads import background
+from stator_node.engine.ingestion.file_maker import FileMaker
+from stator_node.engine.ingestion.file_sinks import LocalFileSink
 from stator_node.engine.local.feed_source import LocalSource
 from stator_node.engine.local.streams import LocalStreams
+from stator_node.engine.storage.range_walks import Walker
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.features.global_tables.replication import tombstone_sweep
 from stator_node.features.global_tables.replication.applying import BatchApplier, reads_of
+from stator_node.features.global_tables.replication.copy_receiving import RunReceiver
+from stator_node.features.global_tables.replication.copy_sending import CopyMeans
 from stator_node.features.global_tables.replication.progress import Carrier, Conflict, Progress
 from stator_node.features.global_tables.replication.receiver import BatchReceiver
 from stator_node.features.global_tables.replication.region_log_client import RegionLogClient
@@ -41,16 +48,21 @@ class LocalReplication:
         streams: LocalStreams,
         carrier: Carrier,
         clock: Clock,
+        walker: Walker | None = None,
+        room_bytes: Callable[[], int] = lambda: sys.maxsize,
     ) -> None:
+        walker, consumed = walker or Walker(commit.store), replica.meters.consumed
+        files = walker.staging, FileMaker(walker, Clients(consumed))
+        runs = RunReceiver(LocalFileSink(replica, *files, room_bytes, catalog.tables.get), consumed)
         self.region_logs = RegionLogClient(self._send, self.check_able)
         self.arrivals = BatchReceiver(
-            lambda: catalog.tables, self._deliver, self.region_logs.receive
+            lambda: catalog.tables, self._deliver, self.region_logs.receive, runs
         )
         self._catalog = catalog
         self._commit = commit
         self._replica = replica
         self._streams = streams
-        self._senders = Senders(carrier, clock)
+        self._senders = Senders(carrier, clock, CopyMeans(walker, Clients(consumed)))
         self.samples = self._senders.samples
         self._taking = BatchApplier(clock)
         self._members = members = HostedMembers(carrier, self._deliver, clock)
@@ -70,6 +82,7 @@ class LocalReplication:
                 await tombstone_sweep.run(lambda: map(self._source, streams.feeds))
         finally:
             self._senders.stop()
+            self.arrivals.runs.stop()
             self._members.tasks.cancel()
 
     def families(self) -> Iterable[Family]:
@@ -77,6 +90,9 @@ class LocalReplication:
 
     def check_able(self) -> None:
         """There is no other process."""
+
+    def copying_nodes(self) -> int:
+        return 1
 
     async def progress(self) -> list[Progress]:
         return self._senders.progress()

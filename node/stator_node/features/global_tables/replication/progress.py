@@ -92,6 +92,9 @@ class ReplicationInterface(Protocol):
     def check_able(self) -> None:
         """Raise ServiceUnavailable while a storage node is too old, or has no Region."""
 
+    def copying_nodes(self) -> int:
+        """How many storage nodes there are, if all can take part in a copy. Else 0."""
+
     async def progress(self) -> list[Progress]:
         """Of all leaders that answer within a second."""
 
@@ -100,7 +103,8 @@ class ReplicationInterface(Protocol):
 
 
 def link_state(reports: Iterable[Progress], table: Table, peer: Peer) -> LinkState:
-    own = sorted(each for each in reports if each[:2] == (table.identifier, peer.consumer_name))
+    own = [each for each in reports if each[:2] == (table.identifier, peer.consumer_name)]
+    own.sort(key=lambda each: each.first)  # A deposed leader may report on the same hashes.
     reached = 0
     for each in own:
         if each.first <= reached:

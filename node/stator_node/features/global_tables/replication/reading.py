@@ -5,22 +5,12 @@ All raise what a portion raises, and Damaged and ChangeDamaged.
 
 from __future__ import annotations
 
-import heapq
-import itertools
-from operator import itemgetter
-from typing import NamedTuple
-
 from stator_core.features.global_tables.batches import Write, write_of
 from stator_core.model.formats import change_format, item_format
 from stator_core.model.formats.transaction_format import TOMBSTONE, read_tombstone
 from stator_node.engine.disk_reads.background import load_range
-from stator_node.engine.feeds.feed_reading import entries_of
 from stator_node.engine.feeds.portions import Changes, FeedReader, Items, Limit
-
-
-class _Tombstone(NamedTuple):
-    item_key: bytes
-    stored: bytes
+from stator_node.features.global_tables.replication.copy_reading import Tombstone, among_tombstones
 
 
 async def own_writes(changes: Changes) -> tuple[list[Write], int]:
@@ -42,22 +32,20 @@ async def with_tombstones(
     await load_range(store, "transactions", TOMBSTONE + start, TOMBSTONE + reader.items_end())
     items = await reader.items(start, limit, is_urgent=is_urgent)
     if start < (end := reader.items_end()):
-        found = entries_of(store.cursor("transactions", TOMBSTONE + start, TOMBSTONE + end))
-        tombstones = (_Tombstone(key[len(TOMBSTONE) :], stored) for key, stored in found)
-        both = heapq.merge(items.entries, tombstones, key=itemgetter(0))
-        # A key has both where it was written while the table had no replicas. The item counts.
-        items.entries = (next(its) for _, its in itertools.groupby(both, itemgetter(0)))
+        items.entries = among_tombstones(items.entries, store, start, end)
     return items
 
 
 async def held_writes(items: Items) -> list[Write]:
-    writes: list[Write] = []
-    async for entry in items:
-        key, stored = entry
-        if isinstance(entry, _Tombstone):
-            item, version = b"", read_tombstone(TOMBSTONE + key, stored)
-        else:
-            item, version = item_format.payload_of(key, stored), item_format.version_of(stored)
-        # What its writer saw is not known any more, so it counts as no conflict.
-        writes.append(write_of(key, version, item, version))
-    return writes
+    return [held_write(entry) async for entry in items]
+
+
+def held_write(entry: tuple[bytes, bytes]) -> Write:
+    """Of an item or a `Tombstone`."""
+    key, stored = entry
+    if isinstance(entry, Tombstone):
+        item, version = b"", read_tombstone(TOMBSTONE + key, stored)
+    else:
+        item, version = item_format.payload_of(key, stored), item_format.version_of(stored)
+    # What its writer saw is not known any more, so it counts as no conflict.
+    return write_of(key, version, item, version)

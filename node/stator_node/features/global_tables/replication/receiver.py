@@ -2,7 +2,7 @@
 
 A body is a batch (`stator_core.features.global_tables.batches`) in zstd. The answer is {"winners":
 [NUMBER, ...]}, and says that this Region durably has each write or a newer one. The messages of a
-strong table's cross-Region log come the same way.
+strong table's cross-Region log come the same way, and so do those of a copy.
 """
 
 from __future__ import annotations
@@ -13,10 +13,11 @@ from dataclasses import dataclass
 import orjson
 
 from stator_core.errors import ValidationException
-from stator_core.features.global_tables import batches
+from stator_core.features.global_tables import batches, copy_messages
 from stator_core.features.global_tables.batches import Head, Write
 from stator_core.features.global_tables.strong import messages
 from stator_core.model.tables.table import Table
+from stator_node.features.global_tables.replication.copy_receiving import RunReceiver
 
 UNPACKED_BYTES_MAX = 16 << 20
 Deliver = Callable[[Table, Head, list[Write]], Awaitable[list[int]]]
@@ -29,9 +30,15 @@ class BatchReceiver:
     tables: Callable[[], Mapping[str, Table]]
     deliver: Deliver
     receive: Callable[[Table, bytes], Awaitable[None]]
+    runs: RunReceiver
 
     async def take(self, sender_region: str, body: bytes) -> bytes:
         """Raises DynamoDBError."""
+        if body.startswith(copy_messages.MARK):
+            step = copy_messages.decode(body)
+            _check_sender(step.ends.source_region, sender_region)
+            table, _ = batches.admitted(self.tables().get(step.ends.table), step.ends)
+            return await self.runs.take(table, step)
         data = _unpacked(body)
         if data.startswith(messages.MARK):
             message, _ = messages.decode(data)

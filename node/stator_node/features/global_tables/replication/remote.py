@@ -17,15 +17,18 @@ from stator_core.features.global_tables.batches import Head, Write
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.cluster.partition_call import PartitionCalls
+from stator_node.engine.ingestion.file_sinks import ClusterFileSink
 from stator_node.engine.transactions.fan_out import send_parts
 from stator_node.engine.transport.frame_format import Status
 from stator_node.features.global_tables.replication.applying import CONFLICTS_MAX
+from stator_node.features.global_tables.replication.copy_receiving import RunReceiver
 from stator_node.features.global_tables.replication.progress import Conflict, Progress
 from stator_node.features.global_tables.replication.receiver import BatchReceiver
 from stator_node.features.global_tables.replication.region_log_client import RegionLogClient
 from stator_node.pending import wait
 
 REPLICATION = "replication"  # in the report of every node that can reach other Regions
+COPIES = "copies"  # and that can send and take a new replica's copy
 REGION_LOGS = "journals"  # and that can hold strong tables
 ANSWER_SECONDS = 1.0
 BATCH_SECONDS = 4.0
@@ -37,8 +40,9 @@ class ClusterReplication:
 
     def __init__(self, partition_calls: PartitionCalls) -> None:
         self.region_logs = RegionLogClient(self._send, partial(self.check_able, REGION_LOGS))
+        runs = RunReceiver(ClusterFileSink(partition_calls))
         self.arrivals = BatchReceiver(
-            partition_calls.view.all_tables, self._deliver, self.region_logs.receive
+            partition_calls.view.all_tables, self._deliver, self.region_logs.receive, runs
         )
         self._partition_calls = partition_calls
         self._view = partition_calls.view
@@ -47,6 +51,9 @@ class ClusterReplication:
         self._view.check_informed()
         if not self._view.all_know(ability):
             raise ServiceUnavailable(NOT_ALL_ABLE)
+
+    def copying_nodes(self) -> int:
+        return max(1, len(self._view.nodes)) if self._view.all_know(COPIES) else 0
 
     async def progress(self) -> list[Progress]:
         return [Progress(*each) for each in await self._of_all(OperationCode.REPLICATION_PROGRESS)]

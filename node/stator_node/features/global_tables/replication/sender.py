@@ -1,12 +1,14 @@
 """Sends one partition's changes to one peer Region, and offers all its items in each repair round.
 
 It is a feed consumer. The greater version wins, so a batch that arrives twice or late does no harm.
+A large table's first round is a copy, for which `membership/copying.py` in the core has the rules.
 """
 
 from __future__ import annotations
 
 import asyncio
 import logging
+from itertools import islice
 
 import orjson
 
@@ -15,23 +17,28 @@ from stator_core.engine.partitions.state import FeedConsumer
 from stator_core.errors import InternalServerError
 from stator_core.features.global_tables import batches
 from stator_core.features.global_tables.batches import WRITES_MAX, Head, Write
+from stator_core.features.global_tables.membership import copying
+from stator_core.features.global_tables.membership.copying import Duty
 from stator_core.model.samples import Point, value
 from stator_core.model.tables.replication import Peer
+from stator_core.model.tables.table import Table
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.feeds.consumer import BatchConsumer
 from stator_node.engine.feeds.portions import Changes, FeedReader, Items, Limit
 from stator_node.engine.feeds.sources import Source
 from stator_node.features.global_tables.replication import reading
+from stator_node.features.global_tables.replication.copy_sending import CopyMeans, RunSender
 from stator_node.features.global_tables.replication.progress import Carrier, Progress
 from stator_node.features.global_tables.replication.receiver import packed
 from stator_node.interfaces import Clock
-from stator_node.pending import wait
+from stator_node.pending import rest, wait
 
 logger = logging.getLogger(__name__)
 
 COUNT_SECONDS = 1.0
 COUNTED_BATCHES_MAX = 20  # each time
 LOCK_SECONDS = 0.05
+HOLD_SECONDS = 0.25
 
 
 class Sender(BatchConsumer):
@@ -43,7 +50,13 @@ class Sender(BatchConsumer):
     damage = "the data of this Region is damaged"
 
     def __init__(
-        self, source: Source, region: str, carrier: Carrier, clock: Clock, cursor: FeedConsumer
+        self,
+        source: Source,
+        region: str,
+        carrier: Carrier,
+        clock: Clock,
+        means: CopyMeans,
+        cursor: FeedConsumer,
     ) -> None:
         super().__init__(source, cursor)
         self.region = region
@@ -56,6 +69,12 @@ class Sender(BatchConsumer):
         self._counted = cursor.delivered  # `_pending` lie between the cursor and this stamp
         self._counted_at = self.now()
         self._has_drained = False
+        self._means = means
+        self._turn = asyncio.Event()  # to copy
+        self._runs: RunSender | None = None
+        self._by_items_until = b""  # The keys of a copy below it could not go by files.
+        self._duty: tuple[Table | None, Duty] = None, Duty.SENDS  # and what it follows from
+        self._is_holding = False  # It has found a change that it must hold back.
 
     def progress(self) -> Progress:
         """While it `is_current`."""
@@ -63,14 +82,31 @@ class Sender(BatchConsumer):
         status = self.position.fill_at is None, self._lag_seconds(), self._pending, self.problem
         return Progress(self.source.table().identifier, self.name, start, end - 1, *status)
 
+    async def run(self) -> None:
+        try:
+            await super().run()
+        finally:
+            self._means.turns.leave(self.name, self._turn)
+
     async def step(self) -> None:
         await self._count_pending()
-        if self._peer().is_paused:
+        duty, is_paused, turns = self._present_duty(), self._peer().is_paused, self._means.turns
+        start = self.position.fill_at if duty is Duty.COPIES and not is_paused else None
+        if start is None:
+            turns.leave(self.name, self._turn)
+        if is_paused:
             await self._read(await self.reader.changes(self.position.delivered, self.limit))
             self.problem = None
             await asyncio.sleep(COUNT_SECONDS)
-        else:
+        elif duty is Duty.SENDS:
             await super().step()
+        else:
+            await self._hold_changes()
+            if start is not None and turns.is_turn(self.name, self._turn):
+                await self._copy(start)
+            else:
+                await rest(self._turn, HOLD_SECONDS)
+            self.problem = None
 
     async def take_changes(self, changes: Changes) -> None:
         if writes := await self._read(changes):
@@ -82,11 +118,7 @@ class Sender(BatchConsumer):
         self._oldest = 0 if changes.is_all else changes.until
 
     async def read_items(self, start: bytes, *, is_urgent: bool) -> Items:
-        if not self._has_drained:  # Writes from before the round may still be on their way.
-            commit = self.source.commit
-            await wait(commit.answer_after(commit.collecting, b""))
-            await self._until_unlocked()
-            self._has_drained = True
+        await self._drain()
         return await reading.with_tombstones(self.reader, start, self.limit, is_urgent=is_urgent)
 
     async def take_items(self, items: Items) -> None:
@@ -99,6 +131,51 @@ class Sender(BatchConsumer):
             partition_id = self.source.partition_id
             logger.info("partition %d waits for %s: %s", partition_id, self.region, problem)
         self.problem = problem
+
+    def _present_duty(self) -> Duty:
+        if (table := self.source.table()) is not self._duty[0]:
+            self._duty = table, copying.duty(table, self.region)
+        return self._duty[1]
+
+    async def _hold_changes(self) -> None:
+        """Pass those of other Regions, up to the first that must be sent. Its age is the lag."""
+        for _ in range(0 if self._is_holding else COUNTED_BATCHES_MAX):
+            changes = await self.reader.changes(self.position.delivered, self.limit)
+            if await self._read(changes):
+                self._is_holding = True
+                return
+            self.position.advance(changes.until)
+            if changes.is_all:
+                return
+
+    async def _copy(self, start: bytes) -> None:
+        """One run, or one batch of a run that could not go by files."""
+        await self._drain()
+        runs = self._runs = self._runs or RunSender(self.source, self._means, self._carry)
+        if start >= runs.end():  # A split has taken the rest.
+            self.position.fill(None)
+        elif start < self._by_items_until:
+            items = await self.read_items(start, is_urgent=False)
+            if writes := await reading.held_writes(items):
+                await self._send(writes, is_copy=True)
+            self.position.fill(items.following)
+        else:
+            name = await runs.open(ends := self._head(is_copy=True))
+            chunks, tombstones = await runs.read(start)
+            reached = await runs.send(ends, name, chunks)
+            deletions = (reading.held_write(each) for each in tombstones if each.item_key < reached)
+            while writes := list(islice(deletions, WRITES_MAX)):
+                await self._send(writes, is_copy=True)
+            self._by_items_until = chunks[-1].end
+            self.position.fill(reached if reached < runs.end() else None)
+
+    async def _drain(self) -> None:
+        """Writes from before the round may still be on their way."""
+        if not self._has_drained:
+            commit = self.source.commit
+            await wait(commit.answer_after(commit.collecting, b""))
+            await self._until_unlocked()
+            self._has_drained = True
 
     async def _read(self, changes: Changes) -> list[Write]:
         writes, self._oldest = await reading.own_writes(changes)
@@ -113,17 +190,25 @@ class Sender(BatchConsumer):
                 return
             await asyncio.sleep(LOCK_SECONDS)
 
-    async def _send(self, writes: list[Write], *, is_offer: bool = False) -> list[Write]:
+    async def _send(
+        self, writes: list[Write], *, is_offer: bool = False, is_copy: bool = False
+    ) -> list[Write]:
         """Returns those that have won there, or would."""
-        table, peer = self.source.table(), self._peer()
-        assert table.replication is not None
-        ends = table.replication.region, table.table_id, peer.table_id
-        head = Head(table.name, *ends, is_offer, table.replication.forgets_before)
-        answer = await self._carrier(peer, packed(batches.encode(head, writes)))
+        head = self._head(is_offer=is_offer, is_copy=is_copy)
+        answer = await self._carry(packed(batches.encode(head, writes)))
         try:
             return [writes[number] for number in orjson.loads(answer)["winners"][: len(writes)]]
         except (ValueError, TypeError, LookupError):
             raise InternalServerError("Its answer cannot be read") from None
+
+    def _head(self, *, is_offer: bool = False, is_copy: bool = False) -> Head:
+        table, peer = self.source.table(), self._peer()
+        assert table.replication is not None
+        ends = table.replication.region, table.table_id, peer.table_id
+        return Head(table.name, *ends, is_offer, table.replication.forgets_before, is_copy)
+
+    async def _carry(self, body: bytes) -> bytes:
+        return await self._carrier(self._peer(), body)
 
     async def _count_pending(self) -> None:
         if self.now() - self._counted_at < COUNT_SECONDS:

@@ -9,13 +9,15 @@ from stator_core.exposition import Family
 from stator_core.model.samples import Sample, series
 from stator_node.engine.feeds.consumer import Consumers
 from stator_node.engine.feeds.sources import Source
+from stator_node.features.global_tables.replication.copy_sending import CopyMeans
 from stator_node.features.global_tables.replication.progress import Carrier, Progress
 from stator_node.features.global_tables.replication.sender import Sender
 from stator_node.interfaces import Clock
 
 
 class Senders:
-    def __init__(self, carrier: Carrier, clock: Clock) -> None:
+    def __init__(self, carrier: Carrier, clock: Clock, means: CopyMeans) -> None:
+        self._means = means
         self._carrier = carrier
         self._clock = clock
         self._running: Consumers[Sender] = Consumers()
@@ -24,7 +26,7 @@ class Senders:
         """It is led here, and has changes or another description."""
         replication = source.table().replication
         for peer in replication.peers if replication else ():
-            make = partial(Sender, source, peer.region, self._carrier, self._clock)
+            make = partial(Sender, source, peer.region, self._carrier, self._clock, self._means)
             self._running.wake(source, peer.consumer_name, make)
 
     def stop(self) -> None:

@@ -14,6 +14,7 @@ import pytest
 from stator_core.engine.ingestion import index_files, item_batches
 from stator_core.engine.partitions.changes import learner_body, split_body
 from stator_core.engine.partitions.state import place_key
+from stator_core.engine.placement import first_partitions
 from stator_core.model.formats import item_format
 from stator_core.model.formats.entry_format import EntryKind
 from stator_core.model.formats.item_format import HEADER_BYTES
@@ -31,7 +32,6 @@ from stator_node.features.backups.jobs import (
     import_run,
     item_sinks,
     jobs,
-    table_loader,
 )
 from support import virtual_hosts
 from support.memory_store import MemoryStore
@@ -166,7 +166,7 @@ async def an_import_with_repeated_keys(fill):
     fill.patch.setattr(import_run, "SHARE_BYTES", 200)
     fill.patch.setattr(file_sinks, "RUN_BYTES", 600)
     fill.patch.setattr(spilled_items, "HELD_BYTES", 300)
-    fill.patch.setattr(table_loader, "WRITER_BYTES", 200)
+    fill.patch.setattr(first_partitions, "WRITER_BYTES", 200)
     source = {"S3BucketSource": {"S3Bucket": "files"}, "InputFormat": "CSV"}
     begun = await fill.call("ImportTable", **source, TableCreationParameters=table_body("Rows"))
     last = {number * 7 % 20: number for number in range(60)}
@@ -466,7 +466,7 @@ async def test_a_node_takes_one_run_at_a_time_and_none_while_it_compacts(fill):
     until = asyncio.get_running_loop().time() + 5
     fill.pods[2].node.walker.staging.is_behind = lambda: asyncio.get_running_loop().time() < until
     fill.patch.setattr(file_receiver, "TRANSFERS_MAX", 1)
-    fill.patch.setattr(table_loader, "WRITER_ITEMS", 2)
+    fill.patch.setattr(first_partitions, "WRITER_ITEMS", 2)
     fill.around(file_maker.FileMaker, "make", before=look, at=1)
     await fill.restored()
     assert not fill.count["write"]

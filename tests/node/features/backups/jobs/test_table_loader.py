@@ -6,6 +6,7 @@ import asyncio
 
 import pytest
 
+from stator_core.engine.placement import first_partitions
 from stator_core.engine.placement.types import SplitPartition
 from stator_core.errors import ResourceNotFoundException
 from stator_node.features.backups.jobs import table_loader
@@ -143,7 +144,7 @@ def test_partitions_and_shares_follow_from_the_size_and_the_pool(items, mebibyte
 def test_an_import_is_divided_by_the_size_of_its_files(monkeypatch):
     store, rows = MemoryStore("files"), b"pk,sk\n" + b"".join(b"%d,1\n" % n for n in range(20))
     store.buckets["files"].objects["a.csv"] = rows
-    monkeypatch.setattr(table_loader, "WRITER_BYTES", len(rows) // 2)
+    monkeypatch.setattr(first_partitions, "WRITER_BYTES", len(rows) // 2)
 
     async def main():
         async with SmallCluster(object_store=store) as cluster:

@@ -11,10 +11,11 @@ from dataclasses import replace
 
 import pytest
 
+from stator_core.engine.placement import first_partitions
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.object_store.bucket import KeyMissing, StoreFailed
 from stator_node.engine.replicas import applying
-from stator_node.features.backups.jobs import export_task, table_loader, tasks, workers
+from stator_node.features.backups.jobs import export_task, tasks, workers
 from stator_node.features.backups.jobs.import_run import LOGS
 from stator_node.features.backups.jobs.item_sinks import TASKS
 from support import small_cluster, virtual_hosts
@@ -83,7 +84,7 @@ def in_a_pool(story):
                 await story(await pool.make_music())
 
         in_small_steps(monkeypatch)
-        monkeypatch.setattr(table_loader, "WRITER_ITEMS", 5)
+        monkeypatch.setattr(first_partitions, "WRITER_ITEMS", 5)
         eager = {"merges": True, "merge_rest_seconds": 0.0, "split_rest_seconds": 0.0}
         configuration = replace(small_cluster.CONFIGURATION, **eager)
         monkeypatch.setattr(small_cluster, "CONFIGURATION", configuration)
@@ -121,7 +122,7 @@ async def test_a_zone_that_is_lost_amid_its_slices_costs_those(pool):
 def test_logs_forget_a_restores_entries_unless_a_replica_lacks_them(monkeypatch, is_one_away):
     async def story(pool):
         pool.patch.setattr(applying, "FILLING_ENTRIES_KEPT", 1)
-        pool.patch.setattr(table_loader, "WRITER_ITEMS", 100)
+        pool.patch.setattr(first_partitions, "WRITER_ITEMS", 100)
         await pool.begin()
         await pool.part_done()
         identifier = pool.tables["Copy"].identifier
@@ -295,7 +296,7 @@ async def test_an_import_counts_each_row_once_after_a_node_and_the_supervisor_di
     for file in range(8):
         rows = (b"%d,%d\n" % (file, row) for row in range(10))
         pool.bucket.objects[f"{file}.csv"] = b"pk,sk\n" + b"".join(rows) + b"wrong,,\n"
-    pool.patch.setattr(table_loader, "WRITER_BYTES", 10)
+    pool.patch.setattr(first_partitions, "WRITER_BYTES", 10)
     pool.bucket.before = lambda *_: asyncio.sleep(0.3)
     source = {"S3BucketSource": {"S3Bucket": "files"}, "InputFormat": "CSV"}
     table = table_body() | {"TableName": "Rows"}

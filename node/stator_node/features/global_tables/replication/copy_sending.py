@@ -1,0 +1,104 @@
+"""Gives the runs of one partition's copy to a new replica's Region.
+
+`membership/copying.py` in the core says why a copy is right, and `copy_messages.py` has the calls.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable
+from dataclasses import dataclass, field
+from functools import partial
+from typing import Any, Final
+
+import orjson
+
+from stator_core.engine.partitions.state import place_key
+from stator_core.engine.scheduling import Clients, WorkClass
+from stator_core.errors import InternalServerError, ServiceUnavailable, ValidationException
+from stator_core.features.global_tables import copy_messages
+from stator_core.features.global_tables.batches import Head
+from stator_core.features.global_tables.copy_messages import Chunk, Message, Step
+from stator_core.model.formats.transaction_format import TOMBSTONE
+from stator_node.engine.disk_reads.background import load_range
+from stator_node.engine.feeds.consumer import NotTaken
+from stator_node.engine.feeds.fill_turns import FillTurns
+from stator_node.engine.feeds.sources import Source, until_durable
+from stator_node.engine.storage.range_walks import ALWAYS_WORTH_A_WORKER, Walker
+from stator_node.features.global_tables.replication.copy_reading import CopiedRun, Sizes, first_run
+from stator_node.pending import side_by_side
+
+SIZES = Sizes(chunk_bytes=256 << 10, run_bytes=16 << 20, tombstones=4_096)
+CHUNKS_UNDER_WAY: Final = 8
+# As a sender's trouble, this has the controller end the copy.
+NOT_UNDERSTOOD: Final = "A gateway of that Region is of a release that takes no table files"
+
+
+@dataclass(frozen=True, slots=True)
+class CopyMeans:
+    """Of one process. It holds a run in memory for each turn."""
+
+    walker: Walker
+    clients: Clients
+    turns: FillTurns = field(default_factory=FillTurns)
+
+
+class RunSender:
+    """Make it when the store has all writes from before the round. All raises as a step may."""
+
+    def __init__(
+        self, source: Source, means: CopyMeans, carry: Callable[[bytes], Awaitable[bytes]]
+    ) -> None:
+        self._source = source
+        self._means = means
+        self._carry = carry
+        self._since = means.walker.mark()
+
+    async def open(self, ends: Head) -> str:
+        """Have the other Region make room for a run. Returns the run's name."""
+        try:
+            name = await self._ask(Message(Step.OPEN, ends, "", self._source.partition_id), "run")
+        except ValidationException:
+            raise ServiceUnavailable(NOT_UNDERSTOOD) from None
+        if name is None:
+            raise NotTaken
+        return str(name)
+
+    async def read(self, start: bytes) -> CopiedRun:
+        source, end = self._source, self.end()
+        await load_range(source.commit.store, "transactions", TOMBSTONE + start, TOMBSTONE + end)
+        asked = partial(first_run, start, end, SIZES), self._since, ALWAYS_WORTH_A_WORKER
+        run = await self._means.walker.read(*asked, WorkClass.JOBS, self._means.clients)
+        await until_durable(source.commit)
+        if self.end() != end:  # The items behind a split may have left this store meanwhile.
+            raise NotTaken
+        return run
+
+    async def send(self, ends: Head, name: str, chunks: list[Chunk]) -> bytes:
+        """Returns the key up to which the replica has the items. The rest cannot go by files."""
+        waiting = iter(enumerate(chunks))
+
+        async def send_next() -> None:
+            for number, chunk in waiting:
+                await self._carry(
+                    copy_messages.encode(Message(Step.CHUNK, ends, name, number, chunk))
+                )
+
+        await side_by_side(send_next() for _ in range(CHUNKS_UNDER_WAY))
+        ingest = Message(Step.INGEST, ends, name, len(chunks))
+        taken = None
+        while taken is None:  # The other Region holds that answer back for seconds.
+            taken = await self._ask(ingest, "taken")
+        if type(taken) is not int or not 0 <= taken <= len(chunks):
+            raise InternalServerError("Its answer cannot be read")
+        return chunks[taken - 1].end if taken else chunks[0].start
+
+    def end(self) -> bytes:
+        """Of the partition's keys. Raises NotLeading."""
+        return place_key(self._source.table().identifier, self._source.held()[1])
+
+    async def _ask(self, message: Message, member: str) -> Any:
+        answer = await self._carry(copy_messages.encode(message))
+        try:
+            return orjson.loads(answer)[member]
+        except (ValueError, TypeError, LookupError):
+            raise InternalServerError("Its answer cannot be read") from None
