@@ -105,13 +105,7 @@ class Ingest:
 def takes_files(state: PartitionState) -> bool:
     """Nothing may follow from the writes of a file: no index entry and no change record."""
     is_copied = state.table.replication is not None  # Indexes come later (`partitions/changes.py`).
-    return is_being_filled(state) and (state.is_of_index or state.table.is_plain or is_copied)
-
-
-def is_being_filled(state: PartitionState) -> bool:
-    """Whether its table, or its global index, is not read by clients yet."""
-    index = state.index
-    return state.table.is_being_filled if index is None else state.table.is_filling(index)
+    return state.is_being_filled and (state.is_of_index or state.table.is_plain or is_copied)
 
 
 def may_be_named(name: Name, state: PartitionState, last: Ingest | None) -> bool:
@@ -119,7 +113,7 @@ def may_be_named(name: Name, state: PartitionState, last: Ingest | None) -> bool
 
     `state` is that of the replica's applied index. `last` is any INGEST up to there.
     """
-    if not is_being_filled(state):
+    if not state.is_being_filled:
         return False
     if last is None or last.term != name.term:
         return last is None or last.term < name.term

@@ -100,6 +100,12 @@ class PartitionState:
         own = self.descriptor.table_identifier
         return next((each for each in self.table.global_indexes if each.identifier == own), None)
 
+    @property
+    def is_being_filled(self) -> bool:
+        """Whether its table, or its global index, gets its first items and no client reads it."""
+        index = self.index
+        return self.table.is_being_filled if index is None else self.table.is_filling(index)
+
     def check_table(self, table_id: str) -> None:
         """Raises ValueError unless this is a partition of that table, or of an index of it."""
         if table_id != self.table.table_id:

@@ -54,7 +54,7 @@ SAMPLE_REST_SECONDS = 0.25  # but for the first: many busy partitions cost no mo
 RESAMPLE_SECONDS_PER_ENTRY = 0.000_1
 RESAMPLE_SECONDS_MIN, RESAMPLE_SECONDS_MAX = 4.0, 60.0
 WALK_RESTS = 2  # times as long as a walk took, before the next one of the partition
-FILLING_WALK_RESTS = 100  # the same while a restore or import outdates each walk at once
+FILLING_WALK_RESTS = 100  # the same while a restore or a new index outdates each walk at once
 FILLING_REST_SECONDS_MIN = 60.0  # A walk also takes the worker from the making of table files.
 KEEP_SECONDS = 10.0  # between two records of what samples make of a partition
 UNREADABLE_SECONDS = 60.0
@@ -248,7 +248,7 @@ class PartitionLoads:
         assert hosted.state is not None
         if hosted.rebuilding:  # A walk that is under way may miss items.
             load.was_being_filled, load.sample_at = True, 0.0
-        if load.sample is None or not (hosted.state.table.is_being_filled or hosted.received):
+        if load.sample is None or not (hosted.state.is_being_filled or hosted.received):
             await self._sample(hosted, load)
         if not load.is_kept and self._clock.monotonic() >= load.keep_at:
             self._keep(hosted, load)
@@ -307,7 +307,7 @@ class PartitionLoads:
         if hosted.received is not None:  # It would read each file that has just arrived.
             return
         is_resting = load.was_being_filled and self._clock.monotonic() < load.walk_at
-        if is_resting and hosted.state is not None and hosted.state.table.is_being_filled:
+        if is_resting and hosted.state is not None and hosted.state.is_being_filled:
             return  # A sample would tell little, and be outdated at once.
         if self._is_walk_due(load, hosted.log.applied):
             load.sample_at = 0.0  # Later estimates are scaled by this one, so it must be fresh.
@@ -318,7 +318,7 @@ class PartitionLoads:
         assert load.sampled is not None
         # Writes since the sample skew the estimates until the next walk.
         _, applied = load.sampled
-        is_being_filled = load.sampled[0].table.is_being_filled or hosted.rebuilding
+        is_being_filled = load.sampled[0].is_being_filled or hosted.rebuilding
         if load.was_being_filled and not is_being_filled:
             load.walk, load.walk_at, load.figures = None, 0.0, carried_on(None, sample)
         load.was_being_filled = is_being_filled
@@ -352,7 +352,7 @@ class PartitionLoads:
 
 
 def _is_being_filled(hosted: HostedPartition) -> bool:
-    return hosted.rebuilding or (hosted.state is not None and hosted.state.table.is_being_filled)
+    return hosted.rebuilding or (hosted.state is not None and hosted.state.is_being_filled)
 
 
 def _ranges_of(state: PartitionState) -> list[CountedRange]:
