@@ -43,9 +43,8 @@ from stator_node.scheduler import Batches
 logger = logging.getLogger(__name__)
 
 PORTION_BYTES = 4 << 20  # of items, for one call of the worker
-# Of entries. Each round may be four times the last, so that little is lost if files cannot be used.
-FIRST_ROUND_BYTES = 64 << 20
-ROUND_BYTES_MAX = 512 << 20
+# Of entries. The files of different rounds overlap, and RocksDB has to merge them.
+ROUND_BYTES = 512 << 20
 READ_SECONDS_MAX: Final = 30.0
 ROUND_SECONDS_MAX = 300.0
 PAUSE_SECONDS_MIN = 10.0  # after a round that was given up
@@ -79,7 +78,6 @@ class IndexRounds:
         self._now = asyncio.get_running_loop().time
         self._first_hash: int | None = None  # from which on the items were counted
         self._items = self._size = 0
-        self._round_bytes = FIRST_ROUND_BYTES
         self._paused_until = 0.0
 
     def count(self, start: bytes, items: int, size: int) -> None:
@@ -96,7 +94,7 @@ class IndexRounds:
         return (
             index_files.is_worth_files(self._items, self._size, passed, left)
             and self._source.table().is_filling(index)
-            and self._sink.is_known()
+            and self._sink.seems_ready(index.identifier)
             and self._moving.host.space is Space.AMPLE
             and FileMaker(self._moving.walker, self._moving.clients).obstacle() is None
         )
@@ -106,15 +104,13 @@ class IndexRounds:
         began = self._now()
         try:
             async with asyncio.timeout(ROUND_SECONDS_MAX):
-                filled = await self._round(table, index, start, delivered)
+                return await self._round(table, index, start, delivered)
         except (GivenUp, OSError) as error:  # A TimeoutError is one too.
             pause = max(PAUSE_SECONDS_MIN, PAUSE_FACTOR * (self._now() - began))
             said = index.name, table.name, pause, str(error) or "its files take too long"
             logger.info("index %s of table %s is filled through the log for %d s: %s", *said)
-            self._paused_until, self._round_bytes = self._now() + pause, FIRST_ROUND_BYTES
+            self._paused_until = self._now() + pause
             return None
-        self._round_bytes = min(ROUND_BYTES_MAX, 4 * self._round_bytes)
-        return filled
 
     async def _round(self, table: Table, index: Index, start: bytes, delivered: int) -> Filled:
         source, walker = self._source, self._moving.walker
@@ -129,7 +125,7 @@ class IndexRounds:
         try:
             with closing(spilled):
                 until = self._now() + READ_SECONDS_MAX
-                while following and spilled.size < self._round_bytes and self._now() < until:
+                while following and spilled.size < ROUND_BYTES and self._now() < until:
                     portion = partial(read, (following, end), PORTION_BYTES)
                     how = since, ALWAYS_WORTH_A_WORKER, WorkClass.FEEDS, self._moving.clients
                     found = await walker.read(portion, *how)

@@ -141,9 +141,11 @@ class ClusterFileSink:
     async def write(self, table: Table, run: Run, batches: Batches) -> Written | None:
         return await self._write(table.name, run, batches)
 
-    def is_known(self) -> bool:
-        """False while a node of an older release is about."""
-        return self._calls.view.all_know(RUNS)
+    def seems_ready(self, identifier: int) -> bool:
+        """Not beside a node of an older release, or while its first partition lacks a node."""
+        first = self._calls.view.partition_of(identifier, 0)
+        are_up = first is None or all(map(self._links.is_up, first.node_ids))
+        return are_up and self._calls.view.all_know(RUNS)
 
     async def write_entries(
         self, name: str, run: Run, batches: Batches, origin: Origin, confirm: Confirm

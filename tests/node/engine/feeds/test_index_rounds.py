@@ -46,8 +46,8 @@ class Fill:
         """Await `then` after the call of number `at`."""
         method = getattr(kind, name)
 
-        async def call(*arguments):
-            result = await method(*arguments)
+        async def call(*arguments, **more):
+            result = await method(*arguments, **more)
             self.count[name] += 1
             if then and self.count[name] == at:
                 await then()
@@ -195,14 +195,14 @@ async def test_a_split_of_the_index_divides_a_run(fill):
 
 
 @filling
-async def test_rounds_grow_and_a_successor_repeats_only_one(fill):
+async def test_a_successor_repeats_only_one_round(fill):
     async def change_leader():
         hand_over(fill.led())
         await asyncio.sleep(1)
 
     fill.patch.setattr(index_reading, "STEP_ITEMS", 1)
-    for name, value in {"PORTION_BYTES": 1, "FIRST_ROUND_BYTES": 1, "ROUND_BYTES_MAX": 250}.items():
-        fill.patch.setattr(index_rounds, name, value)
+    fill.patch.setattr(index_rounds, "PORTION_BYTES", 1)
+    fill.patch.setattr(index_rounds, "ROUND_BYTES", 100)
     fill.after(*STAGED, change_leader, at=6)
     fill.after(SpilledItems, "spill_if_due")
     await fill.add()
@@ -236,6 +236,20 @@ async def test_a_round_without_files_is_not_tried_again_at_once(fill):
 @filling
 async def test_no_round_begins_while_a_node_is_of_a_release(fill):
     del fill.cluster.pods[0].node.requests.reported[file_sinks.RUNS]
+    fill.after(IndexRounds, "run")
+    await fill.add()
+    await fill.check()
+    assert not fill.count["run"]
+
+
+@filling
+async def test_no_round_begins_while_a_zone_is_away(fill):
+    async def lose_a_zone():
+        leads = fill.led(), fill.led(of_index=True)
+        await next(p for p in fill.cluster.pods if not {*leads} & {*p.partitions.values()}).kill()
+        await asyncio.sleep(0.1)
+
+    fill.after(index_feeder.Feed, "fill", lose_a_zone)
     fill.after(IndexRounds, "run")
     await fill.add()
     await fill.check()

@@ -13,7 +13,7 @@ import pytest
 from stator_core.engine.partitions.state import PartitionState, place_key
 from stator_core.model.formats import item_format
 from stator_core.model.keys.key_format import HASH_SPACE
-from stator_core.model.tables.table import Fill
+from stator_core.model.tables.table import Fill, Index, IndexProjection
 from stator_node.engine.storage.range_walks import SLICE_ENTRIES, Walker
 from stator_node.engine.storage_node.partition_load import (
     FREE_BYTES_UNKNOWN,
@@ -202,9 +202,16 @@ def test_a_walk_that_takes_long_is_seldom(measured: Measured) -> None:
     assert measured.report["size_bytes"] == 200
 
 
-def test_a_table_that_is_filled_is_walked_seldom_and_then_at_once(measured):
+@pytest.mark.parametrize("is_index", [False, True])
+def test_what_is_filled_is_walked_seldom_and_then_at_once(measured, is_index):
     served = measured.held.state
-    measured.held.state = replace(served, table=served.table.changed(fill=Fill(None)))
+    table = served.table.changed(fill=Fill(None))
+    if is_index:
+        added = Index("new", "GLOBAL", table.identifier, table.key_schema, IndexProjection("ALL"))
+        served = replace(served, table=served.table.changed(identifier=9, global_indexes=(added,)))
+        added = replace(added, status="CREATING", backfilling=True)
+        table = served.table.changed(global_indexes=(added,))
+    measured.held.state = replace(served, table=table)
     measured.walker.seconds = 1.0
     measured.put(1, 100)
     measured.measure(measured.held)
