@@ -109,13 +109,13 @@ def main() -> None:
                     if megabytes == min(sizes):
                         rows.append([case.shown, f"{megabytes:,}", *added(parent, case, program)])
                         print(program, *rows[-1], sep=" | ", flush=True)
-                    continue
-                with started(parent, case, program) as server:
-                    rows.append([case.shown, f"{megabytes:,}", *alone(server, case, count)])
-                    print(program, *rows[-1], sep=" | ", flush=True)
-                    if not options.no_verify:
-                        verify(server, case, count)
-                if megabytes == min(sizes) and not options.no_beside:
+                else:
+                    with started(parent, case, program) as server:
+                        rows.append([case.shown, f"{megabytes:,}", *alone(server, case, count)])
+                        print(program, *rows[-1], sep=" | ", flush=True)
+                        if not options.no_verify:
+                            verify(server, case, count)
+                if megabytes == min(sizes) and not options.no_beside and case.adds != "region":
                     with started(parent, case, program) as server:
                         beside.append([case.shown, *beside_others(server, case, count)])
                     print(program, *beside[-1], sep=" | ", flush=True)
@@ -238,6 +238,29 @@ class Filling:
         return bool(status == "COMPLETED")
 
 
+class Adding:
+    """An index or a replica for a table that has its items."""
+
+    def __init__(self, server: Server, case: Case, target: str) -> None:
+        self._server, self._target = server, target
+        call(server, "UpdateTable", TableName=target, **ADDED[case.adds])
+
+    def is_done(self) -> bool:
+        shown = call(self._server, "DescribeTable", TableName=self._target)["Table"]
+        statuses = [each["IndexStatus"] for each in shown.get("GlobalSecondaryIndexes", ())]
+        statuses += [each["ReplicaStatus"] for each in shown.get("Replicas", ())]
+        return bool(statuses) and {shown["TableStatus"], *statuses} == {"ACTIVE"}
+
+
+def restore(server: Server, case: Case, target: str) -> int:
+    """Returns the number of its items, once the nodes have counted them."""
+    filling = Filling(server, case, target)
+    while not filling.is_done():
+        time.sleep(LOOK_SECONDS)
+    time.sleep(COUNT_SECONDS)
+    return filling.items
+
+
 def alone(server: Server, case: Case, count: int) -> list[str]:
     assert server.process is not None
     pid, memory = server.process.pid, 0.0
@@ -265,29 +288,21 @@ def added(parent: Path, case: Case, program: Path) -> list[str]:
     flags = [[f"--region={name}", f"--regions={addresses}"] for name in names] or [[]]
     with contextlib.ExitStack() as stack:
         servers = [stack.enter_context(started(parent, case, program, *each)) for each in flags]
-        filling = Filling(near := servers[0], case, "filled")
-        while not filling.is_done():
-            time.sleep(LOOK_SECONDS)
-        time.sleep(COUNT_SECONDS)
+        count = restore(near := servers[0], case, "filled")
         pids = [each.process.pid for each in servers if each.process]
         before, began = sum(map(processor_seconds, pids)), time.perf_counter()
-        call(near, "UpdateTable", TableName="filled", **ADDED[case.adds])
-        while True:
+        adding = Adding(near, case, "filled")
+        while not adding.is_done():
             time.sleep(LOOK_SECONDS)
-            shown = call(near, "DescribeTable", TableName="filled")["Table"]
-            statuses = [each["IndexStatus"] for each in shown.get("GlobalSecondaryIndexes", ())]
-            statuses += [each["ReplicaStatus"] for each in shown.get("Replicas", ())]
-            if statuses and {shown["TableStatus"], *statuses} == {"ACTIVE"}:
-                break
         took, used = time.perf_counter() - began, sum(map(processor_seconds, pids)) - before
         memory = max(map(greatest_megabytes, pids))
         if case.adds == "index":
-            check_index(near, filling.items)
-            verify(near, case, filling.items)
+            check_index(near, count)
+            verify(near, case, count)
         for far in servers[1:]:
-            check_samples(far, filling.items)
-            verify(far, case, filling.items)
-    return [f"{took:.0f}", f"{filling.items * ITEM_BYTES / 1e6 / used:.1f}", "", f"{memory:.0f}"]
+            check_samples(far, count)
+            verify(far, case, count)
+    return [f"{took:.0f}", f"{count * ITEM_BYTES / 1e6 / used:.1f}", "", f"{memory:.0f}"]
 
 
 def check_index(server: Server, count: int) -> None:
@@ -340,9 +355,14 @@ def beside_others(server: Server, case: Case, count: int) -> list[str]:
     """Turns with and without alternate, since the machine's speed may change."""
     other, without, within, seconds = Rewriting(server, "other"), [], [], 0.0
     for target in (f"beside{number}" for number in range(TURNS)):
+        if case.adds:
+            restore(server, case, target)
         other.at_rate(WARM_UP_SECONDS)
         without += other.at_rate(ALONE_SECONDS)
-        began, filling = time.perf_counter(), Filling(server, case, target)
+        began, filling = (
+            time.perf_counter(),
+            (Adding if case.adds else Filling)(server, case, target),
+        )
         while not filling.is_done():
             within += other.at_rate(BESIDE_SECONDS)
         seconds += time.perf_counter() - began
