@@ -50,7 +50,7 @@ BUCKET, IMPORTED_FILES = "imports", 4
 LOOK_SECONDS = 0.5
 CHECKED_ITEMS = 200
 WARM_UP_SECONDS, ALONE_SECONDS, BESIDE_SECONDS, TURNS = 3.0, 10.0, 4.0, 2
-COUNT_SECONDS = 10.0  # in which the nodes count a table that was just filled
+COUNT_SECONDS = 10.0  # without a worker: the nodes have counted a table that was just filled
 FAR_REGION = "eu-west-1"
 INDEX = {
     "IndexName": "by-name",
@@ -257,7 +257,12 @@ def restore(server: Server, case: Case, target: str) -> int:
     filling = Filling(server, case, target)
     while not filling.is_done():
         time.sleep(LOOK_SECONDS)
-    time.sleep(COUNT_SECONDS)
+    assert server.process is not None
+    pid, quiet_from = server.process.pid, time.perf_counter()
+    while time.perf_counter() < quiet_from + COUNT_SECONDS:
+        time.sleep(LOOK_SECONDS)
+        if any(map(children_of, children_of(pid))):
+            quiet_from = time.perf_counter()
     return filling.items
 
 
