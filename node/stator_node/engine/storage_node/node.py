@@ -208,14 +208,11 @@ def build(
     server = _server(host, requests, contact.contacts, tls, background)
     catching_up = CatchingUp(host, view)
     ended = asyncio.Event()
-    parts = host, feeder, server, links, requests, items, members
-    disks = loads.free_bytes, *_watch_disks(host, view, requests, background)
+    parts = host, feeder, server, links, requests, items, members, partition_calls, looking
+    disks = loads.free_bytes, *_watch_disks(host, view, requests, background), walker
     taking = host, items, requests, folder, lambda: node.room_bytes(), background
     feeder.file_sink = ClusterFileSink(looking, ingestion_requests.register(*taking))
-    files = walker, feeder.file_sink
-    node: Node = Node(
-        *parts, partition_calls, looking, catching_up, background, ended, *disks, *files
-    )
+    node: Node = Node(*parts, catching_up, background, ended, *disks, feeder.file_sink)
     return node
 
 
