@@ -137,6 +137,8 @@ class ClusterFileSink:
         self._calls = partition_calls
         self._links = partition_calls.view.links
         self._obstacle = ""  # the last that was logged
+        # Kept while it has a replica: a worker takes longer to start than to make a file.
+        self._builder = ""
 
     async def write(self, table: Table, run: Run, batches: Batches) -> Written | None:
         return await self._write(table.name, run, batches)
@@ -170,8 +172,11 @@ class ClusterFileSink:
                 await confirm()
             end = min(run[-1].end, place_key(identifier, ticket.end))
             staging = _Staging(self._links, ticket, batches, self._hand_over)
+            if self._builder not in ticket.nodes:
+                self._builder = ticket.nodes[0]
             try:
-                built = await staging.stage(sorted_runs.within(run, run[0].start, end))
+                part = sorted_runs.within(run, run[0].start, end)
+                built = await staging.stage(part, self._builder)
             except NotStaged as error:
                 if self._obstacle != str(error):
                     logger.warning("items for table %s go through the log: %s", table_name, error)
@@ -194,15 +199,18 @@ class _Staging:
         self._ticket = ticket
         self._batches = batches
 
-    async def stage(self, run: Run) -> Built:
-        """On return every node has the file, or there are no items and none has."""
+    async def stage(self, run: Run, builder: str) -> Built:
+        """On return every node has the file, or there are no items and none has.
+
+        This node builds it if it can, and else `builder` if that can.
+        """
         nodes, own = self._ticket.nodes, self._links.hello.sender_id
         if away := [each for each in nodes if not self._links.is_up(each)]:
             raise NotStaged(f"node {away[0]} cannot be reached")
         built = None
         try:
             is_plain = await self._open()
-            plain = sorted(filter(is_plain.get, nodes), key=lambda each: each != own)
+            plain = sorted(filter(is_plain.get, nodes), key=lambda it: (it != own, it != builder))
             builders = [*plain[:1], *(each for each in nodes if not is_plain[each])]
             first = await self._build(builders, run, offers=len(plain) > 1)
             if first.offered is not None:

@@ -13,6 +13,7 @@ from stator_core.features.global_tables.membership import copying
 from stator_core.model.formats import item_format
 from stator_core.model.formats.transaction_format import TOMBSTONE, bounds
 from stator_node.engine.ingestion import file_sinks
+from stator_node.engine.ingestion.file_maker import FileMaker
 from stator_node.engine.storage.staging import MemoryStaging
 from stator_node.features.global_tables.membership.exchange import Exchange
 from stator_node.features.global_tables.replication import copy_sending
@@ -281,6 +282,13 @@ async def test_a_replica_that_is_given_up_meanwhile_is_a_plain_table(wire, asked
 @in_regions
 async def test_a_cluster_begins_with_partitions_and_fills_its_indexes(wire, monkeypatch, west):
     monkeypatch.setattr(first_partitions, "WRITER_ITEMS", 6)
+    builders, make = set(), FileMaker.make
+
+    def noted(maker, *asked, **how):
+        builders.add(maker)
+        return make(maker, *asked, **how)
+
+    monkeypatch.setattr(FileMaker, "make", noted)
     east = Region("east", west.world)
     async with SmallCluster(carrier=east.carry) as cluster:
         east.node = cluster
@@ -292,6 +300,8 @@ async def test_a_cluster_begins_with_partitions_and_fills_its_indexes(wire, monk
         await west.put("expired", ends=int(west.now()) - 5)  # Nothing sweeps there.
 
         await west.change("Create", "east")
+        await until(lambda: east.table and not east.table.is_being_filled)
+        assert len(builders) == 1
         await together(west, east)
 
         assert await indexed(east) == [(name, "old") for name in NAMES]
