@@ -165,7 +165,8 @@ def add_verify(parser: argparse.ArgumentParser) -> None:
 
 def verify_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> VerifySettings:
     options.check_kms_sockets(parser, parsed)
-    return VerifySettings(**_members(parsed) | {"others": tuple(parsed.others)})
+    parsed.others = tuple(parsed.others)
+    return VerifySettings(**_members(parsed))
 
 
 def add_node(parser: argparse.ArgumentParser) -> None:
