@@ -47,6 +47,7 @@ from stator_node.interfaces import Family, ItemStore, StorageFailed
 from stator_node.processes import verify_copies, verify_replicas
 
 FINDINGS_MAX = 100  # enough to see what is wrong; a broken disk finds thousands
+READ_AHEAD_BYTES = 512 << 10
 KEY_END = b"\xff" * 64
 _FILE_IN_TEXT = re.compile(r"(\d{6}\.(?:sst|log))")
 Opener = Callable[[RocksItemStore], ItemStore | None]  # None: the entries cannot be read
@@ -111,6 +112,7 @@ def _compare(nodes: list[Path], output: TextIO, source: KeySource | None) -> boo
                 folder = opened.enter_context(DataFolder(path, create=False, now=time.time()))
                 below = RocksItemStore(folder.database_path, create=False, read_only=True)
                 opened.callback(below.close)
+                below.read_ahead_bytes = READ_AHEAD_BYTES
                 if (store := _opener(folder, source)(below)) is not None:
                     stores[str(path)] = store
             pairs = verify_copies.compare(stores, findings.add, findings.notes.append)
@@ -173,6 +175,7 @@ def _check_database(database_path: Path, opener: Opener, findings: Findings) -> 
     database = _open(database_path, findings)
     if database is None:
         return findings
+    database.read_ahead_bytes = READ_AHEAD_BYTES
     try:
         _check_files(database, findings)
         if (store := opener(database)) is None:
