@@ -97,6 +97,13 @@ async def serve_locally(
         stack.callback(health.ends)
         async with serving(gateway, features, router, extra_endpoints(control.clock)) as servers:
             process.stop_on_signals(stopped)
+            if settings.steps:
+                from stator_node.roles.steps import OwnClient, run_steps
+
+                client = OwnClient(gateway.front, control.caller)
+                await process.unless(stopped, run_steps(settings.steps, client))
+                if stopped.is_set():
+                    return  # It has never been ready.
             if (functions := features.triggers.local) is not None:
                 loading = functions.load(servers.own_url, takes_any_key=servers.accepts_any)
                 await process.unless(stopped, loading)

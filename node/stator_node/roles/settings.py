@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from stator_core.features.cache.rules import CacheRules
 from stator_node.api.certificate_files import CertificateFiles
@@ -11,6 +12,9 @@ from stator_node.engine.object_store.settings import StoreSettings
 from stator_node.engine.transport.links import Address
 from stator_node.engine.transport.tls_files import TlsFiles
 from stator_node.telemetry.settings import TelemetrySettings
+
+if TYPE_CHECKING:
+    from stator_node.roles.steps import Step
 
 Seed = tuple[str, int]  # a host's name, whose every address counts, and a port
 
@@ -100,6 +104,7 @@ class LocalSettings:
     kinesis_credentials: Path | None = None  # None: the environment has them
     cache: CacheSettings | None = None
     console_port: int | None = None  # None: there is no console
+    steps: tuple[Step, ...] = ()  # that it takes as its own client, before the ready line
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,0 +1,104 @@
+"""What `stator local` does as its own client, after it listens and before it says that it is ready.
+
+`LocalSettings.steps` run in their order, in one process as with three zones. Their requests pass
+every stage of the gateway as an administrator's do, so they are checked, counted and audited. They
+are not signed, because with `--access` this process need not know any administrator's key.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import itertools
+import logging
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
+from typing import Any, Final
+
+import orjson
+
+from stator_core.engine.throttling.refusals import THROTTLED
+from stator_core.errors import DynamoDBError, InternalServerError, ServiceUnavailable
+from stator_core.limits import BATCH_WRITE_REQUESTS_MAX
+from stator_core.model.values.item import Item
+from stator_node.interfaces import Caller, Executor
+from stator_node.pending import as_pending, side_by_side, wait
+from stator_node.roles.role import CannotStart
+
+logger = logging.getLogger(__name__)
+
+BATCHES_AT_ONCE: Final = 8
+PAUSES: Final = (0.05, 0.1, 0.2, 0.5, 1.0)  # seconds; the last one is repeated
+FAILURES_MAX: Final = 10  # of one batch, while a cluster answers with errors of its own
+
+
+class OwnClient:
+    """Asks the gateway of this process."""
+
+    def __init__(self, front: Executor, caller: Caller) -> None:
+        self._front, self._caller = front, caller
+
+    async def call(self, operation: str, members: Mapping[str, Any]) -> dict[str, Any]:
+        """The answer to one request. Raises DynamoDBError."""
+        await asyncio.sleep(0)  # An answer may come at once, and signals need the event loop.
+        body = orjson.loads(orjson.dumps(members))  # Parsers change a body in place.
+        answer = self._front.execute(operation, body, self._caller)
+        parsed: dict[str, Any] = orjson.loads(await wait(as_pending(answer)))
+        return parsed
+
+    async def put_items(self, table: str, items: Iterable[Item]) -> None:
+        """Writes items, which have different keys, into an ACTIVE table. Raises CannotStart.
+
+        It goes on for as long as the table is throttled, and says so once.
+        """
+        batches, is_throttled = _batches(items), False
+
+        async def write(writes: list[Any]) -> None:
+            nonlocal is_throttled
+            failures = 0
+            for pause in itertools.chain(PAUSES, itertools.repeat(PAUSES[-1])):
+                try:
+                    answer = await self.call("BatchWriteItem", {"RequestItems": {table: writes}})
+                    if not (writes := answer.get("UnprocessedItems", {}).get(table)):
+                        return
+                except (InternalServerError, ServiceUnavailable):
+                    if (failures := failures + 1) == FAILURES_MAX:
+                        raise
+                    await asyncio.sleep(pause)
+                    continue
+                except THROTTLED:
+                    pass
+                if not is_throttled:
+                    is_throttled = True
+                    logger.info("%s is throttled: it is filled as fast as its units allow", table)
+                await asyncio.sleep(pause)
+
+        async def write_some() -> None:
+            for batch in batches:
+                await write(batch)
+
+        try:
+            await side_by_side(write_some() for _ in range(BATCHES_AT_ONCE))
+        except DynamoDBError as error:
+            raise CannotStart(f"cannot put items into {table}: {told(error)}") from error
+
+
+# It raises CannotStart, which ends the process with that text and the exit code 1.
+Step = Callable[[OwnClient], Awaitable[object]]
+
+
+async def run_steps(steps: Iterable[Step], client: OwnClient) -> None:
+    """Raises CannotStart, also for a refusal that a step has not put into words itself."""
+    try:
+        for step in steps:
+            await step(client)
+    except DynamoDBError as error:
+        raise CannotStart(f"a request of the start was refused: {told(error)}") from error
+
+
+def told(error: DynamoDBError) -> str:
+    return f"{error.name()}: {error.message}" if error.message else error.name()
+
+
+def _batches(items: Iterable[Item]) -> Iterator[list[Any]]:
+    writes = ({"PutRequest": {"Item": item}} for item in items)
+    while batch := list(itertools.islice(writes, BATCH_WRITE_REQUESTS_MAX)):
+        yield batch
