@@ -24,15 +24,21 @@ COPY core core
 COPY node node
 COPY operator operator
 RUN python3 -m pip --python /opt/stator/bin/python3 install --no-cache-dir --no-deps . \
-    && mkdir -p /volumes && mkdir -m 1777 /volumes/data
+    && mkdir -p /volumes/home \
+    && mkdir -m 1777 /volumes/data /volumes/home/dynamodblocal /volumes/home/dynamodblocal/data
 
 FROM ${BASE}
 COPY --from=build /opt/stator /opt/stator
-# Docker gives a new volume the mode of the folder that it is mounted on: any user may write /data.
+# Docker gives a new volume the mode of the folder that it is mounted on: any user may write /data,
+# and the folders that people mount on DynamoDB Local's image.
 COPY --from=build /volumes/ /
 # Python compiles nothing at run time: what it would write is in the image already.
 ENV PATH=/opt/stator/bin:$PATH PYTHONDONTWRITEBYTECODE=1 PYTHONUNBUFFERED=1
+# Only DynamoDB Local's command line reads these. A WORKDIR would move the `data` of `stator local`.
+ENV STATOR_JAR_HOST=0.0.0.0 STATOR_JAR_HOME=/home/dynamodblocal
 EXPOSE 8000 8001
 # Any number but 0 does: no file belongs to this one.
 USER 65532:65532
 ENTRYPOINT ["stator"]
+# Without words it serves at once and keeps nothing, as DynamoDB Local's image does.
+CMD ["-inMemory", "--grpc-port=8001"]

@@ -135,6 +135,7 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "node/cli/cluster.py": "tests/cluster/test_cluster_command.py",
     "node/cli/global_tables/actions.py": "regions/test_own_operations",
     "node/cli/global_tables/arguments.py": "regions/test_own_operations",
+    "node/cli/local.py": "as processes: test_in_memory, testing/test_plugin",
     "node/cli/migration/": "node/features/migration/test_command",
     "node/features/migration/": "one command: the tests there, and cluster/test_migration",
     "core/features/migration/failure.py": "types alone",
@@ -288,7 +289,9 @@ BANNED_WORDS = {
     r"\bpdb\b": "nothing: a leftover of debugging",
 }
 # What only one machine has: a reader elsewhere cannot follow it.
-MACHINE_PATHS = re.compile(r"(?<![\w.])/(?:root|work|home)/\w|\.\./shared\b|\bshared/")
+MACHINE_PATHS = re.compile(
+    r"(?<![\w.])/(?:root|work|home)/(?!dynamodblocal)\w|\.\./shared\b|\bshared/"
+)
 CITED_FILE = re.compile(r"(?<![\w/.{*<-])((?:[\w.-]+/)*[A-Za-z_][\w-]*\.(?:md|toml|proto))\b")
 # Files that are cited though they belong to somebody else's project.
 CITED_ELSEWHERE = {

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from stator_core.features.capacity.strict.rules import EASY, STRICT
-from stator_node.cli import audit_flags, cache_flags, function_flags, options, topics
+from stator_node.cli import audit_flags, cache_flags, function_flags, options, seed_flags, topics
 from stator_node.cli.global_tables import flags as region_flags
 from stator_node.cli.settings import ClusterSettings, DrainSettings, VerifySettings
 from stator_node.cli.topics import group
@@ -62,9 +62,16 @@ def _server_members(parser: argparse.ArgumentParser, parsed: argparse.Namespace)
 
 
 def add_local(parser: argparse.ArgumentParser) -> None:
-    group(parser, topics.DATA).add_argument(
+    place = group(parser, topics.DATA).add_mutually_exclusive_group()
+    place.add_argument(
         "--folder", type=Path, default=Path("data"), help="where the data is kept (./data)"
     )
+    place.add_argument(
+        "--in-memory",
+        action="store_true",
+        help="keep nothing after the end: the data is in a temporary folder, and is not synced",
+    )
+    seed_flags.add(parser)
     options.add_client_servers(parser)
     options.add_port(
         parser, topics.CLIENTS, "--console-port", "port of the console, for a browser (none)"
@@ -136,6 +143,11 @@ def local_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) 
             "--no-sync is for one process: with --zones 3 a write is answered when two of three "
             "have it on their disks, and elections rely on that"
         )
+    if parsed.in_memory:
+        from stator_node.processes import in_memory
+
+        parsed.folder, parsed.sync = in_memory.new_name(), parsed.zones > 1
+    parsed.seed_files = tuple(parsed.seed_files)
     parsed.enforce_capacity |= parsed.strict
     # By identity: a number from the command line is another object, even if it is equal.
     if parsed.table_delay_seconds is EASY.table_delay_seconds:

@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from importlib.util import find_spec
 from typing import Any
 
-from stator_node.cli import arguments, console_flags
+from stator_node.cli import arguments, console_flags, dynamodb_local
 from stator_node.cli.abbreviations import Parser
 from stator_node.cli.access import arguments as access_arguments
 from stator_node.cli.backups import arguments as archive_arguments
@@ -75,8 +75,15 @@ def parse(words: list[str]) -> Settings:
 
 
 def _read(words: list[str]) -> tuple[Command, Settings]:
+    if dynamodb_local.is_meant(words, COMMANDS):
+        translation = dynamodb_local.words_of(words)
+        read = _read(translation.words)
+        dynamodb_local.tell(translation)
+        return read
     parser = Parser(
-        prog="stator", description="An open DynamoDB: one process on a laptop, pods on Kubernetes."
+        prog="stator",
+        description="An open DynamoDB: one process on a laptop, pods on Kubernetes.",
+        epilog="DynamoDB Local's command line works too: see `stator -help`.",
     )
     parser.add_argument(
         "--version",
@@ -97,11 +104,7 @@ def _read(words: list[str]) -> tuple[Command, Settings]:
 
 
 def _local(settings: LocalSettings) -> int:
-    if settings.zones > 1:
-        from stator_node.processes import local_zones
-
-        return local_zones.run(settings)
-    from stator_node.processes import local
+    from stator_node.cli import local
 
     return local.run(settings)
 

@@ -50,7 +50,7 @@ class VectorIndex(NamedTuple):
         }
         return VectorIndex(
             described["IndexName"],
-            described["IndexStatus"],
+            described.get("IndexStatus", "CREATING"),  # A request of CreateTable has none.
             described["VectorAttribute"]["AttributeName"],
             described["Dimensions"],
             described["DistanceFunction"],

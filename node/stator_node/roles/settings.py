@@ -64,6 +64,15 @@ class CacheSettings:
 
 
 @dataclass(frozen=True, slots=True)
+class SeedFile:
+    """The items for a table that a start creates. `options` say how the file is read."""
+
+    table: str
+    path: Path
+    options: tuple[tuple[str, str], ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
 class LocalSettings:
     """What `stator local` runs with."""
 
@@ -79,6 +88,8 @@ class LocalSettings:
     zones: int
     test_clock: bool
     ttl_round_seconds: float
+    in_memory: bool = False  # `folder` is temporary
+    seed_files: tuple[SeedFile, ...] = ()
     tls: TlsFiles | None = None
     https: CertificateFiles | None = None
     memory: int | None = None  # bytes; None: by the container's limit

@@ -44,10 +44,10 @@ class OwnClient:
         parsed: dict[str, Any] = orjson.loads(await wait(as_pending(answer)))
         return parsed
 
-    async def put_items(self, table: str, items: Iterable[Item]) -> None:
-        """Writes items, which have different keys, into an ACTIVE table. Raises CannotStart.
+    async def put_items(self, table: str, items: Iterable[Item]) -> int:
+        """Writes items, which have different keys, into an ACTIVE table. Gives their number.
 
-        It goes on for as long as the table is throttled, and says so once.
+        It goes on for as long as the table is throttled, and says so once. Raises CannotStart.
         """
         batches, is_throttled = _batches(items), False
 
@@ -71,12 +71,15 @@ class OwnClient:
                     logger.info("%s is throttled: it is filled as fast as its units allow", table)
                 await asyncio.sleep(pause)
 
-        async def write_some() -> None:
+        async def write_some() -> int:
+            count = 0
             for batch in batches:
                 await write(batch)
+                count += len(batch)
+            return count
 
         try:
-            await side_by_side(write_some() for _ in range(BATCHES_AT_ONCE))
+            return sum(await side_by_side(write_some() for _ in range(BATCHES_AT_ONCE)))
         except DynamoDBError as error:
             raise CannotStart(f"cannot put items into {table}: {told(error)}") from error
 

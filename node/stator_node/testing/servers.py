@@ -24,7 +24,7 @@ from stator_node.testing import environments
 
 READY: Final = re.compile(r"^Stator is ready: (\S+) \(gRPC (\S+)\)", re.MULTILINE)
 READY_SECONDS: Final = 60.0
-OWN_FLAGS: Final = ("--folder", "--host", "--port", "--grpc-port")
+OWN_FLAGS: Final = ("--folder", "--in-memory", "--host", "--port", "--grpc-port")
 
 
 class StatorFailed(Exception):

@@ -1,0 +1,44 @@
+"""`stator local`: reads the files for its first steps, and then runs one process or three zones."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import sys
+from dataclasses import replace
+
+from stator_node.engine.storage.folder import UNFINISHED_SEEDS
+from stator_node.roles.role import CannotStart
+from stator_node.roles.settings import LocalSettings
+
+
+def run(settings: LocalSettings) -> int:
+    """Serve until told to stop. Returns the exit code."""
+    with contextlib.ExitStack() as stack:
+        try:
+            settings = _with_steps(settings)
+            if settings.in_memory:
+                from stator_node.processes import in_memory
+
+                stack.enter_context(in_memory.temporary(settings.folder))
+        except CannotStart as error:
+            print(f"stator: {error}", file=sys.stderr)
+            return 1
+        if settings.zones > 1:
+            from stator_node.processes import local_zones
+
+            return local_zones.run(settings)
+        from stator_node.processes import local
+
+        return local.run(settings)
+
+
+def _with_steps(settings: LocalSettings) -> LocalSettings:
+    """Nothing is made yet, so a wrong file leaves nothing behind. Raises CannotStart."""
+    if not settings.seed_files and not os.path.exists(settings.folder / UNFINISHED_SEEDS):
+        return settings
+    from stator_node.processes.seeds import Seeds
+
+    seeds = Seeds(settings.folder)
+    seeds.read(settings.seed_files, {})
+    return replace(settings, steps=(seeds.around(None), *settings.steps))

@@ -1,0 +1,51 @@
+"""The flags `--seed` and `--seed-option` of `stator local`, for `processes/seeds.py`."""
+
+from __future__ import annotations
+
+import argparse
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+from stator_node.cli import topics
+from stator_node.cli.topics import group
+from stator_node.roles.settings import SeedFile
+
+
+def add(parser: argparse.ArgumentParser) -> None:
+    group(parser, topics.DATA).add_argument(
+        "--seed",
+        type=_seed,
+        action="append",
+        default=[],
+        dest="seed_files",
+        metavar="TABLE=FILE",
+        help="fill a table that a template has just created, from JSON, CSV or an export's "
+        "folder; may be repeated",
+    )
+    group(parser, topics.DATA).add_argument(
+        "--seed-option",
+        action=_SeedOption,
+        dest=argparse.SUPPRESS,
+        metavar="NAME=VALUE",
+        help="how to read the --seed before it: numbers=COLUMN,… names the numbers of a CSV file, "
+        "and the message about an ambiguous file names the others",
+    )
+
+
+def _seed(text: str) -> SeedFile:
+    table, _, file = text.partition("=")
+    if not table or not file:
+        raise argparse.ArgumentTypeError(f"{text!r} is no TABLE=FILE")
+    return SeedFile(table, Path(file).expanduser())  # A shell leaves a ~ behind = as it is.
+
+
+class _SeedOption(argparse.Action):
+    def __call__(self, parser: object, parsed: Any, text: Any, option_string: Any = None) -> None:
+        name, _, value = text.partition("=")
+        if not name or not value:
+            raise argparse.ArgumentError(self, f"{text!r} is no NAME=VALUE")
+        if not parsed.seed_files:
+            raise argparse.ArgumentError(self, "it must come after the --seed that it is for")
+        *earlier, last = parsed.seed_files
+        parsed.seed_files = [*earlier, replace(last, options=(*last.options, (name, value)))]

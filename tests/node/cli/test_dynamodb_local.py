@@ -1,0 +1,141 @@
+"""DynamoDB Local's command line, also as the image and AWS's Compose file give it."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import shlex
+from contextlib import closing
+from pathlib import Path
+
+import pytest
+import yaml
+
+from stator_node.cli import commands, dynamodb_local
+from support import blackbox
+from support.control_plane import table_body
+
+JAVA = "-Djava.library.path=./DynamoDBLocal_lib -jar DynamoDBLocal.jar"
+DOCKERFILE = (blackbox.ROOT / "Dockerfile").read_text()
+OF_THE_IMAGE = dict(re.findall(r"(STATOR_\w+)=(\S+)", DOCKERFILE))
+COMPOSE = blackbox.ROOT / "examples" / "compose" / "in-place-of-dynamodb-local.yaml"
+SERVICE = yaml.safe_load(COMPOSE.read_text())["services"]["dynamodb-local"]
+
+
+@pytest.fixture(autouse=True)
+def _in_an_empty_folder(tmp_path, monkeypatch, caplog):
+    monkeypatch.chdir(tmp_path)
+    caplog.set_level("INFO")
+
+
+@pytest.fixture
+def home(tmp_path, monkeypatch):
+    """The image's variables, with this folder as its home."""
+    for name, value in (OF_THE_IMAGE | {dynamodb_local.HOME_VARIABLE: str(tmp_path)}).items():
+        monkeypatch.setenv(name, value)
+    return tmp_path
+
+
+def parse(line):
+    return commands.parse(shlex.split(line))
+
+
+def test_the_line_of_the_guides_serves_this_machine_from_the_current_folder(caplog):
+    settings = parse(f"{JAVA} -sharedDb")
+    assert (settings.host, settings.port, settings.grpc_port) == ("127.0.0.1", 8000, 0)
+    assert (settings.folder, settings.sync) == (Path("stator-data"), True)
+    assert "share one set of tables" in caplog.text and "--host 0.0.0.0" in caplog.text
+
+
+@pytest.mark.parametrize(
+    "line, member, value",
+    [
+        (f"{JAVA} -port 8001", "port", 8001),
+        ("-port=8001", "port", 8001),
+        (f"{JAVA} --sharedDb --port 9", "port", 9),
+        (f"-Xmx1G -XX:+UseG1GC -server -ea -cp 'a b' {JAVA} -port 9", "port", 9),
+        (f"--add-opens a/b=C --enable-native-access=ALL-UNNAMED {JAVA} -port 9", "port", 9),
+        (f"{JAVA} -inMemory -disableTelemetry", "in_memory", True),
+        ("-optimizeDbBeforeStartup -dbPath 'my db'", "folder", Path("my db/stator-data")),
+        ("-delayTransientStatuses", "table_delay_seconds", 1),
+        ("-cors '*'", "cors_origins", ("*",)),
+        (
+            "-cors 'a.test, http://b:3'",
+            "cors_origins",
+            ("http://a.test", "https://a.test", "http://b:3"),
+        ),
+        ("-sharedDb --console-port 8003", "console_port", 8003),
+        ("-sharedDb --grpc-port=7", "grpc_port", 7),
+        ("-sharedDb --audit - --folder own", "folder", Path("own")),
+    ],
+)
+def test_each_option_has_its_meaning(line, member, value):
+    assert getattr(parse(line), member) == value
+
+
+@pytest.mark.parametrize(
+    "line, code, said",
+    [
+        (f"{JAVA} -help", 0, "-dbPath FOLDER"),
+        (f"{JAVA} -version", 0, "stator 0."),
+        ("-h", 0, "stator -help"),
+        ("-inMemory -dbPath x", 2, "do not go together"),
+        ("-dbPath -sharedDb", 2, "-dbPath needs a value"),
+        ("-sharedDB", 2, "write -sharedDb"),
+        ("-DbPath x", 2, "write -dbPath"),
+        ("-inMemory true", 2, "true is no option"),
+        ("-port eighty", 2, "eighty"),
+    ],
+)
+def test_words_that_start_no_server_say_why(line, code, said, capsys):
+    with pytest.raises(SystemExit) as end:
+        parse(line)
+    assert end.value.code == code and said in "".join(capsys.readouterr())
+
+
+def test_the_image_serves_without_words_and_stator_local_is_as_it_was(home, monkeypatch):
+    (words,) = re.findall(r"^CMD (.*)", DOCKERFILE, re.MULTILINE)
+    settings = commands.parse(json.loads(words))
+    assert (settings.host, settings.port, settings.grpc_port) == ("0.0.0.0", 8000, 8001)
+    assert settings.in_memory
+    monkeypatch.chdir("/")
+    assert "WORKDIR" not in DOCKERFILE.rpartition("\nFROM ")[2].replace("A WORKDIR", "")
+    assert parse("-dbPath ./data").folder == home / "data" / "stator-data"
+    assert (parse("local").host, parse("local").folder) == ("127.0.0.1", Path("data"))
+
+
+def test_any_user_may_write_to_the_folders_of_the_compose_file():
+    (writable,) = re.findall(r"mkdir -m 1777 (.*)", DOCKERFILE)
+    wanted = SERVICE["working_dir"], SERVICE["volumes"][0].partition(":")[2]
+    assert {f"/volumes{each}" for each in wanted} <= set(writable.split())
+    assert OF_THE_IMAGE[dynamodb_local.HOME_VARIABLE] == SERVICE["working_dir"]
+
+
+def test_a_mount_of_another_user_is_given_up_loudly_unless_it_has_data(home, monkeypatch, caplog):
+    (home / "data").mkdir()
+    monkeypatch.setattr(os, "access", lambda _, mode: mode != os.W_OK)  # Root may write anywhere.
+    assert parse(SERVICE["command"]).folder == home / "stator-data"
+    assert "THE DATA IS LOST WHEN THIS CONTAINER IS REMOVED" in caplog.text
+    monkeypatch.delenv(dynamodb_local.HOME_VARIABLE)
+    assert parse(SERVICE["command"]).folder == Path("data/stator-data")
+    monkeypatch.setenv(dynamodb_local.HOME_VARIABLE, str(home))
+    (home / "data" / "stator-data").mkdir()
+    assert parse(SERVICE["command"]).folder == Path("data/stator-data")
+
+
+@pytest.mark.long
+def test_the_compose_file_keeps_its_tables_beside_those_of_dynamodb_local(tmp_path):
+    (tmp_path / "data").mkdir()
+    (theirs := tmp_path / "data" / "shared-local-instance.db").write_bytes(b"theirs")
+    port = blackbox.free_port()
+    words = [str(blackbox.STATOR), *SERVICE["command"].split(), "-port", str(port)]
+    server = blackbox.Server(words, tmp_path, port)
+    for expected in (None, "ResourceInUseException"):
+        try:
+            with closing(blackbox.Connection(server.start().url)) as connection:
+                assert connection.call("CreateTable", table_body()).error == expected
+        finally:
+            server.kill()
+    assert "shared-local-instance.db: " in server.written and "stator migrate run" in server.written
+    assert theirs.read_bytes() == b"theirs"

@@ -1,0 +1,147 @@
+"""Seeds: which files are read, which tables are filled, and what an interrupted start leaves."""
+
+from __future__ import annotations
+
+import asyncio
+import gzip
+import json
+
+import orjson
+import pytest
+
+from stator_node.interfaces import Caller
+from stator_node.processes import seeds as module
+from stator_node.processes.seeds import Seeds
+from stator_node.roles.role import CannotStart
+from stator_node.roles.settings import SeedFile
+from stator_node.roles.steps import OwnClient
+from support.control_plane import table_body
+
+TABLES = {"Things": table_body(TableName="Things")}
+ITEM = {"pk": {"S": "a"}, "size": {"N": "1.5"}}
+PUT = [{"PutRequest": {"Item": ITEM}}]
+FILES = {
+    "array": [{"pk": "a", "size": 1.5}],
+    "typed line": ITEM,
+    "scan": {"Items": [ITEM], "Count": 1, "ScannedCount": 1, "ConsumedCapacity": None},
+    "get-item": {"Item": ITEM},
+    "batch-write-item": {"Others": [{"PutRequest": {"Item": {"id": {"N": "1"}}}}], "Things": PUT},
+    "CSV": "pk,size\r\na,1.5\r\n",
+}
+
+
+class Killed(BaseException):
+    pass
+
+
+class Server:
+    """Its tables outlive a start. It is killed when it has taken `batches_left` batches."""
+
+    def __init__(self, folder):
+        self.folder, self.tables, self.batches_left = folder, {}, 99
+
+    def execute(self, operation, body, caller):
+        if operation == "ListTables":
+            return orjson.dumps({"TableNames": list(self.tables)})
+        if operation == "DescribeTable":
+            return b'{"Table": {"TableStatus": "ACTIVE"}}'
+        if self.batches_left == 0:
+            raise Killed
+        self.batches_left -= 1
+        for table, writes in body["RequestItems"].items():
+            items = [each["PutRequest"]["Item"] for each in writes]
+            self.tables[table] |= {item["pk"]["S"]: item for item in items}
+        return b"{}"
+
+    def start(self, *files, creates=True):
+        async def create(client):
+            if not creates:
+                raise Killed
+            self.tables.setdefault("Things", {})
+
+        seeds = Seeds(self.folder)
+        seeds.read(files, TABLES)
+        asyncio.run(seeds.around(create)(OwnClient(self, Caller("", "", ""))))
+        return self.tables["Things"]
+
+
+@pytest.fixture
+def server(tmp_path, caplog):
+    caplog.set_level("INFO")
+    return Server(tmp_path)
+
+
+@pytest.fixture
+def seed(tmp_path):
+    def write(content, pack=bytes, **options):
+        text = content if isinstance(content, str) else json.dumps(content)
+        (path := tmp_path / "seed").write_bytes(pack(text.encode()))
+        return SeedFile("Things", path, tuple(options.items()))
+
+    return write
+
+
+@pytest.mark.parametrize("pack", [bytes, gzip.compress])
+@pytest.mark.parametrize("kind", FILES)
+def test_each_kind_of_file_fills_a_new_table(server, seed, kind, pack):
+    assert server.start(seed(FILES[kind], pack, numbers="size")) == {"a": ITEM}
+    assert not (server.folder / "unfinished-seeds").exists()
+
+
+def test_an_export_is_read_by_its_manifest(server, tmp_path):
+    (data := tmp_path / "bucket" / "AWSDynamoDB" / "01-ab" / "data").mkdir(parents=True)
+    entries = [{"itemCount": 1, "dataFileS3Key": f"x/data/{key}.json.gz"} for key in "ab"]
+    (data.parent / "manifest-files.json").write_text("\n".join(map(json.dumps, entries)))
+    export = SeedFile("Things", tmp_path / "bucket")
+    for key in "ab":
+        with pytest.raises(CannotStart, match=f"cannot read .*/{key}.json.gz"):
+            server.start(export)
+        line = orjson.dumps({"Item": {"pk": {"S": key}}})
+        (data / f"{key}.json.gz").write_bytes(gzip.compress(line))
+    assert set(server.start(export)) == {"a", "b"}
+    with pytest.raises(CannotStart, match="no finished export"):
+        server.start(SeedFile("Things", data))
+
+
+def test_a_table_that_was_there_is_left_alone(server, seed, caplog):
+    server.start(seed(ITEM)).clear()
+    assert server.start(seed(ITEM)) == {}
+    assert "Things was there already" in caplog.text
+
+
+def test_a_wrong_row_is_named_and_nothing_is_created(server, seed):
+    with pytest.raises(CannotStart, match=r"/seed: Line 2: The key .pk. must be a string"):
+        server.start(seed('{"pk": "a"}\n{"pk": 2}\n'))
+    assert server.tables == {}
+
+
+def test_an_ambiguous_file_names_the_option_that_decides(server, seed):
+    text = "pk;size\na;1.500\n"
+    with pytest.raises(CannotStart, match=r"(?s)/seed: Line 2: .*--seed-option decimal=point"):
+        server.start(seed(text, numbers="size"))
+    assert server.start(seed(text, numbers="size", decimal="point")) == {"a": ITEM}
+
+
+def test_an_unknown_table_and_a_large_file_are_refused(server, seed, monkeypatch):
+    with pytest.raises(CannotStart, match="The templates have Things"):
+        server.start(SeedFile("things", seed(ITEM).path))
+    monkeypatch.setattr(module, "FILE_BYTES_MAX", 10)
+    with pytest.raises(CannotStart, match="has at most"):
+        server.start(seed(ITEM))
+
+
+@pytest.mark.parametrize("batches", [0, 1])
+def test_an_interrupted_seed_is_finished_or_the_table_is_not_served(server, seed, batches):
+    file, server.batches_left = seed([{"pk": str(number)} for number in range(40)]), batches
+    with pytest.raises(BaseExceptionGroup):
+        server.start(file)
+    server.batches_left = 99
+    with pytest.raises(CannotStart, match="Things has only a part of its seed"):
+        server.start()
+    assert len(server.start(file)) == len(server.start()) == 40
+
+
+def test_a_start_that_ended_before_it_created_the_table_binds_no_later_one(server, seed):
+    with pytest.raises(Killed):
+        server.start(seed(ITEM), creates=False)
+    assert server.start() == server.start() == {}
