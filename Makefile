@@ -142,7 +142,7 @@ fuzz: .venv/installed-fuzz ## coverage-guided fuzzing of the parsers, bounded (S
 	$(BIN)/python tests/fuzz/run.py --seconds $(or $(SECONDS_EACH),30)
 
 # One after the other, also under `make -j`. Each replaces its sections of docs/performance.md.
-BENCHMARKS := headline disk large-pool peers cluster transactions feeds backups bulk-put large-restore moves triggers vectors cache console fixture migrate regions capacity metrics encryption access kubernetes
+BENCHMARKS := headline overload disk large-pool peers cluster transactions feeds backups bulk-put large-restore moves triggers vectors cache console fixture migrate regions capacity metrics encryption access kubernetes
 .PHONY: $(addprefix bench-,$(BENCHMARKS))
 
 bench: ## run every benchmark, and write docs/performance.md; the last one needs root
@@ -153,6 +153,9 @@ bench-headline: setup $(DYNOXIDE) etcd ## many partitions, every feature on, pee
 
 bench-headline-quick: setup $(DYNOXIDE) etcd ## the same, shorter and printed only
 	$(BIN)/python benchmarks/headline.py --quick
+
+bench-overload: setup ## answers and refusals at twice the greatest rate, in two minutes
+	$(BIN)/python benchmarks/overload.py
 
 bench-disk: setup ## data larger than memory, and background work: hours, 40 GB of disk, a C compiler (ITEMS=4000000; OPTIONS="--large --page")
 	$(BIN)/python benchmarks/disk.py $(if $(ITEMS),--items $(ITEMS)) $(OPTIONS)

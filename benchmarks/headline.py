@@ -34,8 +34,6 @@ CASES: dict[str, Callable[[Run], Iterator[Line]]] = {
     "expiry-100": partial(
         cases.expired_items, kind=stator_zones, where="100 partitions", count=100
     ),
-    "overload-1": partial(cases.twice_the_load, kind=stator_single, where="one process"),
-    "overload-3": partial(cases.twice_the_load, kind=stator_zones, where="three zones"),
     "no-sync": cases.no_sync,
 }
 YCSB = "ycsb"

@@ -13,11 +13,10 @@ import access
 import backups
 import capacity
 import expiry
-import overload
 import regions
 import transaction_workloads
 from cluster_events import TABLE, Zones
-from clusters import NO_HOT_SPLITS, stator_single, stator_zones, yardstick_zones
+from clusters import NO_HOT_SPLITS, stator_zones, yardstick_zones
 from comparison import Line, Load, Run, Side, Turn, by_p50, by_rate, etcd_side, processes_of, timed
 from load import Connections
 from partitions import by_partition, check_count, split_evenly
@@ -159,24 +158,6 @@ def expired_items(
     yield _of(f"{where}, the same, both at once", "1.0", *at_once)
     p99s = found.read_p99_ms_beside_sweep, found.read_p99_ms
     yield _of(f"{where}, one reader's p99 beside that sweep, and without", "", *p99s, "{:.1f} ms")
-
-
-def twice_the_load(run: Run, kind: Callable[[], Server], where: str) -> Iterator[Line]:
-    memory = overload.MEMORY_OF_ONE if kind is stator_single else overload.MEMORY_OF_ZONES
-    found = overload.measure(run.start(kind(), "--memory", memory), 2 * run.rounds * run.seconds)
-    served, refused = found.served, found.refused
-    case = f"{where}, at twice the greatest rate"
-    besides = f"{found.elections} elections, {found.errors} errors"
-    yield _of(f"{case}: served ({besides})", "0.9", served.operations_per_second, found.greatest)
-    yield _of(f"{case}: sent, of what was due", "", found.offered, found.due)
-    yield _of(
-        f"{case}: refused, of what was sent", "", refused.operations_per_second, found.offered
-    )
-    waits = refused.percentile_ms(99), served.percentile_ms(50)
-    yield _of(f"{case}: p99 of a refusal beside p50 of an answer", "", *waits, "{:,.0f} ms")
-    before, filled, after = found.megabytes
-    case += f": memory at the end, and with the queue just full ({before:,.0f} MB before)"
-    yield _of(case, "1.0", after, filled, "{:,.0f} MB")
 
 
 def no_sync(run: Run) -> Iterator[Line]:

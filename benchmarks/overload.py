@@ -1,49 +1,51 @@
-"""What a server does when it is asked twice as much as it can serve. A case of `headline.py`.
+"""`make bench-overload`: what a server does when it is asked twice as much as it can serve.
 
 Puts of 1 KB. The greatest rate is that of many clients in a closed loop, before and after. Between,
 requests are due at twice that rate whatever the server does, over as many connections as it takes,
 up to nearly all that a gateway allows.
-The figures are of the time after the queue has filled.
+Meanwhile boto3 puts to the same table, with its usual retries. The figures are of the time after
+the overload has begun.
 """
 
 from __future__ import annotations
 
 import contextlib
+import os
+import signal
 import statistics
+import tempfile
 import time
 from collections import deque
 from collections.abc import Sequence
+from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
+import boto3
+from botocore.exceptions import ClientError
+
 from cluster_events import TABLE, Zones
+from clusters import stator_single, stator_zones, storage_pid
 from load import NANOSECONDS, RECEIVE_BYTES, Connections, Outcome, is_complete
+from performance_page import Section, table
 from processor_time import children_of
-from servers import SIGNER, Server
+from servers import ACCESS_KEY, SECRET, SIGNER, Server
 from stator_node import open_files
 from workloads import create_table, put_item, requests_of
 
 CLIENTS = 512  # with 64 the groups of writes are small, and the rate a third lower
 CONNECTIONS = 9_900  # a gateway takes 10,000
-FILL_SECONDS = 5.0
+FILL_SECONDS, SECONDS = 8.0, 10.0
+BOTO3_THREADS = 4
 TURN_SECONDS = 0.002  # the generator sends and receives in turns: it shares the processors
 MEGABYTE = 1_000_000
 # Write buffers so small that they are full before memory is measured.
 MEMORY_OF_ONE, MEMORY_OF_ZONES = "256Mi", "768Mi"
-
-
-@dataclass(frozen=True, slots=True)
-class Figures:
-    """Rates are a second."""
-
-    greatest: float
-    due: float
-    offered: float  # what was sent: less than was due, if no connection was free
-    served: Outcome
-    refused: Outcome
-    errors: int  # any other answer
-    elections: int
-    megabytes: tuple[float, float, float]  # before, with the queue full, and at the end
+COLUMNS = (
+    *("", "greatest rate", "sent, of twice that", "served, of that rate"),
+    *("answers: p50, p99 ms", "refusals: p50, p99 ms", "memory MB: early, at the end"),
+    "boto3: calls, failed, p50 ms",
+)
 
 
 @dataclass
@@ -105,31 +107,87 @@ class Overload(Connections):
                 period.errors += 1
 
 
-def measure(server: Server, seconds: float) -> Figures:
-    """Of a server without tables."""
-    create_table(server.port, SIGNER, TABLE)
+def main() -> None:
+    section, rows = Section("Overload", "make bench-overload"), []
+    for shown, server, memory, loses_zone in (
+        ("one process", stator_single(), MEMORY_OF_ONE, False),
+        ("three zones", stator_zones(), MEMORY_OF_ZONES, False),
+        ("with a zone lost", stator_zones(), MEMORY_OF_ZONES, True),
+    ):
+        server.words = [*server.words, "--memory", memory]
+        with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
+            stack.callback(server.stop)
+            server.start(Path(folder))
+            create_table(server.port, SIGNER, TABLE)
+            if loses_zone:
+                stack.callback(os.kill, freeze_a_follower(Zones(server)), signal.SIGCONT)
+            rows.append([shown, *measure(server)])
+        print(*rows[-1], sep=" | ", flush=True)
+    section.write(
+        [
+            "Puts of 1 KB are due at twice the greatest rate, from clients that wait for no answer",
+            "and share the servers' cores. Latencies count from when a request was due. No other",
+            f"error occurs, and no election. {BOTO3_THREADS} threads of boto3 put to the same",
+            "table, with their usual retries.",
+            *table(COLUMNS, rows),
+        ]
+    )
+
+
+def freeze_a_follower(zones: Zones) -> int:
+    """Returns its process. One that is killed would be started again."""
+    zone = "zone-2" if zones.leader_zone() == "zone-1" else "zone-1"
+    os.kill(pid := storage_pid(zones.data, zone), signal.SIGSTOP)
+    time.sleep(FILL_SECONDS)
+    return pid
+
+
+def measure(server: Server) -> list[str]:
     puts = requests_of(put_item, SIGNER)
     rates = closed_loop_rates(server, puts)
     rate = 2 * statistics.median(rates)
-    with contextlib.closing(Overload(server.port)) as load:
-        terms, before = terms_of(server), megabytes_of(server)
-        filling = load.period(puts, FILL_SECONDS, rate)
-        filled = megabytes_of(server)
-        full = load.period(puts, seconds, rate)
-        after = megabytes_of(server)
-        errors = filling.errors + full.errors + load.finish()
-    elections = sum(term - terms.get(each, term) for each, term in terms_of(server).items())
-    served = Outcome(seconds, sorted(full.served), 0, None)
-    return Figures(
-        statistics.median(rates + closed_loop_rates(server, puts)),
-        rate,
-        full.sent / seconds,
-        served,
-        replace(served, latencies=sorted(full.refused)),
-        errors,
-        elections,
-        (before, filled, after),
+    with ProcessPoolExecutor(1) as other:
+        other.submit(boto3_puts, server.port, 0).result()  # before there are sockets to inherit
+        with contextlib.closing(Overload(server.port)) as load:
+            terms = terms_of(server)
+            filling = load.period(puts, FILL_SECONDS, rate)
+            early, retried = megabytes_of(server), other.submit(boto3_puts, server.port, SECONDS)
+            full = load.period(puts, SECONDS, rate)
+            late = megabytes_of(server)
+            assert filling.errors + full.errors + load.finish() == 0
+        calls, failed = retried.result()
+    assert terms_of(server) == terms
+    served = Outcome(SECONDS, sorted(full.served), 0, None)
+    refused = replace(served, latencies=sorted(full.refused))
+    return [
+        f"{rate / 2:,.0f}/s",
+        f"{full.sent / SECONDS / rate:.2f}",
+        f"{2 * served.operations_per_second / rate:.2f}",
+        *(f"{it.percentile_ms(50):,.0f}, {it.percentile_ms(99):,.0f}" for it in (served, refused)),
+        f"{early:,.0f}, {late:,.0f}",
+        f"{len(calls)}, {failed}, {1_000 * statistics.median(calls):,.0f}",
+    ]
+
+
+def boto3_puts(port: int, seconds: float) -> tuple[list[float], int]:
+    """The seconds of each call, and how many failed after all their retries."""
+    keys = {"aws_access_key_id": ACCESS_KEY, "aws_secret_access_key": SECRET}
+    client = boto3.client(
+        "dynamodb", SIGNER.region, endpoint_url=f"http://127.0.0.1:{port}", **keys
     )
+    until, calls, failures = time.monotonic() + seconds, [], []
+
+    def put(number: int) -> None:
+        while (began := time.monotonic()) < until:
+            try:
+                client.put_item(**put_item(number)[1])
+            except ClientError as error:
+                failures.append(error)
+            calls.append(time.monotonic() - began)
+
+    with ThreadPoolExecutor(BOTO3_THREADS) as threads:
+        list(threads.map(put, range(BOTO3_THREADS)))
+    return calls, len(failures)
 
 
 def closed_loop_rates(server: Server, requests: Sequence[bytes]) -> list[float]:
@@ -153,3 +211,7 @@ def megabytes_of(server: Server) -> float:
     pids = server.process.pid, *children_of(server.process.pid)
     pages = sum(int(Path(f"/proc/{pid}/statm").read_text().split()[1]) for pid in pids)
     return pages * 4_096 / MEGABYTE
+
+
+if __name__ == "__main__":
+    main()

@@ -4,11 +4,12 @@ Asked by `connection.py` before a request's JSON or signature is looked at, so t
 little. Usually there is room and the request begins at once. While too many have begun in one turn
 of the loop, or are under way, new ones wait by table and operation, and these queues take turns. So
 the loop goes on reading, and storage nodes get no more than they can take between two heartbeats.
+A queue that holds more than two seconds' work is overloaded, and is then kept short (`Overload`).
 A refusal takes a quarter of a write's time, most of it in system calls. So refusals are paced, or
 clients that try again at once would leave no time to serve.
 
-Invariants: a request that is refused was not begun; one that waits is begun, in its queue's order;
-none is refused while fewer than `WAITING_MIN` wait, however slow the machine; time counts in ticks
+Invariants: a request that is refused was not begun; requests begin in their queue's order; no
+overload begins while fewer than `WAITING_MIN` wait, however slow the machine; time counts in ticks
 of a timer, so a pause of the process is one tick.
 """
 
@@ -20,6 +21,8 @@ from collections import deque
 from collections.abc import Callable
 from typing import Final
 
+from stator_core.engine.overload import Overload
+
 BEGUN_PER_TURN_MAX: Final = 512
 UNDER_WAY_MAX: Final = 1_024  # the queues have equal shares
 WAITING_MIN: Final = 1_024
@@ -29,9 +32,11 @@ POLL_SECONDS: Final = 0.001  # while all who wait have their share under way
 TICK_SECONDS: Final = 0.1
 # With no answer for so long, what is under way waits for an election or a Region, and is no load.
 STALL_TICKS: Final = 4
-WAIT_TICKS: Final = 20  # no more may wait in a queue than it has begun in this time
+WAIT_TICKS: Final = 20  # A queue is overloaded if it holds more than it has begun in this time.
+SECOND_TICKS: Final = 10
 REFUSALS_PER_TICK_MIN: Final = 100
-REFUSALS_PER_BEGUN: Final = 0.25  # so they take under a tenth of the time
+REFUSALS_PER_BEGUN: Final = 5  # so they leave about two fifths of the time
+TAKEN_BACK_PER_TICK: Final = 500  # more, for the requests that waited when an overload began
 
 # Unchecked, and not always the table that the request is for: it only chooses the queue.
 _TABLE: Final = re.compile(rb'"(?:TableName"\s*:|RequestItems"\s*:\s*\{)\s*"([^"]{1,255})')
@@ -44,14 +49,40 @@ Refuse = Callable[[], None]
 class Queue:
     """The requests of one operation that name one table."""
 
-    __slots__ = ("begun", "stalled_ticks", "ticks", "under_way", "waiting", "waiting_max")
-
     def __init__(self) -> None:
-        self.waiting: deque[tuple[Begin, int]] = deque()  # with the bytes of the body
+        self.waiting: deque[tuple[Begin, Refuse, int]] = deque()  # with the bytes of the body
         self.under_way: UnderWay = set()
         self.waiting_max = WAITING_MAX
-        self.begun = self.ticks = 0  # since `waiting_max` was set, or nobody waited
+        self.rate: float | None = None  # at which it began requests while some always waited
+        self.overload: Overload | None = None
+        self.begun = self.refused = self.ticks = 0  # since `count_anew`
         self.stalled_ticks = 0  # since it began one
+        self._since = asyncio.get_running_loop().time()
+
+    def may_begin(self, share: int) -> bool:
+        most = share if self.overload is None else min(share, self.overload.under_way_max)
+        return bool(self.waiting) and len(self.under_way) < most
+
+    def tick(self, share: int) -> None:
+        self.ticks += 1
+        if self.ticks < (WAIT_TICKS if self.overload is None else SECOND_TICKS):
+            return
+        seconds = asyncio.get_running_loop().time() - self._since  # A busy loop's ticks are late.
+        if self.overload is None:
+            self.waiting_max, self.rate = max(WAITING_MIN, self.begun), self.begun / seconds
+        else:
+            counts = round(self.begun / seconds), round(self.refused / seconds)
+            self.limit(self.overload.after_second(*counts, share))
+        self.count_anew()
+
+    def limit(self, overload: Overload | None) -> None:
+        self.overload, self.rate = overload, None
+        self.waiting_max = WAITING_MAX if overload is None else overload.waiting_max
+        self.count_anew()
+
+    def count_anew(self) -> None:
+        self.begun = self.refused = self.ticks = 0
+        self._since = asyncio.get_running_loop().time()
 
 
 class Admission:
@@ -69,6 +100,7 @@ class Admission:
         self._refusals: deque[Refuse] = deque()  # that wait for a later tick
         self._refusals_allowed = float(REFUSALS_PER_TICK_MIN)
         self._begun_in_tick = 0
+        self._taken_back = 0  # of `_refusals`
 
     def room(self) -> UnderWay | None:
         """Where a request that begins now is kept. None: it must be given to `enqueue`."""
@@ -97,15 +129,26 @@ class Admission:
         own, is_heavy = len(queue.waiting), self._waiting_bytes > WAITING_BYTES_MAX
         is_full = self.waiting >= (WAITING_MIN if is_heavy else WAITING_MAX)
         if own >= queue.waiting_max or (is_full and own * len(self._queues) >= self.waiting):
+            if queue.rate is not None:
+                self._overload(queue, queue.rate)
             self.shed += 1
+            queue.refused += 1
             self._refusals.append(refuse)
             self._refuse_some()
             return
         if is_heavy and own:  # Few and large: rather than hold more, the oldest goes ahead.
             self._begin(queue)
-        queue.waiting.append((begin, len(body)))
+        queue.waiting.append((begin, refuse, len(body)))
         self.waiting += 1
         self._waiting_bytes += len(body)
+
+    def _overload(self, queue: Queue, rate: float) -> None:
+        """Those who have waited longest are refused: they are the likeliest to have given up."""
+        queue.limit(Overload.at(rate))
+        while len(queue.waiting) > queue.waiting_max:
+            self._refusals.append(self._take(queue)[1])
+            self.shed += 1
+            self._taken_back += 1
 
     def _refuse_some(self) -> None:
         while self._refusals and self._refusals_allowed >= 1:
@@ -118,10 +161,9 @@ class Admission:
     def _turn(self) -> None:
         """Begin a turn's requests, one of each queue after the other."""
         loop, queues = asyncio.get_running_loop(), self._queues
-        share = max(1, UNDER_WAY_MAX // max(1, len(queues)))
-        ready, begun = list(queues.values()), 0
+        ready, begun, share = list(queues.values()), 0, self._share()
         while begun < BEGUN_PER_TURN_MAX and (
-            ready := [each for each in ready if each.waiting and len(each.under_way) < share]
+            ready := [each for each in ready if each.may_begin(share)]
         ):
             begun += len(ready)
             for queue in ready:
@@ -129,13 +171,14 @@ class Admission:
         under_way = len(self._under_way)
         for key, queue in tuple(queues.items()):
             under_way += len(queue.under_way)
-            if not queue.waiting:
-                queue.waiting_max, queue.begun, queue.ticks = WAITING_MAX, 0, 0
+            if not queue.waiting and queue.overload is None:
+                queue.limit(None)
                 if not queue.under_way:
                     del queues[key]
+        is_overloaded = any(each.overload for each in queues.values())
         if ready:
             loop.call_soon(self._turn)
-        elif self.waiting or self._refusals or under_way > UNDER_WAY_MAX // 2:
+        elif self.waiting or self._refusals or under_way > UNDER_WAY_MAX // 2 or is_overloaded:
             loop.call_later(POLL_SECONDS, self._turn)
         else:
             assert self._timer is not None
@@ -143,10 +186,17 @@ class Admission:
             self._timer = None
             queues.clear()
 
-    def _begin(self, queue: Queue) -> None:
-        begin, size = queue.waiting.popleft()
+    def _share(self) -> int:
+        return max(1, UNDER_WAY_MAX // max(1, len(self._queues)))
+
+    def _take(self, queue: Queue) -> tuple[Begin, Refuse]:
+        begin, refuse, size = queue.waiting.popleft()
         self.waiting -= 1
         self._waiting_bytes -= size
+        return begin, refuse
+
+    def _begin(self, queue: Queue) -> None:
+        begin, _ = self._take(queue)
         self._begun_in_tick += 1
         queue.begun += 1
         queue.stalled_ticks = 0
@@ -161,13 +211,12 @@ class Admission:
         loop = asyncio.get_running_loop()
         self._timer = loop.call_later(TICK_SECONDS, self._tick, len(self._under_way))
         for queue in self._queues.values():
-            queue.ticks += 1
             queue.stalled_ticks = 0 if has_moved else queue.stalled_ticks + 1
             if queue.stalled_ticks == STALL_TICKS:
                 queue.under_way.clear()
-            if queue.ticks == WAIT_TICKS:
-                queue.waiting_max = max(WAITING_MIN, queue.begun)
-                queue.begun = queue.ticks = 0
+            queue.tick(self._share())
         earned, self._begun_in_tick = self._begun_in_tick * REFUSALS_PER_BEGUN, 0
-        self._refusals_allowed = max(REFUSALS_PER_TICK_MIN, earned)
+        taken_back = min(self._taken_back, TAKEN_BACK_PER_TICK)
+        self._taken_back -= taken_back
+        self._refusals_allowed = max(REFUSALS_PER_TICK_MIN, earned) + taken_back
         self._refuse_some()

@@ -32,11 +32,11 @@ class Pool:
             self.admission.enqueue("PutItem", body, begin, partial(self.refused.append, request))
         self.waiting_most = max(self.waiting_most, self.admission.waiting)
 
-    async def offer(self, rate, seconds, table="Flood"):
-        for _ in range(int(seconds * 10)):
-            for _ in range(rate // 10):
+    async def offer(self, rate, seconds, table="Flood", step=0.1):
+        for _ in range(int(seconds / step)):
+            for _ in range(int(rate * step)):
                 self.send(table)
-            await asyncio.sleep(0.1)
+            await asyncio.sleep(step)
 
     async def until_idle(self):
         while self.admission.room() is None or self.under_way:  # noqa: ASYNC110  # virtual time
@@ -70,33 +70,43 @@ def on_pool(rate):
 
 
 @on_pool(rate=1_000)
-async def test_at_twice_the_load_all_that_can_be_is_served_and_the_rest_refused(pool):
-    await pool.offer(2_000, 7)
+async def test_at_twice_the_load_answers_and_refusals_come_at_once(pool):
+    await pool.offer(2_000, 7, step=0.02)
     begun, refused = len(pool.begun), len(pool.refused)
-    await pool.offer(2_000, 4)
+    await pool.offer(2_000, 2, step=0.02)
 
-    assert len(pool.begun) - begun == pytest.approx(4_000, rel=0.05)
-    assert len(pool.refused) - refused == pytest.approx(4_000, rel=0.05)
-    assert pool.waits[pool.begun[-1]] == pytest.approx(2, abs=0.6)
-    assert pool.under_way_most <= 2 * UNDER_WAY_MAX
+    assert len(pool.begun) - begun == pytest.approx(2_000, rel=0.1)
+    assert len(pool.refused) - refused == pytest.approx(2_000, rel=0.1)
+    assert pool.admission.shed == len(pool.refused)
+    assert max(pool.waits[each] for each in pool.begun[begun:]) < 0.05
+    assert pool.under_way < 100 and pool.under_way_most <= 2 * UNDER_WAY_MAX
     await pool.until_idle()
     assert pool.begun == sorted(pool.begun)
-    assert sorted(pool.begun + pool.refused) == [("Flood", number) for number in range(22_000)]
-    assert pool.admission.shed == len(pool.refused)
-    assert pool.admission.room() is not None
+    assert sorted(pool.begun + pool.refused) == [("Flood", number) for number in range(18_000)]
 
 
-@on_pool(rate=8_000)
-async def test_refusals_are_paced_by_what_is_begun_and_none_is_left_out(pool):
-    await pool.offer(40_000, 0.5)
+@on_pool(rate=1_000)
+async def test_after_an_overload_a_burst_is_served_again(pool):
+    await pool.offer(2_000, 5, step=0.02)
+    await pool.offer(500, 5, step=0.02)
     refused = len(pool.refused)
-    await pool.offer(12_000, 1)
+    await pool.offer(20_000, 0.1)
+    await pool.until_idle()
 
-    assert len(pool.refused) - refused == pytest.approx(2_000, rel=0.15)
+    assert refused and len(pool.refused) == refused
+
+
+@on_pool(rate=500)
+async def test_refusals_are_paced_by_what_is_begun_and_none_is_left_out(pool):
+    await pool.offer(1_000, 8, step=0.02)
+    await pool.offer(8_000, 0.2, step=0.02)
+    begun, refused = len(pool.begun), len(pool.refused)
+    await pool.offer(8_000, 0.8, step=0.02)
+
+    assert len(pool.refused) - refused == pytest.approx(5 * (len(pool.begun) - begun), rel=0.1)
     assert pool.admission.shed > len(pool.refused)
     await pool.until_idle()
-    assert pool.refused == sorted(pool.refused)
-    assert len(pool.begun) + len(pool.refused) == 32_000
+    assert len(pool.begun) + len(pool.refused) == 16_000
 
 
 @on_pool(rate=100)
