@@ -1,7 +1,7 @@
 """`make bench-large-restore`: gigabytes from the archive or a bucket, and what other tables feel.
 
     python benchmarks/large_restore.py [--megabytes N]... [--case NAME]... [--program STATOR]...
-                                       [--no-beside] [--no-verify]
+                                       [--no-beside | --only-beside] [--no-verify]
 
 A server archives an empty table, whose base is then replaced: writing gigabytes through the API
 would take longer than all restores. Prints as it goes. A run of all cases writes
@@ -49,7 +49,7 @@ MEGABYTES = (500, 5000)
 BUCKET, IMPORTED_FILES = "imports", 4
 LOOK_SECONDS = 0.5
 CHECKED_ITEMS = 200
-WARM_UP_SECONDS, ALONE_SECONDS, BESIDE_SECONDS, TURNS = 3.0, 10.0, 4.0, 2
+WARM_UP_SECONDS, ALONE_SECONDS, BESIDE_SECONDS = 3.0, 15.0, 4.0
 COUNT_SECONDS = 10.0  # without a worker: the nodes have counted a table that was just filled
 FAR_REGION = "eu-west-1"
 INDEX = {
@@ -93,6 +93,7 @@ def main() -> None:
     parser.add_argument("--case", action="append", choices=CASES)
     parser.add_argument("--program", type=Path, action="append", help="another `stator`")
     parser.add_argument("--no-beside", action="store_true", help="not what other tables feel")
+    parser.add_argument("--only-beside", action="store_true", help="only that")
     parser.add_argument("--no-verify", action="store_true", help="not `stator verify`")
     parser.add_argument("--folder", type=Path, help="where data folders are made")
     options = parser.parse_args()
@@ -105,11 +106,11 @@ def main() -> None:
             parent, count = Path(name), megabytes * 10**6 // ITEM_BYTES
             make_sources(parent, count, cases)
             for case, program in itertools.product(cases, options.program or [STATOR]):
-                if case.adds:
-                    if megabytes == min(sizes):
-                        rows.append([case.shown, f"{megabytes:,}", *added(parent, case, program)])
-                        print(program, *rows[-1], sep=" | ", flush=True)
-                else:
+                is_measured = not options.only_beside and (megabytes == min(sizes) or not case.adds)
+                if is_measured and case.adds:
+                    rows.append([case.shown, f"{megabytes:,}", *added(parent, case, program)])
+                    print(program, *rows[-1], sep=" | ", flush=True)
+                elif is_measured:
                     with started(parent, case, program) as server:
                         rows.append([case.shown, f"{megabytes:,}", *alone(server, case, count)])
                         print(program, *rows[-1], sep=" | ", flush=True)
@@ -119,7 +120,8 @@ def main() -> None:
                     with started(parent, case, program) as server:
                         beside.append([case.shown, *beside_others(server, case, count)])
                     print(program, *beside[-1], sep=" | ", flush=True)
-    if not (options.case or options.program or options.no_beside or options.no_verify):
+    is_part = options.no_beside or options.only_beside or options.no_verify
+    if not (options.case or options.program or is_part):
         section.write(
             [
                 "Items of 1 KB. The archive is compressed, encrypted and on the data's disk. The",
@@ -127,7 +129,7 @@ def main() -> None:
                 "time is that of all processes, with their workers. Afterwards `stator verify`",
                 "finds all items in each node's folder.",
                 *table(COLUMNS, rows),
-                f"Another table takes {BESIDE_RATE} PutItem a second, in turns with and without.",
+                f"Another table takes {BESIDE_RATE} PutItem a second, first without and then beside it.",
                 *table(BESIDE, beside),
             ]
         )
@@ -352,27 +354,22 @@ def verify(server: Server, case: Case, count: int) -> None:
     said = subprocess.run(words, capture_output=True, text=True, check=False)
     assert not said.returncode, said.stdout + said.stderr
     assert said.stdout.count(f" {count} items,") == case.zones, said.stdout
+    assert "of filled" not in said.stdout, said.stdout  # No replica of it is left uncompared.
     left = [*server.folder.glob("data/**/kept/*"), *server.folder.glob("data/**/staging/*")]
     assert not left, left
 
 
 def beside_others(server: Server, case: Case, count: int) -> list[str]:
-    """Turns with and without alternate, since the machine's speed may change."""
-    other, without, within, seconds = Rewriting(server, "other"), [], [], 0.0
-    for target in (f"beside{number}" for number in range(TURNS)):
-        if case.adds:
-            restore(server, case, target)
-        other.at_rate(WARM_UP_SECONDS)
-        without += other.at_rate(ALONE_SECONDS)
-        began, filling = (
-            time.perf_counter(),
-            (Adding if case.adds else Filling)(server, case, target),
-        )
-        while not filling.is_done():
-            within += other.at_rate(BESIDE_SECONDS)
-        seconds += time.perf_counter() - began
+    other, within = Rewriting(server, "other"), []
+    if case.adds:
+        restore(server, case, "beside")
+    other.at_rate(WARM_UP_SECONDS)
+    without, began = other.at_rate(ALONE_SECONDS), time.perf_counter()
+    filling = (Adding if case.adds else Filling)(server, case, "beside")
+    while not filling.is_done():
+        within += other.at_rate(BESIDE_SECONDS)
+    rate = count * ITEM_BYTES / 1e6 / (time.perf_counter() - began)
     before, now = (statistics.quantiles(each, n=100)[98] / 1e6 for each in (without, within))
-    rate = TURNS * count * ITEM_BYTES / 1e6 / seconds
     return [f"{each:.1f}" for each in (before, now, now / before, rate)]
 
 
