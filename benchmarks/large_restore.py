@@ -129,7 +129,7 @@ def main() -> None:
                 "time is that of all processes, with their workers. Afterwards `stator verify`",
                 "finds all items in each node's folder.",
                 *table(COLUMNS, rows),
-                f"Another table takes {BESIDE_RATE} PutItem a second, first without and then beside it.",
+                f"Another table takes {BESIDE_RATE} PutItem a second, without and then beside it.",
                 *table(BESIDE, beside),
             ]
         )

@@ -115,13 +115,13 @@ def _compare(nodes: list[Path], output: TextIO, source: KeySource | None) -> boo
                 below.read_ahead_bytes = READ_AHEAD_BYTES
                 if (store := _opener(folder, source)(below)) is not None:
                     stores[str(path)] = store
-            pairs = verify_copies.compare(stores, findings.add, findings.notes.append)
+            compared, pairs = verify_copies.compare(stores, findings.add, findings.notes.append)
     except (FolderRefused, StorageFailed) as error:
         output.write(f"stator: the replicas cannot be compared: {error}\n")
         return False
     _write(findings, output)
-    verdict = "they differ" if findings.damage else "equal"
-    output.write(f"{pairs} pairs of replicas in {len(nodes)} folders are compared; {verdict}\n")
+    verdict = "; they differ" if findings.damage else "; equal" if compared else ""
+    output.write(f"{compared} of {pairs} pairs of replicas are compared{verdict}\n")
     return not findings.damage
 
 

@@ -1,7 +1,7 @@
 """Compares the replicas of each partition, when `stator verify` has several nodes' folders.
 
 Nodes stop at different points of a log. So each replica is compared with the one that has applied
-most, without the keys that the entries between the two have written. Reads only.
+next most, without the keys that the entries between the two have written. Reads only.
 """
 
 from __future__ import annotations
@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
-from itertools import zip_longest
+from itertools import pairwise, zip_longest
 from typing import Final
 
 import orjson
@@ -37,24 +37,23 @@ class _Replica:
     log: LogStore
 
 
-def compare(stores: Mapping[str, ItemStore], damage: Say, note: Say) -> int:
-    """`stores` are sound, each under its folder's name. Returns how many pairs were compared."""
-    compared = 0
+def compare(stores: Mapping[str, ItemStore], damage: Say, note: Say) -> tuple[int, int]:
+    """`stores` are sound, each under its folder's name. Returns the pairs compared, and all."""
+    compared = pairs = 0
     for replicas in _by_partition(stores):
-        furthest = max(replicas, key=lambda each: each.log.applied)
-        descriptor = furthest.state.descriptor
-        for other in (each for each in replicas if each is not furthest):
+        for behind, ahead in pairwise(sorted(replicas, key=lambda each: each.log.applied)):
+            descriptor, pairs = ahead.state.descriptor, pairs + 1
             pair = (
                 f"partition {descriptor.partition_id} of {descriptor.table_name} in "
-                f"{furthest.folder} and {other.folder}"
+                f"{behind.folder} and {ahead.folder}"
             )
-            if (written := _written_between(other, furthest)) is None:
+            if (written := _written_between(behind, ahead)) is None:
                 note(f"{pair} is not compared: the log does not say what lies between the two")
                 continue
             compared += 1
-            if difference := _first_difference(furthest, other, written):
+            if difference := _first_difference(behind, ahead, written):
                 damage(f"{pair}: {difference}")
-    return compared
+    return compared, pairs
 
 
 def _by_partition(stores: Mapping[str, ItemStore]) -> list[list[_Replica]]:

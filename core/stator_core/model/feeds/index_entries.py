@@ -38,6 +38,8 @@ from stator_core.model.formats.item_format import Damaged
 from stator_core.model.tables.table import Index, Table
 from stator_core.model.values.item import Item
 
+# Writes to a table are throttled while a change waits for its index for longer than this.
+LAG_SECONDS_MAX = 10.0
 BATCH_SECONDS_MAX: Final = 600
 TOMBSTONE_SECONDS: Final = 3_600
 VERSION: Final = 1

@@ -23,7 +23,7 @@ from stator_core.clock import milliseconds_of
 from stator_core.engine.partitions.state import LOCAL_INDEXES, FeedConsumer, index_consumer
 from stator_core.errors import DynamoDBError
 from stator_core.model.feeds import index_entries
-from stator_core.model.feeds.index_entries import IndexEntry
+from stator_core.model.feeds.index_entries import LAG_SECONDS_MAX, IndexEntry
 from stator_core.model.formats import change_format
 from stator_core.model.keys.key_format import hash_of
 from stator_core.model.tables.table import Index, Table
@@ -51,8 +51,6 @@ BATCH_BYTES_MAX = 512 * 1024
 CALL_SECONDS = 2.0  # for one batch, until the cluster is looked at anew
 LOOK_SECONDS = 0.25
 LEVEL_SECONDS = 1.0  # No round begins while changes are older.
-# Writes to a table are throttled while a change waits for its index for longer than this.
-LAG_SECONDS_MAX = 10.0
 # A new leader inherits changes that have waited for an election, or for a zone to return, and not
 # for the index. So it throttles nobody until it has tried for this part of that time.
 FIRST_TRIES_PART = 0.5
@@ -240,7 +238,10 @@ class Feed(BatchConsumer):
             self._excused_seconds = 0.0
 
     async def fill(self, start: bytes, *, is_urgent: bool) -> bytes | None:
-        """A round counts only once its backlog is delivered: an ACTIVE index must not lack that."""
+        """A round, and the last item, count only once the changes until then are delivered.
+
+        Those may have waited for minutes, and an ACTIVE index must not lack them.
+        """
         if not self._is_settled:
             await settle(self.source.commit)
             self._is_settled = True
@@ -249,7 +250,11 @@ class Feed(BatchConsumer):
         if not self._filled and is_level and self._rounds.is_due(index, start):
             await self._round(table, index, start)
         elif not self._filled:
-            return await super().fill(start, is_urgent=is_urgent)
+            if (following := await super().fill(start, is_urgent=is_urgent)) is not None:
+                return following
+            if not is_urgent:
+                return None  # No change was waiting.
+            self._filled = Filled(None), self.reader.last_stamp(self.position.delivered)
         if self._filled is None or self.position.delivered < self._filled[1]:
             return start
         (filled, _), self._filled = self._filled, None

@@ -11,6 +11,7 @@ from collections.abc import Callable, Container
 from typing import Any
 
 from stator_core.engine.partitions import state as partition_state
+from stator_core.model.feeds.index_entries import LAG_SECONDS_MAX
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Index, Table
@@ -72,12 +73,15 @@ class Descriptions:
     def has_filled(self, table: Table, index: Index) -> bool:
         """Whether every partition of a table says that a new index has what was there before."""
         name = partition_state.index_consumer(index.identifier)
-        return self._every_partition(
-            table.identifier,
-            lambda replica: any(
+
+        def is_filled(replica: dict[str, Any]) -> bool:
+            # A split may mark a half as filled while its changes still wait for a round of files.
+            lag = replica.get("index_lags", {}).get(index.name)
+            return (lag is None or lag["seconds"] <= LAG_SECONDS_MAX) and any(
                 each["name"] == name and each["filled"] is None for each in replica["followers"]
-            ),
-        )
+            )
+
+        return self._every_partition(table.identifier, is_filled)
 
     def is_described_by_all(self, table: Table) -> bool:
         """Whether every replica that can be reached holds this description."""

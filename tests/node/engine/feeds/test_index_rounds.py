@@ -271,3 +271,38 @@ async def test_nothing_stays_of_an_index_that_is_deleted_amid_a_round(fill):
     await fill.cluster.until(lambda: not fill.cluster.catalog.tables["Music"].global_indexes)
     await fill.cluster.until(lambda: not fill.files_left())
     assert not fill.count["ingest"]
+
+
+def deliver_slowly(fill):
+    async def slowly(*arguments, deliver=index_feeder.IndexFeeder.deliver):
+        await asyncio.sleep(0.2)
+        return await deliver(*arguments)
+
+    fill.patch.setattr(index_feeder.IndexFeeder, "deliver", slowly)
+
+
+@filling
+async def test_changes_that_waited_for_a_failed_round_are_in_the_index_when_it_is_active(fill):
+    async def write_and_fail():
+        for turn in range(3):
+            for number in range(SONGS):
+                await fill.put(number, genre=f"turn {turn}")
+        deliver_slowly(fill)
+        raise OSError("the scratch file cannot be written")
+
+    fill.after(SpilledItems, "spill_if_due", write_and_fail)
+    await fill.add()
+    await fill.check()
+
+
+@filling
+async def test_an_index_is_not_active_while_it_is_far_behind_a_filled_partition(fill):
+    await fill.add()
+    await fill.check()
+    table, supervisor = fill.cluster.catalog.tables["Music"], fill.cluster.supervisor
+    assert supervisor.descriptions.has_filled(table, *table.global_indexes)
+    fill.patch.setattr(index_feeder.IndexFeeder, "deliver", lambda *_: asyncio.sleep(1, False))
+    await fill.put(0, genre="late")
+    await asyncio.sleep(index_feeder.LAG_SECONDS_MAX + 5)
+
+    assert not supervisor.descriptions.has_filled(table, *table.global_indexes)

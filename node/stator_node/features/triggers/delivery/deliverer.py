@@ -41,7 +41,7 @@ from stator_core.model.tables.table import TableTrigger
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.feeds.consumer import Consumer
 from stator_node.engine.feeds.portions import Changes
-from stator_node.engine.feeds.sources import Source
+from stator_node.engine.feeds.sources import Source, settle
 from stator_node.features.triggers.delivery.context import Calls, DeliveryContext
 from stator_node.features.triggers.delivery.reading import GroupReader
 from stator_node.interfaces import StorageFailed
@@ -86,6 +86,7 @@ class Deliverer(Consumer):
         self._sent = cursor.delivered  # ahead of the position while a window is open
         self._window: Window | None = None
         self._called_at = -math.inf
+        self._is_settled = False  # All writes from before the trigger are applied.
 
     def progress(self) -> Progress:
         lag = 0.0
@@ -166,6 +167,9 @@ class Deliverer(Consumer):
 
     async def _send_items(self, definition: Definition, start: bytes) -> None:
         """Some of those that exist, each after its changes so far and before all later ones."""
+        if not self._is_settled:
+            await settle(self.source.commit)
+            self._is_settled = True
         batch = Batch(definition.settings)
         following, until = await self._group.items(batch, definition.settings, start, self._sent)
         while not await self._send_changes(definition, until):

@@ -8,6 +8,7 @@ import pytest
 
 from stator_core.features.triggers import dead_letters
 from stator_core.model.formats import change_format
+from stator_node.features.triggers.delivery import deliverer
 from support.one_node import item, key
 from support.triggering import AWAY, STREAM, in_one_process, number_of, poisoned, trigger_on
 
@@ -388,3 +389,17 @@ def test_the_log_does_not_quote_a_functions_error(caplog):
     in_one_process(story)()
 
     assert "trigger uuid-1 waits" in caplog.text and "poison" not in caplog.text
+
+
+@in_one_process
+async def test_items_are_read_only_when_the_writes_before_the_trigger_are_applied(music):
+    """Such a write may have no record."""
+    await music.put(0)
+    settled = asyncio.Event()
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(deliverer, "settle", lambda _: settled.wait())
+        await music.add(has_items=True)
+        await asyncio.sleep(1)
+        assert music.function.taken == []
+        settled.set()
+        await music.until(lambda: music.function.taken)
