@@ -11,6 +11,8 @@ SWITCHES := $(if $(filter-out 0,$(STRICT)),--strict) $(if $(filter-out 0,$(ENFOR
 SWITCHES += $(if $(ACCESS),--access "$(ACCESS)")
 SWITCHES += $(if $(ENCRYPTION_KEY),--encryption-key $(ENCRYPTION_KEY))
 SWITCHES += $(if $(AUDIT),--audit "$(AUDIT)")
+TEMPLATES := $(addprefix --template=,$(TEMPLATE)) $(addprefix --parameter=,$(PARAMETER)) $(addprefix --seed=,$(SEED))
+TEMPLATES += $(if $(filter-out 0,$(RUN_FUNCTIONS)),--run-functions)
 GRPC_PORT ?= 8001
 # The ports of the cache, of a server whose other ports are so much higher.
 cache = $(if $(filter-out 0,$(DAX)),--dax-port $$(($(PORT) + 111 + $(1))) --cache-port $$(($(PORT) + 112 + $(1))))
@@ -53,22 +55,22 @@ unexport PYTHONDONTWRITEBYTECODE
 help: ## list what can be made
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-19s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-run: .venv/installed $(if $(FUNCTION),.venv/installed-boto3) ## start `stator local` on 127.0.0.1:8000, its console on 8003 (FOLDER=data PORT=8000 GRPC_PORT=8001 ZONES=1 REGIONS=1 STRICT=0 ENFORCE=0 DAX=0 CONSOLE=1 ACCESS=FILE AUDIT=FILE ENCRYPTION_KEY=FILE FUNCTION="NAME=TARGET …")
+run: .venv/installed $(if $(FUNCTION)$(RUN_FUNCTIONS),.venv/installed-boto3) ## start `stator local` on 127.0.0.1:8000, its console on 8003 (FOLDER=data PORT=8000 GRPC_PORT=8001 ZONES=1 REGIONS=1 STRICT=0 ENFORCE=0 DAX=0 CONSOLE=1 ACCESS=FILE AUDIT=FILE ENCRYPTION_KEY=FILE FUNCTION="NAME=TARGET …" TEMPLATE="FILE …" PARAMETER="NAME=VALUE …" SEED="TABLE=FILE …" RUN_FUNCTIONS=0)
 ifeq ($(REGIONS),1)
-	exec $(BIN)/stator local --folder $(FOLDER) --port $(PORT) --grpc-port $(GRPC_PORT) --zones $(ZONES) $(SWITCHES) $(call cache,0) $(call console,0) $(addprefix --function=,$(FUNCTIONS))
+	exec $(BIN)/stator local --folder $(FOLDER) --port $(PORT) --grpc-port $(GRPC_PORT) --zones $(ZONES) $(SWITCHES) $(call cache,0) $(call console,0) $(TEMPLATES) $(addprefix --function=,$(FUNCTIONS))
 else ifneq ($(filter 2 3,$(REGIONS)),)
 	@region() { \
 		set -f; functions=; for each in $(FUNCTIONS); do \
 			case $$each in *=runtime:[1-9]*) each=$${each%:*}:$$(($${each##*:} + $$2));; esac; \
 			functions="$$functions --function=$$each"; done; \
-		exec $(BIN)/stator local --region $$1 --folder $(FOLDER:/=)-$$1 --zones $(ZONES) $(SWITCHES) $(call cache,$$2) $(call console,$$2) $$functions \
+		exec $(BIN)/stator local --region $$1 --folder $(FOLDER:/=)-$$1 --zones $(ZONES) $(SWITCHES) $(call cache,$$2) $(call console,$$2) $$functions $$3 \
 			$(if $(filter-out - table:%,$(AUDIT)),--audit "$(AUDIT)-$$1") \
 			--port $$(($(PORT) + $$2)) --grpc-port $$(($(GRPC_PORT) + $$2)) \
 			--regions eu-west-1=127.0.0.1:$$(($(PORT) + 2)),us-east-1=127.0.0.1:$$(($(PORT) + 12))$$more; }; \
 	third=; more=; [ $(REGIONS) = 2 ] || more=,us-west-2=127.0.0.1:$$(($(PORT) + 22)); \
 	end() { trap '' INT TERM HUP; kill $$first $$second $$third 2>/dev/null; wait; exit $$1; }; \
 	trap 'end 0' INT TERM HUP; \
-	region eu-west-1 0 & first=$$!; \
+	region eu-west-1 0 "$(strip $(TEMPLATES))" & first=$$!; \
 	region us-east-1 10 & second=$$!; \
 	if [ $(REGIONS) = 3 ]; then region us-west-2 20 & third=$$!; fi; \
 	while { kill -0 $$first && kill -0 $$second && kill -0 $${third:-$$first}; } 2>/dev/null; do sleep 1; done; \

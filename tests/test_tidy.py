@@ -114,6 +114,9 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "core/features/operator_api/specs/replica_steps.py": (
         "tests/node/features/global_tables/membership"
     ),
+    "core/features/operator_api/specs/table_objects.py": "operator/tables/test_request",
+    "core/features/templates/": "from a file to its tables: tests/node/features/templates",
+    "core/located.py": "as files are read: node/test_documents",
     "core/features/triggers/batches.py": "by what a function gets: test_deliverer",
     "core/features/triggers/members.py": "by Lambda's errors: test_mappings",
     "core/features/triggers/progress.py": "by a trigger's status: test_deliverer",

@@ -50,7 +50,7 @@ def test_the_defaults_of_the_options_are_on_their_page() -> None:
     page = rows("cli.md", "option")
 
     for option, (default, _) in page.items():
-        if not re.search("sync|tls|https|archive|otlp|audit|function|cache|seed", option):
+        if not re.search("sync|tls|https|archive|otlp|audit|function|cache|seed|template", option):
             value = getattr(settings, option.removeprefix("--").replace("-", "_"))
             assert default == ("none" if value is None or value is False else f"`{value}`"), option
     assert isinstance(settings, LocalSettings)

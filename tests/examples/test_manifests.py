@@ -11,7 +11,8 @@ from stator_operator.resources.custom_resources import RESOURCES
 
 EXAMPLES = ROOT / "examples"
 WRITTEN_BY_THE_OPERATOR = {"Partition"}
-NO_MANIFESTS = ("values.yaml", "local.yaml", "compose.yaml")
+NO_MANIFESTS = ("values.yaml", "local.yaml", "compose.yaml", "cloudformation.yaml")
+NO_MANIFESTS += ("in-place-of-dynamodb-local.yaml",)
 
 
 def test_every_kind_that_users_write_has_an_example():

@@ -14,10 +14,12 @@ from real_supervisor import NAMESPACE, NOON, play
 from sample_cache import cache_body
 from sample_trigger import DEFAULTS as TRIGGER_DEFAULTS
 from scaling_world import DEFAULTS
+from stator_node.cli import commands
 from stator_operator.backups.outcome import status_of
 from stator_operator.triggers import plan
 from stator_operator.triggers.target import target_of
 from support.blackbox import ROOT
+from support.templates import EVERY_KIND
 from testbed.chart import CHART, RELEASE, Helm, of_kind, the_one
 
 EXAMPLES = ROOT / "examples"
@@ -191,3 +193,13 @@ def test_the_server_takes_a_region_and_its_global_table(
 
     assert pool["region"]["name"] in [each["name"] for each in table["regions"]]
     assert table["tableName"] in [each["spec"].get("tableName") for each in manifests]
+
+
+def test_the_server_takes_the_objects_that_templates_give(kubectl, namespace, capsys):
+    paths = [str(EXAMPLES / "templates" / each) for each in EVERY_KIND]
+    assert commands.run(["apply", *paths, "--parameter=Stage=prod", "--output=manifests"]) == 0
+
+    objects = admitted(kubectl, f"-n{namespace}", "--filename=-", given=capsys.readouterr().out)
+
+    assert len(of_kind(objects, "Table")) == sum(map(len, EVERY_KIND.values()))
+    assert the_one(objects, "GlobalTable")["spec"]["tableName"] == "Sessions"

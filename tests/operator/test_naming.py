@@ -8,6 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from stator_core.features.operator_api.specs.table_objects import table_object_names
 from stator_operator.naming import (
     FENCED_ANNOTATION,
     POOL_NAME_CHARACTERS_MAX,
@@ -19,7 +20,6 @@ from stator_operator.naming import (
     stateful_set_name,
     storage_service_name,
     supervisor_name,
-    table_object_names,
 )
 
 DNS_LABEL = re.compile("[a-z]([-a-z0-9]*[a-z0-9])?")

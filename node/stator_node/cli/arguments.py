@@ -15,6 +15,7 @@ from stator_core.features.capacity.strict.rules import EASY, STRICT
 from stator_node.cli import audit_flags, cache_flags, function_flags, options, seed_flags, topics
 from stator_node.cli.global_tables import flags as region_flags
 from stator_node.cli.settings import ClusterSettings, DrainSettings, VerifySettings
+from stator_node.cli.templates import arguments as template_flags
 from stator_node.cli.topics import group
 from stator_node.cli.usage import arguments as usage
 from stator_node.engine.object_store.settings import beside
@@ -43,6 +44,7 @@ NO_MEMBERS = (
     *audit_flags.FLAGS,
     *function_flags.FLAGS,
     *cache_flags.FLAGS,
+    *template_flags.FLAGS,
 )
 
 
@@ -56,6 +58,8 @@ def _server_members(parser: argparse.ArgumentParser, parsed: argparse.Namespace)
     members = _members(parsed) | {"telemetry": options.telemetry_of(parser, parsed)} | audit
     if "function" in parsed:
         members["functions"] = function_flags.settings_of(parser, parsed)
+    if "template" in parsed:
+        members["templates"] = template_flags.of_local(parser, parsed)
     if "dax_port" in parsed:
         members["cache"] = cache_flags.settings_of(parser, parsed)
     return members
@@ -71,6 +75,7 @@ def add_local(parser: argparse.ArgumentParser) -> None:
         action="store_true",
         help="keep nothing after the end: the data is in a temporary folder, and is not synced",
     )
+    template_flags.add_to_local(parser)
     seed_flags.add(parser)
     options.add_client_servers(parser)
     options.add_port(

@@ -20,6 +20,7 @@ from stator_node.cli.backups import arguments as archive_arguments
 from stator_node.cli.global_tables import arguments as regions_arguments
 from stator_node.cli.migration import arguments as migration_arguments
 from stator_node.cli.settings import (
+    ApplySettings,
     ArchiveSettings,
     ClusterSettings,
     CostSettings,
@@ -31,6 +32,7 @@ from stator_node.cli.settings import (
     TriggersSettings,
     VerifySettings,
 )
+from stator_node.cli.templates import arguments as template_arguments
 from stator_node.cli.triggers import arguments as triggers_arguments
 from stator_node.cli.usage import arguments as usage_arguments
 from stator_node.features.migration.settings import MigrateSettings
@@ -107,6 +109,12 @@ def _local(settings: LocalSettings) -> int:
     from stator_node.cli import local
 
     return local.run(settings)
+
+
+def _apply(settings: ApplySettings) -> int:
+    from stator_node.cli.templates import actions
+
+    return actions.run(settings)
 
 
 def _verify(settings: VerifySettings) -> int:
@@ -197,6 +205,12 @@ COMMANDS = {
         arguments.add_local,
         arguments.local_settings,
         _local,
+    ),
+    "apply": Command(
+        "make the tables of a template on a server, or print them as Kubernetes objects",
+        template_arguments.add,
+        template_arguments.settings,
+        _apply,
     ),
     "verify": Command(
         "check the files of a stopped data folder",

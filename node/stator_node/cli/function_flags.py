@@ -12,7 +12,7 @@ from urllib.parse import urlsplit
 from stator_core.features.triggers.trigger import CONCURRENCY, CONCURRENCY_MAX, TIMEOUT_SECONDS
 from stator_node.cli import topics
 from stator_node.cli.topics import group
-from stator_node.roles.settings import FunctionSettings
+from stator_node.roles.settings import HANDLER_PROCESSES, FunctionSettings
 
 FLAGS: Final = (
     "function",
@@ -21,7 +21,6 @@ FLAGS: Final = (
     "function_maximum_concurrency",
 )
 TIMEOUT_SECONDS_MAX: Final = 900  # Lambda's
-PROCESSES: Final = 4
 _URL: Final = "http[s]://HOST[:PORT][/PATH]"
 _HANDLER: Final = re.compile(r"(?:[\w-]+\.)+[^\W\d]\w*")
 _NAME: Final = re.compile(r"[\w-]{1,64}", re.ASCII)
@@ -32,7 +31,7 @@ def add(parser: argparse.ArgumentParser, *, is_local: bool) -> None:
     local = (
         ", a Python [FOLDER:]MODULE.HANDLER, or runtime:PORT for Lambda's Runtime API" * is_local
     )
-    processes = f"; processes of a handler ({PROCESSES})" * is_local
+    processes = f"; processes of a handler ({HANDLER_PROCESSES})" * is_local
     flags = group(parser, topics.TRIGGERS)
     flags.add_argument(
         "--function",
@@ -111,7 +110,9 @@ def _function(name: str, target: str, parsed: argparse.Namespace) -> FunctionSet
     if folder and not os.path.isdir(folder):
         raise ValueError(f"in FOLDER:MODULE.HANDLER, the folder must exist. A URL is {_URL}")
     # All calls of a handler meet in one process, so its concurrency is that limit already.
-    return FunctionSettings(name, timeout, concurrency or PROCESSES, handler=handler, folder=folder)
+    return FunctionSettings(
+        name, timeout, concurrency or HANDLER_PROCESSES, handler=handler, folder=folder
+    )
 
 
 def _is_url(text: str) -> bool:

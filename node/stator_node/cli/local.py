@@ -16,7 +16,7 @@ def run(settings: LocalSettings) -> int:
     """Serve until told to stop. Returns the exit code."""
     with contextlib.ExitStack() as stack:
         try:
-            settings = _with_steps(settings)
+            settings = _with_steps(settings, stack)
             if settings.in_memory:
                 from stator_node.processes import in_memory
 
@@ -33,12 +33,23 @@ def run(settings: LocalSettings) -> int:
         return local.run(settings)
 
 
-def _with_steps(settings: LocalSettings) -> LocalSettings:
+def _with_steps(settings: LocalSettings, at_end: contextlib.ExitStack) -> LocalSettings:
     """Nothing is made yet, so a wrong file leaves nothing behind. Raises CannotStart."""
-    if not settings.seed_files and not os.path.exists(settings.folder / UNFINISHED_SEEDS):
+    has_files = settings.templates or settings.seed_files
+    if not has_files and not os.path.exists(settings.folder / UNFINISHED_SEEDS):
         return settings
     from stator_node.processes.seeds import Seeds
 
-    seeds = Seeds(settings.folder)
-    seeds.read(settings.seed_files, {})
-    return replace(settings, steps=(seeds.around(None), *settings.steps))
+    seeds, create, requests = Seeds(settings.folder), None, {}
+    if settings.templates is not None:
+        from stator_node.features.templates.start import TemplateStart
+
+        start = TemplateStart(settings, at_end)
+        settings = replace(settings, functions=(*settings.functions, *start.functions))
+        create = start.step
+        for table in start.template.tables:
+            requests[table.name] = table.desired().body
+            if table.items:
+                seeds.add(table.name, table.items.__iter__)
+    seeds.read(settings.seed_files, requests)
+    return replace(settings, steps=(seeds.around(create), *settings.steps))

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from stator_node.features.migration.settings import MigrateSettings
-from stator_node.roles.settings import ConsoleSettings, ServerSettings
+from stator_node.roles.settings import ConsoleSettings, ServerSettings, TemplateSettings
 
 
 @dataclass(frozen=True, slots=True)
@@ -18,6 +18,19 @@ class VerifySettings:
     encryption_key: Path | None = None  # None: only the files of an encrypted one are checked
     kms_socket: Path | None = None
     old_kms_socket: Path | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class ApplySettings:
+    """What `stator apply` reads, and where its tables go."""
+
+    templates: TemplateSettings
+    region: str
+    account: str
+    endpoint: str | None  # None: they are printed as objects, for which the last two are
+    dry_run: bool
+    pool: str
+    region_endpoints: dict[str, str]
 
 
 @dataclass(frozen=True, slots=True)
@@ -124,6 +137,7 @@ class TriggersSettings:
 Settings = (
     ServerSettings
     | ConsoleSettings
+    | ApplySettings
     | VerifySettings
     | DrainSettings
     | ClusterSettings

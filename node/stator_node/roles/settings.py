@@ -17,6 +17,7 @@ if TYPE_CHECKING:
     from stator_node.roles.steps import Step
 
 Seed = tuple[str, int]  # a host's name, whose every address counts, and a port
+HANDLER_PROCESSES = 4  # that run a Python handler, unless a flag says otherwise
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,6 +52,16 @@ class FunctionSettings:
     runtime_port: int = 0
     limit: int | None = None  # of calls at once from all processes together
     folder: str = ""  # the root of a handler's code; empty: the current folder
+    environment: tuple[tuple[str, str], ...] = field(default=(), repr=False)  # a handler's own
+
+
+@dataclass(frozen=True, slots=True)
+class TemplateSettings:
+    """The files that tables are made from, and the values that those leave open."""
+
+    files: tuple[Path, ...]
+    parameters: tuple[tuple[str, str], ...] = field(default=(), repr=False)
+    runs_functions: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -89,6 +100,7 @@ class LocalSettings:
     test_clock: bool
     ttl_round_seconds: float
     in_memory: bool = False  # `folder` is temporary
+    templates: TemplateSettings | None = None
     seed_files: tuple[SeedFile, ...] = ()
     tls: TlsFiles | None = None
     https: CertificateFiles | None = None

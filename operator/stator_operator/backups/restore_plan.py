@@ -10,6 +10,7 @@ from dataclasses import replace
 from datetime import datetime
 
 from stator_core.features.backups.requests.overrides import OVERRIDDEN
+from stator_core.features.operator_api.specs.table_objects import desired_body
 from stator_operator.backups.backup_plan import arn_of
 from stator_operator.backups.outcome import (
     HELD_SECONDS,
@@ -22,7 +23,6 @@ from stator_operator.backups.outcome import (
 from stator_operator.kubernetes.conditions import Condition, time_text, with_cause
 from stator_operator.kubernetes.kinds import Object
 from stator_operator.tables.object import owning_table
-from stator_operator.tables.request import desired_body
 
 WARNINGS_MAX = 5
 CANCELLED = Outcome((Condition("Succeeded", False, "Failed", "spec.cancel is true"),))

@@ -11,7 +11,7 @@ from __future__ import annotations
 import logging
 from dataclasses import dataclass
 
-from stator_operator import naming
+from stator_core.features.operator_api.specs.table_objects import spec_of_body, table_object_names
 from stator_operator.kubernetes.api import KubernetesApi
 from stator_operator.kubernetes.errors import Conflict
 from stator_operator.metrics import Metrics
@@ -19,7 +19,6 @@ from stator_operator.pools.supervisor_client import Members, Supervisors
 from stator_operator.tables.change_plan import table_body
 from stator_operator.tables.object import owning_table
 from stator_operator.tables.observing import TableObserver
-from stator_operator.tables.request import spec_of_body
 
 logger = logging.getLogger(__name__)
 
@@ -57,7 +56,7 @@ class TableAdoption:
         if await self.observer.objects(namespace, entry["name"]):
             return  # Its own reconcile looks after it.
         spec = {**spec_of_body(entry["table"]), "pool": pool}
-        for name in dict.fromkeys(naming.table_object_names(entry["name"])):
+        for name in dict.fromkeys(table_object_names(entry["name"])):
             self.metrics.wrote("Table")
             try:
                 await self.api.create(table_body(name, namespace, spec))

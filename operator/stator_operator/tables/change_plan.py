@@ -12,6 +12,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any
 
+from stator_core.features.operator_api.specs.table_objects import spec_of_body, table_object_names
 from stator_core.model.tables.status import IN_USE
 from stator_operator import naming
 from stator_operator.resources.custom_resource import API_VERSION
@@ -21,7 +22,6 @@ from stator_operator.tables.object import (
     TableObject,
     table_object,
 )
-from stator_operator.tables.request import spec_of_body
 from stator_operator.tables.spec_merging import spec_patch
 
 Object = dict[str, Any]
@@ -149,7 +149,7 @@ def _creation(ask: ChangeRequest, found: list[Object], namespace: str, pool: str
 def _new_object(ask: ChangeRequest, namespace: str, pool: str) -> MakeObject:
     assert ask.after is not None
     spec = {**spec_of_body(ask.after), "pool": pool}
-    names = dict.fromkeys(naming.table_object_names(ask.table_name))
+    names = dict.fromkeys(table_object_names(ask.table_name))
     return MakeObject(
         tuple(table_body(name, namespace, spec, ask.change_request_id) for name in names)
     )

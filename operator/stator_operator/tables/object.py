@@ -10,9 +10,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any, Final
 
+from stator_core.features.operator_api.specs.table_objects import desired_body, used_definitions
 from stator_operator.resources.custom_resource import API_VERSION, GROUP
-from stator_operator.tables.request import desired_body
-from stator_operator.tables.spec_merging import used_definitions
 
 Object = dict[str, Any]
 

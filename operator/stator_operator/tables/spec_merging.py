@@ -8,8 +8,9 @@ more goes, one that a key needs stays.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from typing import Any
+
+from stator_core.features.operator_api.specs.table_objects import used_definitions
 
 Spec = dict[str, Any]
 
@@ -67,25 +68,9 @@ def _merged(name: str, present: list[Spec], before: list[Spec], after: list[Spec
     return kept + added
 
 
-def used_definitions(spec: Spec) -> list[Spec]:
-    """The definitions of a spec, without those that an index has left behind."""
-    used = set(_key_attributes(spec))
-    return [each for each in spec[_DEFINITIONS] if each["attributeName"] in used]
-
-
 def _definitions(spec: Spec, patch: Spec, after: Spec) -> list[Spec]:
     """The definitions that the keys of the patched spec need: those that it uses already first."""
     known = {each["attributeName"]: each for each in used_definitions(spec)}
     for each in after[_DEFINITIONS]:
         known.setdefault(each["attributeName"], each)
     return used_definitions({**spec, **patch, _DEFINITIONS: list(known.values())})
-
-
-def _key_attributes(spec: Spec) -> Iterator[str]:
-    keys = [spec["keySchema"]]
-    for indexes in ("localSecondaryIndexes", "globalSecondaryIndexes"):
-        keys += [each["keySchema"] for each in spec.get(indexes) or ()]
-    keys += [each.get("searchSchema", ()) for each in spec.get("vectorIndexes") or ()]
-    for key in keys:
-        for attribute in key:
-            yield attribute["attributeName"]

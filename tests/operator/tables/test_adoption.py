@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from real_supervisor import NAMESPACE, Kept, play
 from stator_core.features.operator_api.specs.desired_table import body_of
+from stator_core.features.operator_api.specs.table_objects import desired_body
 from stator_operator.metrics import Metrics
 from stator_operator.tables.adoption import TableAdoption
-from stator_operator.tables.request import desired_body
 from support.vectors import vector_index
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from sample_table import ending, table_body, with_metadata
+from stator_core.features.operator_api.specs.table_objects import desired_body
 from stator_operator.tables.change_plan import (
     ChangeRequest,
     DeleteBare,
@@ -16,7 +17,6 @@ from stator_operator.tables.change_plan import (
     decide,
 )
 from stator_operator.tables.object import CHANGE_REQUEST_ANNOTATION
-from stator_operator.tables.request import desired_body
 
 Object = dict[str, Any]
 BODY = desired_body(table_body()["spec"])

@@ -12,10 +12,14 @@ from hypothesis import strategies as st
 import table_specs
 from stator_core.errors import ValidationException
 from stator_core.features.operator_api.specs import desired_table
+from stator_core.features.operator_api.specs.table_objects import (
+    NotAnObject,
+    desired_body,
+    spec_of_body,
+)
 from stator_core.requests.tables import create_table
 from stator_core.requests.tables.members import GLOBAL_INDEX_MEMBERS
 from stator_operator.resources.table_resource import SPEC
-from stator_operator.tables.request import NotAnObject, desired_body, spec_of_body
 from table_specs import REFUSED, Refused
 
 NOT_OF_THE_TABLE = ("pool", "deletionPolicy")

@@ -1,6 +1,6 @@
 """Asks a gateway's HTTP server as any client does, signed with the key of the environment.
 
-Used by `actions.py`, for Stator's own operations, which no SDK knows.
+Commands use it for Stator's own operations, which no SDK knows, and so that they need no SDK.
 """
 
 from __future__ import annotations
@@ -23,7 +23,11 @@ ANSWER_SECONDS_MAX = 60.0
 
 
 class Refused(Exception):
-    """The text is for the person who asked."""
+    """The text is for the person who asked. `error_name` is the server's, if it has named one."""
+
+    def __init__(self, text: str, error_name: str = "") -> None:
+        super().__init__(text)
+        self.error_name = error_name
 
 
 class Unanswered(Refused):
@@ -53,13 +57,13 @@ class Endpoint:
             raise Refused("a name or an AWS_ variable has characters that cannot be sent") from None
         kind = Unanswered if status >= 500 else Refused
         try:
-            answer: dict[str, Any] = {**orjson.loads(text)}
+            answer: dict[str, Any] = {**orjson.loads(text or b"{}")}  # TagResource answers nothing.
             if status == 200:
                 return answer
             name = str(answer["__type"]).rpartition("#")[2]
         except (ValueError, TypeError, KeyError):
             raise kind(f"{self._url} answers {status}, and not as Stator does") from None
-        raise kind(f"{name}: {answer.get('message') or answer.get('Message') or operation}")
+        raise kind(f"{name}: {answer.get('message') or answer.get('Message') or operation}", name)
 
     def _connection(self) -> http.client.HTTPConnection:
         host = self._parts.netloc

@@ -23,7 +23,7 @@ def add(parser: argparse.ArgumentParser, *, own: bool = True, others: bool = Tru
     if others:
         flags.add_argument(
             "--regions",
-            type=_endpoints,
+            type=endpoints_of,
             metavar="NAME=HOST:PORT,...",
             help="where each Region listens for the others"
             + ("" if own else "; --region says which of them this is"),
@@ -75,7 +75,7 @@ def _settings(
     return RegionSettings(own, endpoints, tls and tls.absolute(), listens)
 
 
-def _endpoints(text: str) -> dict[str, str]:
+def endpoints_of(text: str) -> dict[str, str]:
     endpoints: dict[str, str] = {}
     for each in text.split(","):
         name, _, endpoint = each.partition("=")

@@ -13,8 +13,8 @@ from pathlib import Path
 from typing import Final
 
 from stator_core.features.access.accounts.entities import Members
+from stator_core.located import FileRefused
 from stator_node.features.access.accounts.account_store import AccountStore
-from stator_node.features.access.manifests.documents import FileRefused
 from stator_node.features.access.manifests.files import files_of, read
 
 logger = logging.getLogger(__name__)

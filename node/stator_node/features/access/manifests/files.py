@@ -31,14 +31,8 @@ from stator_core.features.access.manifests.manifest import (
     entries_of,
     secret_name,
 )
-from stator_node.features.access.manifests.documents import (
-    FileRefused,
-    Items,
-    Members,
-    Place,
-    documents,
-    place_of,
-)
+from stator_core.located import FileRefused, Items, Members, Place, place_of
+from stator_node.documents import documents
 from stator_node.features.access.manifests.providers import provider_of
 
 BYTES_MAX: Final = 4 << 20  # of all files

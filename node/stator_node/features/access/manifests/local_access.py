@@ -25,11 +25,12 @@ class LocalAccess:
         self._files: AccessFiles | None = None
         if settings.access is None:
             return
-        from stator_node.features.access.manifests import documents, file_watcher
+        from stator_core.located import FileRefused
+        from stator_node.features.access.manifests import file_watcher
 
         try:
             self._files = file_watcher.AccessFiles(settings.access, settings.account)
-        except documents.FileRefused as refused:
+        except FileRefused as refused:
             hint = _KEY_FILE if holds_keys(settings.access) else ""
             raise CannotStart(f"{refused}{hint}") from None
         if self.keys.accepts_any:  # Or else a key that is taken out would be an administrator's.

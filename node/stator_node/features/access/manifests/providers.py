@@ -9,7 +9,7 @@ import json
 from typing import Any
 
 from stator_core.features.access.accounts import declared
-from stator_node.features.access.manifests.documents import FileRefused, Members, place_of
+from stator_core.located import FileRefused, Members, place_of
 from stator_node.features.access.sessions import web_tokens
 
 

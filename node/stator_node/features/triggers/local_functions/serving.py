@@ -64,6 +64,7 @@ def environment_of(
 
 def of_lambda(function: FunctionSettings) -> dict[str, str]:
     return {
+        **dict(function.environment),
         "_HANDLER": function.handler,
         "LAMBDA_TASK_ROOT": os.path.abspath(function.folder),
         "AWS_EXECUTION_ENV": f"AWS_Lambda_python3.{sys.version_info.minor}",

@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from stator_node.features.access.manifests.documents import FileRefused
+from stator_core.located import FileRefused
 from stator_node.features.access.manifests.files import BYTES_MAX, read
 from support.blackbox import ROOT
 

@@ -4,7 +4,8 @@ import json
 
 import pytest
 
-from stator_node.features.access.manifests.documents import FileRefused, documents, place_of
+from stator_core.located import FileRefused, place_of
+from stator_node.documents import documents
 
 
 @pytest.mark.parametrize(

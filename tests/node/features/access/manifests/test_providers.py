@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from stator_node.features.access.manifests.documents import FileRefused
+from stator_core.located import FileRefused
 from stator_node.features.access.manifests.files import read
 from support.web_identity import NUMBER, Issuer
 

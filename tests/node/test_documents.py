@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from stator_node.features.access.manifests.documents import FileRefused, documents, place_of
+from stator_core.located import FileRefused, place_of
+from stator_node.documents import documents
 
 YAML = "a:\n  when: 2012-10-17\n  list:\n    - 0123\n    - no\n  none:\n"
 JSON = '{\n\t"a": {"when": "2012-10-17",\n\t\t"list":\n["0123",\n"no"], "none": null}}'

@@ -10,14 +10,18 @@ from __future__ import annotations
 import codecs
 import json
 import re
-from collections.abc import Iterable, Iterator
-from typing import Any, Final, NamedTuple
+from collections.abc import Iterator
+from typing import Any, Final
 
 import yaml
+
+from stator_core.located import FileRefused, Items, Members, Place, Unquoted
 
 DEPTH_MAX: Final = 32
 VALUES_MAX: Final = 200_000  # of a file, with its aliases expanded
 CHARACTERS_MAX: Final = 8 << 20  # likewise
+TEMPLATE_DEPTH_MAX: Final = 64  # The CDK nests functions deeply.
+TEMPLATE_ALIASES_MAX: Final = 1_000
 
 _LOADER: Final = getattr(yaml, "CBaseLoader", yaml.BaseLoader)
 _NULLS: Final = ("", "~", "null", "Null", "NULL")
@@ -28,67 +32,23 @@ _JSON_TOKEN: Final = re.compile(r'"[^"\\]*(?:\\.[^"\\]*)*"|[\[\]{}\n]|[^\s"\[\]{
 _BLANKS: Final = re.compile("^[ \xa0]+|:\xa0+|(?<!\xa0)\xa0+:\xa0*", re.MULTILINE)
 
 
-class Place(NamedTuple):
-    file: str
-    line: int = 0
+def documents(data: bytes, file: str, *, is_template: bool = False) -> list[Any]:
+    """Those that hold something. Raises FileRefused.
 
-    def __str__(self) -> str:
-        return f"{self.file}, line {self.line}" if self.line else self.file
-
-
-class FileRefused(Exception):
-    """What was written cannot be used. The text has file, line and cause."""
-
-    def __init__(self, place: Place, cause: str) -> None:
-        super().__init__(f"{place}: {cause}")
-
-
-class Members(dict[str, Any]):
-    """A mapping, with where it begins and where each of its keys stands."""
-
-    def __init__(self, place: Place) -> None:
-        self.place = place
-        self.places: dict[str | int, Place] = {}
-
-    def put(self, key: str, value: Any, place: Place) -> None:
-        self[key], self.places[key] = value, place
-
-
-class Items(list[Any]):
-    """A list, with where each of its items stands."""
-
-    def __init__(self, place: Place) -> None:
-        self.place = place
-        self.places: dict[str | int, Place] = {}
-
-
-def place_of(value: Members | Items, path: Iterable[str | int]) -> Place:
-    """Where that member stands, or the nearest one above it that is there."""
-    place = value.place
-    inner: Any = value
-    for step in path:
-        if step == 0 and isinstance(inner, Members):
-            continue  # One statement, where a list of them may stand.
-        places = inner.places if isinstance(inner, Members | Items) else {}
-        if step not in places:
-            break
-        place, inner = places[step], inner[step]
-    return place
-
-
-def documents(data: bytes, file: str) -> list[Any]:
-    """Those that hold something. Raises FileRefused."""
+    In a template, a tag is CloudFormation's short form of a function: `!Sub x` is `Fn::Sub: x`.
+    Its scalars without quotes are `Unquoted`.
+    """
     written = _text(data, file)
     text = re.sub(f"[{_INVISIBLE}]", "", written)
     if _is_json(text):
-        return _Reader(_json_events(written), file).documents()
+        return _Reader(_json_events(written), file, is_template).documents()
     text = _BLANKS.sub(lambda blanks: blanks[0].replace("\xa0", " "), text)
     if not text.strip():
         raise FileRefused(Place(file), "is empty; to declare nothing, leave a comment in it")
     if text.lstrip().startswith(("{", "[")):  # JSON with comments may be indented by tabs.
         text = text.replace("\t", " ")
     try:
-        return _yaml_documents(text, file)
+        return _yaml_documents(text, file, is_template)
     except yaml.MarkedYAMLError as error:
         raise _unreadable(error, text, file) from None
     except yaml.YAMLError:
@@ -134,15 +94,15 @@ def _json_events(text: str) -> Iterator[Any]:
             yield yaml.ScalarEvent(None, None, (True, False), token, mark)
 
 
-def _yaml_documents(text: str, file: str) -> list[Any]:
+def _yaml_documents(text: str, file: str, is_template: bool) -> list[Any]:
     try:
-        return _Reader(yaml.parse(text, _LOADER), file).documents()
+        return _Reader(yaml.parse(text, _LOADER), file, is_template).documents()
     except yaml.MarkedYAMLError as error:
         if "Unicode character escape" not in (error.problem or ""):
             raise
     # JSON that was pasted into YAML has surrogate pairs, which only the slower parser takes.
     try:
-        return _Reader(yaml.parse(text, yaml.BaseLoader), file).documents()
+        return _Reader(yaml.parse(text, yaml.BaseLoader), file, is_template).documents()
     except (ValueError, OverflowError):
         raise FileRefused(Place(file), "an escape with \\U names no character") from None
 
@@ -173,12 +133,21 @@ def _unreadable(error: yaml.MarkedYAMLError, text: str, file: str) -> FileRefuse
     return FileRefused(Place(file, line), cause)
 
 
+def _function(name: str, argument: Any, place: Place) -> Members:
+    function = Members(place)
+    function.put(name if name in ("Ref", "Condition") else f"Fn::{name}", argument, place)
+    return function
+
+
 class _Reader:
     """Builds from the parser's events, so it can stop before anything large is made."""
 
-    def __init__(self, events: Iterator[Any], file: str) -> None:
+    def __init__(self, events: Iterator[Any], file: str, is_template: bool) -> None:
         self._events = events
         self._file = file
+        self._is_template = is_template
+        self._depth_max = TEMPLATE_DEPTH_MAX if is_template else DEPTH_MAX
+        self._aliases = 0
         self._anchors: dict[str, tuple[Any, int, int, int]] = {}
         self._values = self._characters = self._deepest = 0
 
@@ -194,8 +163,8 @@ class _Reader:
         self._values += values
         self._characters += characters
         self._deepest = max(self._deepest, depth)
-        if depth > DEPTH_MAX:
-            raise FileRefused(place, f"nested deeper than {DEPTH_MAX} levels")
+        if depth > self._depth_max:
+            raise FileRefused(place, f"nested deeper than {self._depth_max} levels")
         if self._values > VALUES_MAX or self._characters > CHARACTERS_MAX:
             limits = f"{VALUES_MAX} values or {CHARACTERS_MAX} characters"
             raise FileRefused(place, f"more than {limits}, counting what aliases stand for")
@@ -205,10 +174,14 @@ class _Reader:
         if isinstance(event, yaml.AliasEvent):
             if event.anchor not in self._anchors:
                 raise FileRefused(place, "an alias without an anchor; write a * in quotes")
+            self._aliases += 1
+            if self._is_template and self._aliases > TEMPLATE_ALIASES_MAX:
+                raise FileRefused(place, f"more than {TEMPLATE_ALIASES_MAX} aliases")
             value, values, characters, height = self._anchors[event.anchor]
             self._count(place, values, characters, depth + height)
             return value
-        if event.tag and not event.tag.startswith("tag:yaml.org,2002:"):
+        has_tag = event.tag and not event.tag.startswith("tag:yaml.org,2002:")
+        if has_tag and not self._is_template:
             raise FileRefused(place, "a tag is not understood; write a leading ! in quotes")
         values, characters, deepest = self._values, self._characters, self._deepest
         self._deepest = 0
@@ -216,10 +189,14 @@ class _Reader:
         if isinstance(event, yaml.ScalarEvent):
             is_null = not event.style and event.value in _NULLS
             value = None if is_null else _paired(event.value, place)
+            if self._is_template and value is not None and not (event.style or event.tag):
+                value = Unquoted(value)
         elif isinstance(event, yaml.MappingStartEvent):
             value = self._members(place, depth + 1)
         else:
             value = self._items(place, depth + 1)
+        if has_tag:
+            value = _function(event.tag.lstrip("!"), value, place)
         if event.anchor:
             sizes = self._values - values, self._characters - characters, self._deepest - depth
             self._anchors[event.anchor] = (value, *sizes)

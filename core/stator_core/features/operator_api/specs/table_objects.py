@@ -1,21 +1,27 @@
 """Converts a Table's spec to the request body for a supervisor, and back.
 
 In: the spec of a Table, or a body as the supervisor says it. Out: the other. A body is that of
-CreateTable with the time to live beside it
-(`stator_core.features.operator_api.specs.desired_table`). Called where an object becomes a table
-and where a client's request becomes an object. Invariant: going there and back changes nothing; a
-body with what a Table cannot say is refused, never cut short.
+CreateTable with the time to live beside it (`desired_table.py`). The operator calls it where an
+object becomes a table and where a client's request becomes an object; `stator apply` does both with
+files. Invariant: going there and back changes nothing; a body with what a Table cannot say is
+refused, never cut short.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from typing import Any
+import hashlib
+import re
+from collections.abc import Callable, Iterator
+from typing import Any, Final
 
 from stator_core.features.operator_api.specs.desired_table import TIME_TO_LIVE
 
+OBJECT_NAME_CHARACTERS_MAX: Final = 63  # of a DNS label, which labels can carry too
+_DIGEST_CHARACTERS = 16
+_DNS_LABEL = re.compile("[a-z0-9]([-a-z0-9]*[a-z0-9])?")
+
 # What a body and the spec both say; a spec says besides where the table lies and how it ends.
-_SHARED = (
+SHARED = (
     "tableName",
     "attributeDefinitions",
     "keySchema",
@@ -67,9 +73,7 @@ class NotAnObject(ValueError):
 
 def desired_body(spec: dict[str, Any]) -> dict[str, Any]:
     """What is asked for a table that is wanted like this."""
-    said = {
-        name: spec[name] for name in _SHARED if name in spec and spec[name] != _UNSAID.get(name)
-    }
+    said = {name: spec[name] for name in SHARED if name in spec and spec[name] != _UNSAID.get(name)}
     body: dict[str, Any] = _respelt(said, _capital)
     return body
 
@@ -77,7 +81,7 @@ def desired_body(spec: dict[str, Any]) -> dict[str, Any]:
 def spec_of_body(body: dict[str, Any]) -> dict[str, Any]:
     """The spec, but for where the table lies and how it ends. Raises NotAnObject."""
     spec = _respelt(body, _small)
-    more = sorted(_capital(name) for name in set(spec) - set(_SHARED))
+    more = sorted(_capital(name) for name in set(spec) - set(SHARED))
     if more:
         raise NotAnObject(f"a Table object cannot say: {', '.join(more)}")
     for index in spec.get("globalSecondaryIndexes", ()):
@@ -85,6 +89,36 @@ def spec_of_body(body: dict[str, Any]) -> dict[str, Any]:
     for index in spec.get("vectorIndexes", ()):
         _refuse_more(index, _OF_A_VECTOR_INDEX)
     return {name: value for name, value in spec.items() if value != _UNSAID.get(name)}
+
+
+def table_object_names(table_name: str) -> tuple[str, str]:
+    """The names that the object of a client's table may have: the first that is free.
+
+    The table's own, where that is a name for Kubernetes; else what of it is, with a digest of all
+    of it. The second is for where somebody else has the first.
+    """
+    digest = hashlib.sha256(table_name.encode()).hexdigest()[:_DIGEST_CHARACTERS]
+    readable = re.sub("[^a-z0-9]+", "-", table_name.lower()).strip("-")
+    room = OBJECT_NAME_CHARACTERS_MAX - len(digest) - 1
+    digested = f"{readable[:room].strip('-')}-{digest}".strip("-")
+    plain = _DNS_LABEL.fullmatch(table_name) and len(table_name) <= OBJECT_NAME_CHARACTERS_MAX
+    return (table_name if plain else digested), digested
+
+
+def used_definitions(spec: dict[str, Any]) -> list[dict[str, Any]]:
+    """The definitions of a spec, without those that an index has left behind."""
+    used = set(_key_attributes(spec))
+    return [each for each in spec["attributeDefinitions"] if each["attributeName"] in used]
+
+
+def _key_attributes(spec: dict[str, Any]) -> Iterator[str]:
+    keys = [spec["keySchema"]]
+    for indexes in ("localSecondaryIndexes", "globalSecondaryIndexes"):
+        keys += [each["keySchema"] for each in spec.get(indexes) or ()]
+    keys += [each.get("searchSchema", ()) for each in spec.get("vectorIndexes") or ()]
+    for key in keys:
+        for attribute in key:
+            yield attribute["attributeName"]
 
 
 def _refuse_more(members: dict[str, Any], known: set[str]) -> None:

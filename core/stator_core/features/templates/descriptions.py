@@ -1,0 +1,50 @@
+"""Tables as the API speaks of them: the input of `create-table`, the output of `describe-table`."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from stator_core.features.migration import definition
+from stator_core.features.operator_api.specs.desired_table import TIME_TO_LIVE
+from stator_core.features.templates.template import Json, WantedTable
+from stator_core.features.templates.values import Value
+from stator_core.requests.tables import create_table
+
+_SETTINGS: Final = ("StreamSpecification", "DeletionProtectionEnabled")
+
+
+def of_request(request: Value) -> WantedTable:
+    """Raises FileRefused."""
+    body = request.structure(create_table.SHAPE.members)
+    return WantedTable(request.place, body, (TIME_TO_LIVE,) + ("Tags",) * ("Tags" not in body))
+
+
+def of_description(described: Value) -> WantedTable:
+    """Its key of KMS is left out, which is one of another account. Raises FileRefused."""
+    table = described.json()
+    try:
+        body = body_of({**table, "TableName": described["TableName"].text()})
+        regions = definition.other_regions(table)
+    except KeyError as error:
+        raise described.refused(f"the description lacks {error.args[0]}") from None
+    except (TypeError, AttributeError):
+        raise described.refused("this is not what describe-table prints") from None
+    own = described["TableArn"].otherwise("").text().split(":")[3:4]
+    witnesses = [each["RegionName"].text() for each in described["GlobalTableWitnesses"].items()]
+    return WantedTable(
+        described.place,
+        body,
+        (TIME_TO_LIVE, "Tags"),
+        (*own, *regions) if regions else (),
+        described["MultiRegionConsistency"].data == "STRONG",
+        next(iter(witnesses), None),
+    )
+
+
+def body_of(description: Json) -> Json:
+    """The CreateTable of a table like this one."""
+    body = definition.creation(description, description["TableName"], [])
+    body |= {name: description[name] for name in _SETTINGS if description.get(name)}
+    if not body.get("StreamSpecification", {}).get("StreamEnabled"):
+        body.pop("StreamSpecification", None)
+    return body

@@ -1,0 +1,186 @@
+"""The functions of a stack that DynamoDB's streams call, and their event source mappings.
+
+AWS: SAM Developer Guide, "AWS::Serverless::Function", "DynamoDB" and "Globals"; CloudFormation
+Template Reference, "AWS::Lambda::Function" and "AWS::Lambda::EventSourceMapping".
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from typing import Final
+
+from stator_core.features.templates.stacks import FUNCTIONS, Stack
+from stator_core.features.templates.template import (
+    Reading,
+    WantedFunction,
+    WantedMapping,
+    beside,
+    refusing,
+)
+from stator_core.features.templates.values import Unresolved, Value
+from stator_core.features.triggers import mappings, members
+from stator_core.located import FileRefused
+from stator_core.model.tables.arn import stream_arn
+
+MAPPING: Final = "AWS::Lambda::EventSourceMapping"
+TIMEOUT_SECONDS: Final = 3  # Lambda's default
+TIMEOUT_SECONDS_MAX: Final = 900
+# What a mapping has where its template says nothing, also when it has said something before.
+DEFAULTS: Final = {
+    "BatchSize": 100,
+    "MaximumBatchingWindowInSeconds": 0,
+    "MaximumRetryAttempts": -1,
+    "MaximumRecordAgeInSeconds": -1,
+    "BisectBatchOnFunctionError": False,
+    "ParallelizationFactor": 1,
+    "TumblingWindowInSeconds": 0,
+    "FunctionResponseTypes": [],
+    "FilterCriteria": {"Filters": []},
+    "Enabled": True,
+}
+START: Final = ("StartingPosition", "StartingPositionTimestamp")
+_SHAPES: Final = {name: members.OPERATIONS[members.CREATE][0][name] for name in (*DEFAULTS, *START)}
+_STREAM: Final = re.compile(r"arn:[\w-]+:dynamodb:[^:]*:[^:]*:table/([^/]+)/stream/.*")
+_ANY_TIME: Final = 1e10
+
+
+def read_functions(stacks: list[Stack], reading: Reading) -> None:
+    """Adds them to the template, whose tables are read. Raises FileRefused, if they are to run."""
+    if not reading.given.runs_functions:
+        _note_not_run(stacks, reading)
+        return
+    found: dict[str, bool] = {}  # by name: whether it can be called
+    for stack in stacks:
+        for function, table, event in _events(stack):
+            if table not in {each.name for each in reading.template.tables}:
+                reading.note(event.place, f"{function} is not called: no template has {table}")
+                continue
+            if function not in found:
+                found[function] = _add_function(stacks, reading, function, event)
+            if found[function]:
+                _add_mapping(reading, function, table, event)
+
+
+def _note_not_run(stacks: list[Stack], reading: Reading) -> None:
+    try:
+        names = dict.fromkeys(name for stack in stacks for name, _, _ in _events(stack))
+    except FileRefused:
+        return  # No table needs what is wrong with a function.
+    if names:
+        said = f"functions are called only by stator local --run-functions: {', '.join(names)}"
+        reading.template.notes.append(said)
+
+
+def _events(stack: Stack) -> Iterator[tuple[str, str, Value]]:
+    """The names of a function and of a table, and the properties of what connects them."""
+    for name, resource in stack.of_type("AWS::Serverless::Function"):
+        for event in resource["Properties"]["Events"].members().values():
+            if event["Type"].data == "DynamoDB":
+                stream = event["Properties"]["Stream"]
+                if not (table := _STREAM.fullmatch(stream.text())):
+                    raise stream.refused("Stream must be the ARN of a table's stream")
+                yield stack.name_of(name), table[1], event["Properties"]
+    for _, resource in stack.of_type(MAPPING):
+        properties = resource["Properties"]
+        try:
+            table = _STREAM.fullmatch(properties["EventSourceArn"].otherwise("").text())
+        except Unresolved as unresolved:
+            if unresolved.of_resource:
+                continue  # a queue, or a stream of Kinesis
+            raise
+        if table is not None:
+            if not (function := members.FUNCTION.fullmatch(properties["FunctionName"].text())):
+                raise properties["FunctionName"].refused("FunctionName is no name or ARN")
+            yield function[1], table[1], properties
+
+
+def _add_mapping(reading: Reading, function: str, table: str, event: Value) -> None:
+    """It is checked as its request will be."""
+    wanted = next(each for each in reading.template.tables if each.name == table)
+    created, given = wanted.as_created(), DEFAULTS | event.picked(_SHAPES)
+    if created.latest_stream_label is None:
+        raise event.refused(f"{function} cannot be called: table {table} has no stream")
+    if any((it.function, it.table) == (function, table) for it in reading.template.mappings):
+        raise event.refused(f"{function} has an event of table {table} already")
+    source = stream_arn(created.arn, created.latest_stream_label)
+    with refusing(event.place, f"the event of {function}"):
+        request = given | {"EventSourceArn": source, "FunctionName": function}
+        mappings.created(request, {table: created}, "", _ANY_TIME)
+    reading.template.mappings.append(WantedMapping(event.place, function, table, given))
+
+
+def _add_function(stacks: list[Stack], reading: Reading, name: str, event: Value) -> bool:
+    """Whether the function can be called. A flag that binds its name goes before the template."""
+    if name in reading.given.bound:
+        return True
+    why = "is in no template"
+    for stack, resource in _named(stacks, name):
+        runtime = _setting(stack, resource, "Runtime").otherwise("a container image").text()
+        code = _code(stack, resource) if runtime.startswith("python") else None
+        if code is not None:
+            reading.template.functions.append(_function(stack, resource, name, *code))
+            return True
+        why = "has no local code" if runtime.startswith("python") else f"is for {runtime}"
+    binding = f"--function {name}=URL or --function {name}=runtime:PORT would bind it"
+    reading.note(event.place, f"the function {name} {why}, and is not called; {binding}")
+    return False
+
+
+def _named(stacks: list[Stack], name: str) -> Iterator[tuple[Stack, Value]]:
+    for stack in stacks:
+        for logical_id, resource in stack.of_type(*FUNCTIONS):
+            try:
+                if stack.name_of(logical_id) == name:
+                    yield stack, resource
+                    return
+            except Unresolved:
+                continue  # The name of another function, which no stream calls.
+
+
+def _globals(stack: Stack, resource: Value) -> Value:
+    if resource["Type"].text() == "AWS::Serverless::Function":
+        return stack.root["Globals"]["Function"]
+    return Value(None, resource.place)
+
+
+def _setting(stack: Stack, resource: Value, name: str) -> Value:
+    own, of_all = resource["Properties"][name], _globals(stack, resource)[name]
+    return own.otherwise(of_all) if of_all.is_given else own
+
+
+def _code(stack: Stack, resource: Value) -> tuple[str, str | None] | None:
+    """Its folder, and its text if the template has that. None: it is in a bucket or an archive."""
+    properties, file = resource["Properties"], stack.root.place.file
+    path = resource["Metadata"]["aws:asset:path"].otherwise(properties["Code"])
+    inline = properties["InlineCode"]
+    if isinstance(path.data, dict):
+        inline, key = path["ZipFile"], path["S3Key"].written
+        # The CDK copies the code beside the template, under the hash that names its archive.
+        asset = re.fullmatch(r"([0-9a-f]{64})\.zip", key) if isinstance(key, str) else None
+        path = Value(asset and f"asset.{asset[1]}", path.place)
+    elif resource["Type"].text() == "AWS::Serverless::Function":
+        path = path.otherwise(_setting(stack, resource, "CodeUri")).otherwise(".")
+    if inline.is_given:
+        return "", inline.text()
+    if not isinstance(path.data, str) or "://" in path.data or path.data.endswith(".zip"):
+        return None
+    return beside(file, path.text()), None
+
+
+def _function(
+    stack: Stack, resource: Value, name: str, folder: str, inline: str | None
+) -> WantedFunction:
+    timeout = _setting(stack, resource, "Timeout").otherwise(str(TIMEOUT_SECONDS))
+    if not 0 < timeout.whole_number() <= TIMEOUT_SECONDS_MAX:
+        raise timeout.refused(f"Timeout is from 1 to {TIMEOUT_SECONDS_MAX} seconds")
+    variables: dict[str, Value] = {}
+    for properties in (_globals(stack, resource), resource["Properties"]):
+        variables |= properties["Environment"]["Variables"].members()
+    environment = {str(key): value.text() for key, value in variables.items() if value.is_given}
+    for key, text in environment.items():
+        if not re.fullmatch(r"\w+", key, re.ASCII) or "\0" in text:
+            raise variables[key].refused(f"{key} cannot be a variable of the environment")
+    handler = _setting(stack, resource, "Handler").text().removeprefix("./").replace("/", ".")
+    seconds = timeout.whole_number()
+    return WantedFunction(resource.place, name, handler, folder, inline, seconds, environment)

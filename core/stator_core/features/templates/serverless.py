@@ -1,0 +1,131 @@
+"""A `serverless.yml` as the stack that the Serverless Framework would deploy.
+
+Its `resources` are CloudFormation's. Its functions are rewritten as SAM's, so that `functions.py`
+reads both. Serverless Framework's documentation, "Resources" and "Kinesis & DynamoDB".
+"""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from stator_core.features.templates.stacks import FUNCTION_NAME_CHARACTERS_MAX, Stack
+from stator_core.features.templates.template import Json, Reading
+from stator_core.features.templates.values import Value
+from stator_core.features.templates.variables import Variables
+from stator_core.located import FileRefused, Members, Place
+
+_SECTIONS: Final = ("Parameters", "Mappings", "Conditions", "Resources", "Outputs")
+_EVENT_MEMBERS: Final = {
+    "arn": "Stream",
+    "batchSize": "BatchSize",
+    "batchWindow": "MaximumBatchingWindowInSeconds",
+    "bisectBatchOnFunctionError": "BisectBatchOnFunctionError",
+    "enabled": "Enabled",
+    "maximumRecordAgeInSeconds": "MaximumRecordAgeInSeconds",
+    "maximumRetryAttempts": "MaximumRetryAttempts",
+    "parallelizationFactor": "ParallelizationFactor",
+    "startingPosition": "StartingPosition",
+    "startingPositionTimestamp": "StartingPositionTimestamp",
+    "tumblingWindowInSeconds": "TumblingWindowInSeconds",
+}
+_EVENT_DEFAULTS: Final = {"BatchSize": "10", "StartingPosition": "TRIM_HORIZON"}
+_TIMEOUT_SECONDS: Final = "6"
+
+
+def stack_of(document: Any, place: Place, reading: Reading) -> tuple[Stack, dict[str, str]]:
+    """The stack, and the tags that its tables get from it. Raises FileRefused."""
+    variables = Variables(document, place, reading)
+    service, provider = variables.root, variables.root["provider"]
+    template: dict[str, Any] = {name: Members(place) for name in _SECTIONS}
+    for part in _parts(service["resources"]):
+        for section in _SECTIONS:
+            for name, value in part[section].members().items():
+                template[section].put(name, value.written, value.place)
+    try:
+        _add_functions(template, service)
+    except FileRefused:
+        if reading.given.runs_functions:  # Otherwise no table needs them.
+            raise
+    usual = Value("${self:service}-${sls:stage}", place, variables.expand)
+    known = {
+        "AWS::StackName": provider["stackName"] if provider["stackName"].written else usual,
+        "AWS::Region": Value("${aws:region}", place, variables.expand),
+    }
+    stack = Stack(template, place, reading, known, variables.expand)
+    given = Value(provider["stackTags"].data, provider["stackTags"].place, stack.resolve, "tags")
+    tags = {str(key): value.text() for key, value in given.members().items() if value.is_given}
+    return stack, {"STAGE": variables.stage()} | tags
+
+
+def _parts(section: Value) -> list[Value]:
+    """A section may be a list of files, whose contents are merged."""
+    return section.given_items() if isinstance(section.data, list) else [section]
+
+
+def _add_functions(template: Json, service: Value) -> None:
+    provider = service["provider"]
+    template["Globals"] = {
+        "Function": _renamed(provider, {"runtime": "Runtime", "timeout": "Timeout"})
+    }
+    template["Globals"]["Function"].setdefault("Timeout", _TIMEOUT_SECONDS)
+    template["Globals"]["Function"].setdefault("Runtime", "nodejs")
+    template["Globals"]["Function"]["Environment"] = _environment(provider)
+    names = {"name": "FunctionName", "handler": "Handler", "runtime": "Runtime"}
+    names |= {"timeout": "Timeout", "module": "CodeUri"}
+    for part in _parts(service["functions"]):
+        for key, function in part.members().items():
+            properties = _renamed(function, names)
+            name = f"${{self:service}}-${{sls:stage}}-{key[:FUNCTION_NAME_CHARACTERS_MAX]}"
+            properties.setdefault("FunctionName", name)
+            properties["Environment"] = _environment(function)
+            if function["image"].written is not None:
+                properties["Runtime"] = "a container image"
+            events = [each for each in function["events"].items() if isinstance(each.data, dict)]
+            streams = [each["stream"] for each in events if _is_of_dynamodb(each["stream"])]
+            properties["Events"] = {str(number): _event(it) for number, it in enumerate(streams)}
+            logical_id = key.replace("-", "Dash").replace("_", "Underscore")
+            template["Resources"].put(
+                f"{logical_id[:1].upper()}{logical_id[1:]}LambdaFunction",
+                {"Type": "AWS::Serverless::Function", "Properties": properties},
+                function.place,
+            )
+
+
+def _renamed(value: Value, names: dict[str, str]) -> Members:
+    """These members, unresolved and with their places."""
+    renamed = Members(value.place)
+    for name, member in value.members().items():
+        if name in names and member.written is not None:
+            renamed.put(names[name], member.written, member.place)
+    return renamed
+
+
+def _environment(owner: Value) -> Members:
+    return _renamed(owner, {"environment": "Variables"})
+
+
+def _is_of_dynamodb(stream: Value) -> bool:
+    if not isinstance(stream.data, dict):
+        return ":dynamodb:" in stream.otherwise("").text()
+    if stream["type"].is_given:
+        return stream["type"].text() == "dynamodb"
+    return ":dynamodb:" in stream["arn"].text()
+
+
+def _event(stream: Value) -> Members:
+    if not isinstance(stream.data, dict):
+        stream = Value({"arn": stream}, stream.place)
+    properties = _renamed(stream, _EVENT_MEMBERS)
+    if not isinstance(stream["arn"].data, dict):
+        properties["Stream"] = stream["arn"]
+    for name, default in _EVENT_DEFAULTS.items():
+        properties.setdefault(name, default)
+    if (response := stream["functionResponseType"]).is_given:
+        properties["FunctionResponseTypes"] = [response]
+    patterns = stream["filterPatterns"].items()
+    filters = [{"Pattern": {"Fn::ToJsonString": each.written}} for each in patterns]
+    properties.put("FilterCriteria", {"Filters": filters}, stream["filterPatterns"].place)
+    event = Members(stream.place)
+    event["Type"] = "DynamoDB"
+    event.put("Properties", properties, stream.place)
+    return event

@@ -1,0 +1,103 @@
+"""The tables of a NoSQL Workbench model, with the sample items of each table and of its facets."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Any, Final
+
+from stator_core.features.operator_api.specs.desired_table import TIME_TO_LIVE
+from stator_core.features.templates.cloudformation import scaling_of
+from stator_core.features.templates.template import Json, WantedTable, refusing
+from stator_core.features.templates.values import Value
+from stator_core.model.keys import rules
+from stator_core.requests.items import put_item
+from stator_core.requests.tables.members import PROJECTION, PROVISIONED_THROUGHPUT
+
+_UNSAID: Final = ("StreamSpecification", "DeletionProtectionEnabled", "Tags", TIME_TO_LIVE)
+_UNITS: Final = {"ReadCapacityUnits": 5, "WriteCapacityUnits": 5}  # the Workbench's default
+
+
+def tables_of(model: Value) -> list[WantedTable]:
+    """Raises FileRefused."""
+    return [_with_items(_table(each), each) for each in model["DataModel"].given_items()]
+
+
+def _table(table: Value) -> WantedTable:
+    types: dict[str, str] = {}
+    mode = table["BillingMode"].otherwise("PAY_PER_REQUEST").text()
+    settings = table["ProvisionedCapacitySettings"]
+    body: Json = {"TableName": table["TableName"].text(), "KeySchema": _key_schema(table, types)}
+    body |= {"BillingMode": mode, **_capacity(mode, settings)}
+    for index in table["GlobalSecondaryIndexes"].given_items():
+        members: Json = {"IndexName": index["IndexName"].text()}
+        members["KeySchema"] = _key_schema(index, types)
+        members["Projection"] = {"ProjectionType": "ALL"} | index["Projection"].shaped(PROJECTION)
+        if members["Projection"]["ProjectionType"] != "INCLUDE":
+            members["Projection"].pop("NonKeyAttributes", None)
+        members |= _capacity(mode, index["ProvisionedCapacitySettings"].otherwise(settings))
+        body.setdefault("GlobalSecondaryIndexes", []).append(members)
+    body["AttributeDefinitions"] = [
+        {"AttributeName": name, "AttributeType": kind} for name, kind in types.items()
+    ]
+    return WantedTable(table.place, body, _UNSAID)
+
+
+def _key_schema(part: Value, types: dict[str, str]) -> list[Json]:
+    """Adds the types of its attributes to `types`. An index may have several of each role."""
+    schema = []
+    for member, role in (("PartitionKey", "HASH"), ("SortKey", "RANGE")):
+        key = part["KeyAttributes"][member]
+        for each in key.items() if isinstance(key.data, list) else [key] * bool(key.data):
+            name, kind = each["AttributeName"].text(), each["AttributeType"].text()
+            if types.setdefault(name, kind) != kind:
+                raise each.refused(f"{name} has the type {types[name]} in another key")
+            schema.append({"AttributeName": name, "KeyType": role})
+    return schema
+
+
+def _capacity(mode: str, settings: Value) -> Json:
+    if mode != "PROVISIONED":
+        return {}
+    units = settings["ProvisionedThroughput"].shaped(PROVISIONED_THROUGHPUT)
+    found: Json = {"ProvisionedThroughput": _UNITS | units}
+    for direction in ("Read", "Write"):
+        if (scaling := settings[f"AutoScaling{direction}"]).is_given:
+            spec = scaling_of(
+                scaling["ScalableTargetRequest"], scaling["ScalingPolicyConfiguration"]
+            )
+            found.setdefault("AutoScaling", {})[direction] = spec
+    return found
+
+
+def _with_items(wanted: WantedTable, table: Value) -> WantedTable:
+    """Facets may show the same item. Of two with one key, the later one stays."""
+    created, items = wanted.as_created(), {}
+    for owner in (table, *table["TableFacets"].given_items()):
+        for row in owner["TableData"].given_items():
+            with refusing(row.place, f"an item of {wanted.name}"):
+                checked = put_item.parse({"TableName": wanted.name, "Item": _item(row)}).item
+                rules.check_item_key(created, checked)
+            items[repr([checked[name] for name in created.key_names])] = _item(row)
+    return replace(wanted, items=tuple(items.values()))
+
+
+def _item(row: Value) -> Json:
+    return {str(name): _attribute(value) for name, value in row.members().items()}
+
+
+def _attribute(value: Value) -> Json:
+    return {str(kind): _content(kind, content) for kind, content in value.members().items()}
+
+
+def _content(kind: str, content: Value) -> Any:
+    """A number keeps its digits, also where it has no quotes."""
+    match kind:
+        case "M":
+            return _item(content)
+        case "L":
+            return [_attribute(each) for each in content.items()]
+        case "SS" | "NS" | "BS":
+            return [each.text() for each in content.items()]
+        case "BOOL" | "NULL":
+            return content.boolean()
+    return content.text()

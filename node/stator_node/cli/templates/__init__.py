@@ -1,0 +1,1 @@
+"""`stator apply`, and the flags by which `stator local` takes templates."""

@@ -1,0 +1,139 @@
+"""The arguments of `stator apply`, and the flags for templates that `stator local` has."""
+
+from __future__ import annotations
+
+import argparse
+import os
+import re
+from pathlib import Path
+from typing import Final
+
+from stator_node.cli import options, topics
+from stator_node.cli.backups.arguments import ENDPOINT, default_endpoint
+from stator_node.cli.global_tables.flags import endpoints_of
+from stator_node.cli.settings import ApplySettings
+from stator_node.cli.topics import group
+from stator_node.roles.settings import TemplateSettings
+
+FLAGS: Final = ("template", "parameter", "run_functions")
+_FILE: Final = (
+    "CloudFormation, SAM, cdk.out, serverless.yml, a NoSQL Workbench model, the JSON of "
+    "create-table or describe-table, or Table objects"
+)
+
+
+def add_to_local(parser: argparse.ArgumentParser) -> None:
+    flags = group(parser, topics.DATA)
+    flags.add_argument(
+        "--template",
+        type=_path,
+        action="append",
+        metavar="FILE",
+        help=f"make its tables, or change what differs, before the ready line: {_FILE}; may be "
+        "repeated",
+    )
+    _add_parameter(flags)
+    group(parser, topics.TRIGGERS).add_argument(
+        "--run-functions",
+        action="store_true",
+        help="call the Python functions of --template for their DynamoDB events, with your rights",
+    )
+
+
+def of_local(
+    parser: argparse.ArgumentParser, parsed: argparse.Namespace
+) -> TemplateSettings | None:
+    if parsed.template:
+        files = tuple(dict.fromkeys(parsed.template))
+        return TemplateSettings(files, tuple(parsed.parameter or ()), parsed.run_functions)
+    if parsed.parameter or parsed.run_functions:
+        parser.error("--parameter and --run-functions need --template")
+    return None
+
+
+def add(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("files", type=_path, nargs="+", metavar="FILE", help=_FILE)
+    parser.add_argument(
+        "--endpoint",
+        "--endpoint-url",
+        type=options.endpoint_of,
+        metavar="URL",
+        help=f"the server (AWS_ENDPOINT_URL_DYNAMODB, AWS_ENDPOINT_URL or {ENDPOINT})",
+    )
+    _add_parameter(parser)
+    parser.add_argument(
+        "--dry-run", action="store_true", help="show what would change, and change nothing"
+    )
+    parser.add_argument(
+        "--region",
+        default=os.environ.get("AWS_REGION") or os.environ.get("AWS_DEFAULT_REGION") or "us-east-1",
+        help="the Region of the requests and of AWS::Region (AWS_REGION, or us-east-1)",
+    )
+    options.add_account(parser)
+    parser.add_argument(
+        "--output",
+        choices=("text", "manifests"),
+        default="text",
+        help="manifests prints Table and GlobalTable objects, and asks no server (text)",
+    )
+    parser.add_argument(
+        "--pool", type=_pool, help="with --output manifests: the tables' StoragePool (default)"
+    )
+    parser.add_argument(
+        "--regions",
+        type=endpoints_of,
+        metavar="NAME=HOST:PORT,...",
+        help="with --output manifests: where the Regions of global tables reach each other",
+    )
+
+
+def settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> ApplySettings:
+    endpoint = None
+    if parsed.output == "manifests":
+        if parsed.endpoint or parsed.dry_run:
+            parser.error("--output manifests asks no server: leave out --endpoint and --dry-run")
+    elif parsed.pool or parsed.regions:
+        parser.error("--pool and --regions need --output manifests")
+    else:
+        try:
+            endpoint = parsed.endpoint or options.endpoint_of(default_endpoint())
+        except argparse.ArgumentTypeError as error:
+            parser.error(f"the endpoint of the environment: {error}")
+    return ApplySettings(
+        TemplateSettings(tuple(dict.fromkeys(parsed.files)), tuple(parsed.parameter or ())),
+        parsed.region,
+        parsed.account,
+        endpoint,
+        parsed.dry_run,
+        parsed.pool or "default",
+        parsed.regions or {},
+    )
+
+
+def _add_parameter(flags: argparse._ActionsContainer) -> None:
+    flags.add_argument(
+        "--parameter",
+        type=_parameter,
+        action="append",
+        metavar="NAME=VALUE",
+        help="a template's parameter, an option of Serverless such as stage, or another value "
+        "that a message asks for; may be repeated",
+    )
+
+
+def _path(text: str) -> Path:
+    return Path(os.path.expanduser(text))  # A shell leaves a ~ behind = as it is.
+
+
+def _parameter(text: str) -> tuple[str, str]:
+    """A wrong one is not shown: it may be a secret."""
+    name, equals, value = text.partition("=")
+    if not name.strip() or not equals or re.search("[\ud800-\udfff]", text):
+        raise argparse.ArgumentTypeError("write NAME=VALUE, in UTF-8")
+    return name.strip(), value
+
+
+def _pool(text: str) -> str:
+    if not re.fullmatch("[a-z]([-a-z0-9]{0,28}[a-z0-9])?", text):
+        raise argparse.ArgumentTypeError(f"{text!r} is no name of a StoragePool")
+    return text

@@ -1,0 +1,1 @@
+"""Reads templates, and makes their tables as a client of the API. It plays no role."""

@@ -1,0 +1,127 @@
+"""`stator apply` against a real server."""
+
+from __future__ import annotations
+
+import pytest
+
+from stator_node.cli import commands
+from support import blackbox
+from support.templates import EVERY_KIND, EXAMPLES, table
+
+POLICY = (
+    "ResourcePolicy: {PolicyDocument: {Statement: [{Effect: Deny, Principal: '*',"
+    " Action: 'dynamodb:Query', Resource: !GetAtt Changed.Arn}]}}"
+)
+
+
+@pytest.fixture(scope="module")
+def server(tmp_path_factory):
+    started = blackbox.Stator(tmp_path_factory.mktemp("server"), "--no-sync").start()
+    yield started
+    started.kill()
+
+
+@pytest.fixture
+def call(server):
+    connection = blackbox.Connection(server.url)
+    yield lambda operation, **members: connection.call(operation, members).body
+    connection.close()
+
+
+@pytest.fixture
+def apply(server, tmp_path, capsys):
+    def run(*words, text=None, code=0):
+        if text is not None:
+            (tmp_path / "template.yaml").write_text(text)
+            words = (tmp_path / "template.yaml", *words)
+        result = commands.run(["apply", *map(str, words), f"--endpoint={server.url}"])
+        printed = capsys.readouterr()
+        assert result == code, printed
+        return printed.err if code else printed.out.splitlines()
+
+    return run
+
+
+def test_every_example_is_made_and_a_second_run_finds_nothing_to_do(apply, call):
+    paths = [EXAMPLES / each for each in EVERY_KIND]
+    names = [name for each in EVERY_KIND.values() for name in each]
+
+    assert "Library: put 2 sample items" in apply(*paths, "--dry-run")
+    assert not set(call("ListTables")["TableNames"]) & set(names)
+    apply(*paths)
+
+    assert call("Scan", TableName="Library")["Count"] == 2
+    assert set(apply(*paths)[1:]) == {f"{name}: nothing differs" for name in names}
+
+
+def test_a_second_run_shows_and_makes_what_differs_and_keeps_the_items(apply, call):
+    before = table(
+        "StreamSpecification: {StreamViewType: KEYS_ONLY}",
+        "Tags: [{Key: old, Value: a}]",
+        name="Changed",
+    )
+    after = table(
+        "ProvisionedThroughput: &units {ReadCapacityUnits: 3, WriteCapacityUnits: 4}",
+        "GlobalSecondaryIndexes: [{IndexName: Again, KeySchema: [{AttributeName: id,"
+        " KeyType: HASH}], Projection: {ProjectionType: ALL}, ProvisionedThroughput: *units}]",
+        "StreamSpecification: {StreamViewType: NEW_IMAGE}",
+        "TimeToLiveSpecification: {AttributeName: until, Enabled: true}",
+        "PointInTimeRecoverySpecification: {PointInTimeRecoveryEnabled: true}",
+        "SSESpecification: {SSEEnabled: true}",
+        "Tags: [{Key: new, Value: b}]",
+        POLICY,
+        name="Changed",
+        mode="PROVISIONED",
+    )
+    apply(text=before)
+    call("PutItem", TableName="Changed", Item={"id": {"S": "kept"}})
+
+    shown = apply("--dry-run", text=after)
+
+    assert [line.removeprefix("Changed: ") for line in shown] == [
+        "set the resource policy",
+        "remove the tags old",
+        "set the tags new",
+        "turn on time to live by until",
+        "turn off the stream",
+        "turn on the stream with NEW_IMAGE",
+        (
+            "set BillingMode PROVISIONED, ProvisionedThroughput (ReadCapacityUnits 3, "
+            "WriteCapacityUnits 4)"
+        ),
+        "create the index Again",
+        "set SSESpecification (Enabled True)",
+        "keep 35 days for recovery",
+        "This was a dry run: nothing is changed.",
+    ]
+    assert apply(text=after) == shown[:-1]
+    assert apply(text=after) == ["Changed: nothing differs"]
+    assert call("Scan", TableName="Changed", IndexName="Again")["Count"] == 1
+    assert "Changed: delete the index Again" in apply(text=before)
+    assert call("Scan", TableName="Changed")["Count"] == 1
+
+
+def test_what_a_kind_of_file_cannot_say_stays(apply):
+    expiry = "TimeToLiveSpecification: {AttributeName: until, Enabled: true}"
+    text = table(expiry, "Tags: [{Key: a, Value: b}]", name="Unsaid")
+    request = table("TableName: Unsaid").partition("Properties:\n")[2]
+    apply(text=text)
+
+    assert apply(text=request) == ["Unsaid: nothing differs"]
+
+
+def test_a_change_that_needs_a_new_table_is_refused_before_anything_is_made(apply, call):
+    apply(text=table(name="Keyed"))
+    other_key = table(name="Keyed").replace("AttributeType: S", "AttributeType: N")
+
+    said = apply(text=table(name="Beside") + other_key.removeprefix("Resources:\n"), code=1)
+
+    assert "template.yaml, line 8: table Keyed would have to be made anew" in said
+    assert "Beside" not in call("ListTables")["TableNames"]
+
+
+def test_a_server_that_is_not_there_is_named(capsys):
+    url = f"http://127.0.0.1:{blackbox.free_port()}"
+
+    assert commands.run(["apply", str(EXAMPLES / "create-table.json"), f"--endpoint={url}"]) == 1
+    assert f"no answer from {url}" in capsys.readouterr().err

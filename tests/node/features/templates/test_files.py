@@ -1,0 +1,55 @@
+"""Templates on a disk: the examples, as Windows saves them, and past the limits."""
+
+from __future__ import annotations
+
+import pytest
+
+from stator_core.located import FileRefused
+from stator_node.features.templates import files
+from stator_node.roles.settings import TemplateSettings
+from support.templates import EVERY_KIND, EXAMPLES
+
+
+def tables_of(path):
+    return files.template_of(TemplateSettings((path,)), "us-east-1", "111122223333").tables
+
+
+@pytest.mark.parametrize("example", EVERY_KIND)
+def test_each_example_has_its_tables(example):
+    assert [each.name for each in tables_of(EXAMPLES / example)] == EVERY_KIND[example]
+
+
+@pytest.mark.parametrize("example", ["cloudformation.yaml", "describe-table.json"])
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
+def test_a_file_from_windows_means_the_same(tmp_path, example, encoding):
+    saved = tmp_path / "saved.txt"
+    saved.write_text((EXAMPLES / example).read_text(), encoding, newline="\r\n")
+
+    assert [it.body for it in tables_of(saved)] == [it.body for it in tables_of(EXAMPLES / example)]
+
+
+@pytest.mark.parametrize(
+    "text, said",
+    [
+        ("#" * (files.FILE_BYTES_MAX + 1), "is larger than 4 MiB"),
+        ("[" * 66 + "]" * 66, "nested deeper than 64 levels"),
+        ("a: &a x\nb: [" + "*a, " * 1001 + "]", "line 2: more than 1000 aliases"),
+        (
+            "a0: &a0 x\n" + "".join(f"a{n + 1}: &a{n + 1} [*a{n}, *a{n}]\n" for n in range(30)),
+            "counting what aliases stand for",
+        ),
+    ],
+    ids=["size", "depth", "aliases", "expansion"],
+)
+def test_a_file_past_a_limit_is_refused(tmp_path, text, said):
+    (tmp_path / "large.yaml").write_text(text)
+
+    with pytest.raises(FileRefused, match=said):
+        tables_of(tmp_path / "large.yaml")
+
+
+def test_a_missing_file_and_another_folder_are_refused(tmp_path):
+    with pytest.raises(FileRefused, match="absent: there is no such file"):
+        tables_of(tmp_path / "absent")
+    with pytest.raises(FileRefused, match="name a file in it"):
+        tables_of(tmp_path)

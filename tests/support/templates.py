@@ -1,0 +1,54 @@
+"""Templates for tests: the examples, and texts that are read as files."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from stator_core.features.templates import kinds
+from stator_core.features.templates.template import FileMissing, Given, Template
+from stator_core.located import FileRefused, Place
+from stator_node.documents import documents
+
+EXAMPLES = Path(__file__).resolve().parents[2] / "examples" / "templates"
+# One of each kind, and the tables that it makes.
+EVERY_KIND = {
+    "cloudformation.yaml": ["invoices-dev", "Sessions"],
+    "sam/template.yaml": ["Orders", "Shipments"],
+    "cdk/cdk.out": ["Baskets6009AA0B"],
+    "serverless/serverless.yml": ["notes-dev"],
+    "workbench.json": ["Library"],
+    "create-table.json": ["Music"],
+    "describe-table.json": ["Scores"],
+    "../manifests/table-with-vectors.yaml": ["Products"],
+}
+KEY = """\
+      AttributeDefinitions: [{AttributeName: id, AttributeType: S}]
+      KeySchema: [{AttributeName: id, KeyType: HASH}]
+"""
+
+
+def table(*properties: str, name="Things", kind="Table", mode="PAY_PER_REQUEST") -> str:
+    """A template whose further properties begin in line 8."""
+    head = f"Resources:\n  {name}:\n    Type: AWS::DynamoDB::{kind}\n    Properties:\n"
+    return head + KEY + "".join(f"      {it}\n" for it in (f"BillingMode: {mode}", *properties))
+
+
+def read(*texts: str, beside=None, **given) -> Template:
+    """The texts are the files app/0.yaml, app/1.yaml and so on. `beside` has others by path."""
+    named = {f"app/{number}.yaml": text for number, text in enumerate(texts)}
+    files = named | (beside or {})
+
+    def documents_of(path):
+        if path not in files:
+            raise FileMissing(Place(path), "there is no such file")
+        return documents(files[path].encode(), path, is_template=True)
+
+    return kinds.template_of(named, Given(documents_of, "us-east-1", "111122223333", **given))
+
+
+def refusal(*texts: str, **given) -> str:
+    with pytest.raises(FileRefused) as refused:
+        read(*texts, **given)
+    return str(refused.value)
