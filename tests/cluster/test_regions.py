@@ -262,6 +262,7 @@ def test_make_run_starts_two_linked_regions_and_ctrl_c_ends_both(tmp_path):
     words = f"make -o .venv/installed run REGIONS=2 PORT={port} GRPC_PORT={port + 1}".split()
     words += f"BIN={STATOR.parent}", f"FOLDER={tmp_path}/data", "STRICT=1"
     words += "-o", ".venv/installed-boto3", f"FUNCTION=a=json.loads b=runtime:{port + 3}"
+    words += "TEMPLATE=examples/templates/cloudformation.yaml", "PARAMETER=Stage=dev"
     with log.open("wb") as out:
         make = subprocess.Popen(
             words,
@@ -277,6 +278,8 @@ def test_make_run_starts_two_linked_regions_and_ctrl_c_ends_both(tmp_path):
         with contextlib.closing(Connection(f"http://127.0.0.1:{port + 10}")) as us:
             made = us.call("CreateTable", table("Notes", "pk"), **signed_for(EU))
             assert us.call("ListTables", {}, **signed_for("ap-south-1")).status == 400  # strict
+            replica = us.call("DescribeTable", {"TableName": "Sessions"}, **signed_for(US)).body
+        assert [each["RegionName"] for each in replica["Table"]["Replicas"]] == [EU]
         assert f":{EU}:" in made.body["TableDescription"]["TableArn"]
         os.killpg(make.pid, signal.SIGINT)
         make.wait(30)

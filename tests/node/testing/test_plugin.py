@@ -99,6 +99,22 @@ def test_a_test_finds_nothing_of_the_one_before(project):
 
 
 @pytest.mark.long
+def test_each_test_begins_with_the_tables_of_a_template(project):
+    tests = """
+@pytest.mark.parametrize("turn", range(2))
+def test_it(stator, turn):
+    notes = boto3.resource("dynamodb").Table("Notes")
+    assert notes.scan()["Items"] == []
+    notes.put_item(Item={"id": "a"})
+"""
+    project.makefile(".yaml", tables="Resources: {Notes: {Type: AWS::Serverless::SimpleTable}}")
+    project.makeini("[pytest]\nstator_flags = --template tables.yaml")
+    project.makepyfile(START + tests)
+
+    project.runpytest_subprocess().assert_outcomes(passed=2)
+
+
+@pytest.mark.long
 def test_no_setting_of_the_user_leads_boto3_elsewhere_and_all_come_back(project, monkeypatch):
     elsewhere = os.environ["AWS_ENDPOINT_URL"]
     config = project.makefile(".ini", aws=f"[profile work]\nendpoint_url = {elsewhere}")

@@ -37,7 +37,7 @@ def template_of(files: Iterable[str], given: Given) -> Template:
         if "service" in data and "provider" in data:
             stack, tags = serverless.stack_of(data, place, reading)
             stacks += [(each, tags) for each in stack.with_nested()]
-        elif "Resources" in data:
+        elif "Resources" in data or place.file.endswith(CDK_ENDING):  # Its stacks may be empty.
             stack = Stack(data, place, reading, _stack_name(place))
             stacks += [(each, {}) for each in stack.with_nested()]
         elif data.get("kind") == "GlobalTable":

@@ -7,7 +7,7 @@ import pytest
 from stator_core.located import FileRefused
 from stator_node.features.templates import files
 from stator_node.roles.settings import TemplateSettings
-from support.templates import EVERY_KIND, EXAMPLES
+from support.templates import EVERY_KIND, EXAMPLES, table
 
 
 def tables_of(path):
@@ -46,6 +46,13 @@ def test_a_file_past_a_limit_is_refused(tmp_path, text, said):
 
     with pytest.raises(FileRefused, match=said):
         tables_of(tmp_path / "large.yaml")
+
+
+def test_a_stack_of_the_cdk_has_its_files_name_and_another_may_be_empty(tmp_path):
+    (tmp_path / "Shop.template.json").write_text(table("TableName: !Ref AWS::StackName"))
+    (tmp_path / "Empty.template.json").write_text('{"Parameters": {}}')
+
+    assert [each.name for each in tables_of(tmp_path)] == ["Shop"]
 
 
 def test_a_missing_file_and_another_folder_are_refused(tmp_path):
