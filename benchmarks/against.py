@@ -1,7 +1,7 @@
 """`make bench-against COMMIT=…`: what a request costs in this tree, over what it cost in a commit.
 
     python benchmarks/against.py COMMIT [--of COMMIT] [--case NAME ...] [--request NAME ...]
-                                 [--seconds 12]
+                                 [--seconds 12] [--python PROGRAM]
 
 The cost is the processor time of all of a server's processes. The two servers take turns of a few
 hundred requests, on the same core, so that whatever else the machine does falls on both. The ratio
@@ -16,6 +16,7 @@ import argparse
 import math
 import os
 import statistics
+import sys
 import time
 from collections.abc import Callable, Sequence
 from contextlib import closing, suppress
@@ -71,27 +72,29 @@ def main() -> None:
     parser.add_argument("--case", action="append", choices=CASES, help="may be repeated")
     parser.add_argument("--request", action="append", choices=REQUESTS, help="may be repeated")
     parser.add_argument("--seconds", type=float, default=12.0, help="for each row (12)")
+    parser.add_argument("--python", default=sys.executable, help="of the measured side")
     options = parser.parse_args()
-    trees = tree_of(options.of), tree_of(options.commit)
+    trees = (tree_of(options.of), options.python), (tree_of(options.commit), sys.executable)
     os.environ["PYTHONHASHSEED"] = "0"  # The servers' dictionaries then collide alike.
     print(row(*COLUMNS), flush=True)
     for case in options.case or CASES:
         run = Run(CLIENTS, rounds=0, seconds=0, items=ITEMS, tree=None, folder=None)
         with run.stack:
-            started = [start(run, tree, *CASES[case]) for tree in trees]
+            started = [start(run, *each, *CASES[case]) for each in trees]
             for name in options.request or REQUESTS:
                 sides = [Side(server, REQUESTS[name](signer)) for server, signer in started]
                 print(row(case, name, *compare(sides, options.seconds)), flush=True)
 
 
 def start(
-    run: Run, tree: Path, kind: Callable[[], Server], production: bool
+    run: Run, tree: Path, python: str, kind: Callable[[], Server], production: bool
 ) -> tuple[Server, Signer]:
     """A filled server as the headline cases have it, and who asks it."""
     plain = kind()
     flags = [*PRODUCTION_FLAGS] if production else []
     flags += [NO_HOT_SPLITS] if kind is stator_zones else []
-    server = run.start(of_tree(replace(plain, words=[*plain.words, *flags]), plain.name, tree))
+    flagged = replace(plain, words=[*plain.words, *flags])
+    server = run.start(of_tree(flagged, plain.name, tree, python))
     create_table(server.port, SIGNER, TABLE, units=TABLE_WRITE_UNITS_MAX)
     fill(server.port, SIGNER, TABLE, map(item, range(ITEMS)))
     if production:

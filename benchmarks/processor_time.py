@@ -93,10 +93,10 @@ def signed_requests(workload: str) -> list[bytes]:
     return requests(workload, SIGNER)
 
 
-def of_tree(stator: Server, name: str, tree: Path) -> Server:
+def of_tree(stator: Server, name: str, tree: Path, python: str = sys.executable) -> Server:
     """`stator local` with the source of one working tree."""
     search = f"PYTHONPATH={tree / 'core'}:{tree / 'node'}"
-    words = ["env", search, sys.executable, "-m", "stator_node", *stator.words[1:]]
+    words = ["env", search, python, "-m", "stator_node", *stator.words[1:]]
     return replace(stator, name=name, words=words)
 
 
