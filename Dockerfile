@@ -26,6 +26,8 @@ COPY operator operator
 RUN python3 -m pip --python /opt/stator/bin/python3 install --no-cache-dir --no-deps . \
     && mkdir -p /volumes/home \
     && mkdir -m 1777 /volumes/data /volumes/home/dynamodblocal /volumes/home/dynamodblocal/data
+# Beside the bytecode, the compiled methods of dataclasses: a container cannot write them later.
+RUN /opt/stator/bin/python3 -c 'import pkgutil, stator_core; from stator_node import dataclass_code; dataclass_code.keep(); [__import__(each.name) for each in pkgutil.walk_packages(stator_core.__path__, "stator_core.")]; import stator_node.cli.commands, stator_node.processes.local, stator_node.processes.local_zones, stator_node.processes.storage; dataclass_code.save()'
 
 FROM ${BASE}
 COPY --from=build /opt/stator /opt/stator

@@ -1,10 +1,12 @@
 """`make bench-fixture`: what a test waits for the pytest fixture, beside starting a server itself.
 
-Prints, and writes docs/performance.md.
+It also compares the processor time of a start with that of a release. Prints, and writes
+docs/performance.md; `--starts` only prints that comparison.
 """
 
 from __future__ import annotations
 
+import argparse
 import contextlib
 import statistics
 import tempfile
@@ -15,13 +17,24 @@ from pathlib import Path
 from urllib.parse import urlsplit
 
 from clusters import stator_single
+from commits import tree_of
 from load import ask
 from performance_page import Section, table
+from processor_time import given_nanoseconds, of_tree
 from servers import SIGNER
 from stator_node.testing.servers import Servers
 
+RELEASE = "a8fa3c1b"
+
 
 def main() -> None:
+    parser = argparse.ArgumentParser(description="What a test waits for a server")
+    parser.add_argument("--starts", action="store_true", help=f"only the start beside {RELEASE}")
+    parser.add_argument("--rounds", type=int, default=9, help="of those starts")
+    options = parser.parse_args()
+    if options.starts:
+        print(*starts(options.rounds), sep="\n")
+        return
     section = Section("The pytest fixture", "make bench-fixture")
     with tempfile.TemporaryDirectory() as made, contextlib.closing(Servers(Path(made))) as servers:
         cases: list[tuple[str, int, Callable[[], None]]] = [
@@ -35,9 +48,34 @@ def main() -> None:
     lines = [
         "Milliseconds to start an empty server, get its first answer, and end it:",
         *table(("", "tries", "middle", "longest"), rows),
+        *starts(options.rounds),
     ]
     print(*lines, sep="\n")
     section.write(lines)
+
+
+def starts(rounds: int) -> list[str]:
+    """The two take turns, so that a busy machine slows both. The first round writes bytecode."""
+    trees = {RELEASE: tree_of(RELEASE), "this version": tree_of(None)}
+    times: dict[str, list[float]] = {name: [] for name in trees}
+    with tempfile.TemporaryDirectory() as made:
+        for _ in range(1 + rounds):
+            for name, tree in trees.items():
+                server = of_tree(stator_single(), name, tree)
+                server.start(Path(made))
+                times[name].append(sum(given_nanoseconds(server)) / 1e6)
+                server.stop()
+    old, new = (each[1:] for each in times.values())
+    ratio = statistics.median(ours / theirs for theirs, ours in zip(old, new, strict=True))
+    rows = [
+        [name, f"{min(each):,.0f}", f"{statistics.median(each):,.0f}"]
+        for name, each in zip(trees, (old, new), strict=True)
+    ]
+    said = (
+        "Milliseconds of processor from the start of `stator local` to its first answer. In the "
+        f"middle of {rounds} rounds, this version takes {ratio:.2f} of the release's:"
+    )
+    return [said, *table(("", "least", "middle"), rows)]
 
 
 def by_fixture(servers: Servers, *flags: str) -> None:

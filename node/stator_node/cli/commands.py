@@ -96,7 +96,9 @@ def _read(words: list[str]) -> tuple[Command, Settings]:
     )
     commands = parser.add_subparsers(dest="command", required=True, metavar="COMMAND")
     for name, command in COMMANDS.items():
-        command.add_arguments(commands.add_parser(name, help=command.purpose))
+        own = commands.add_parser(name, help=command.purpose)
+        if name in words:  # The flags of all commands would take a thirtieth of a start.
+            command.add_arguments(own)
     parsed = parser.parse_args(words)
     command = COMMANDS[parsed.command]
     return command, command.settings(parser, parsed)

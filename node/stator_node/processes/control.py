@@ -4,29 +4,24 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 from random import Random
+from typing import TYPE_CHECKING
 
-from stator_core.engine.placement.types import Configuration
 from stator_core.features.capacity.strict.rules import EASY, STRICT
-from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.cluster.partition_call import PartitionCalls
-from stator_node.engine.cluster.view import ClusterView
 from stator_node.engine.operations.streams import StreamOperation
-from stator_node.engine.supervisor.pool_problems import of_ended_nodes
-from stator_node.engine.supervisor.requests import SupervisorRequests
-from stator_node.engine.supervisor.supervisor import Supervisor
-from stator_node.engine.supervisor.table_work import ClusterTableWork
 from stator_node.engine.system.leadership import Leadership
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle, TableWork
-from stator_node.engine.transport.server import FrameServer
-from stator_node.engine.transport.tls_files import for_listening
-from stator_node.engine.transport.tls_renewal import Renewal
 from stator_node.engine.usage.delivery import PUSH_DELTAS
 from stator_node.interfaces import Clock, ItemStore
 from stator_node.processes.features import Features
 from stator_node.processes.tracing import trace_partition_calls
 from stator_node.roles.control import ClusterData, ControlRole, LocalData
 from stator_node.roles.settings import LocalSettings, SupervisorSettings
+
+if TYPE_CHECKING:
+    from stator_core.engine.placement.types import Configuration
+    from stator_node.engine.cluster.view import ClusterView
+    from stator_node.engine.transport.server import FrameServer
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,6 +68,16 @@ def cluster_control(
     clock: Clock,
 ) -> ClusterControl:
     """`clock` is that of tables, which tests may move. Raises as `control_role`, and TlsRefused."""
+    from stator_node.engine.cluster.operation_codes import OperationCode
+    from stator_node.engine.cluster.partition_call import PartitionCalls
+    from stator_node.engine.supervisor.pool_problems import of_ended_nodes
+    from stator_node.engine.supervisor.requests import SupervisorRequests
+    from stator_node.engine.supervisor.supervisor import Supervisor
+    from stator_node.engine.supervisor.table_work import ClusterTableWork
+    from stator_node.engine.transport.server import FrameServer
+    from stator_node.engine.transport.tls_files import for_listening
+    from stator_node.engine.transport.tls_renewal import Renewal
+
     store, is_pod = leadership.store, isinstance(settings, SupervisorSettings)
     catalog, hello = Catalog(store), replace(view.links.hello, epoch=leadership.epoch)
     supervisor = Supervisor(leadership, catalog, view, view.links.clock, configuration)

@@ -14,7 +14,7 @@ import random
 import re
 from collections.abc import Callable
 from pathlib import Path
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 import orjson
 
@@ -23,7 +23,6 @@ from stator_core.problems import Cause, Problem
 from stator_core.raft.refusals import ReplicaDamaged
 from stator_node.clock import SystemClock
 from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.cluster.problem_notes import NOTE, of_ended_node
 from stator_node.engine.storage.folder import (
     COPY_VERSION,
     DataFolder,
@@ -32,14 +31,14 @@ from stator_node.engine.storage.folder import (
     without_checksum,
 )
 from stator_node.engine.transport.frame_format import Hello
-from stator_node.engine.transport.links import Address, Links
-from stator_node.engine.transport.seeds import Seeds
-from stator_node.engine.transport.tls_files import for_connecting
 from stator_node.interfaces import StorageDamaged, StorageFailed
 from stator_node.pending import wait
 from stator_node.problems import Problems
 from stator_node.processes import process
 from stator_node.roles.settings import NodeSettings
+
+if TYPE_CHECKING:
+    from stator_node.engine.transport.links import Address
 
 PREFIX: Final = f"{Cause.FILE_DAMAGED.value}: "
 OF_ENDED_NODE: Final = (
@@ -137,6 +136,11 @@ def node_id_in(folder: Path) -> str | None:
 
 async def tell_peers(settings: NodeSettings, problem: Problem) -> None:
     """Leave a note with some nodes, so that the supervisor knows why this one is silent."""
+    from stator_node.engine.cluster.problem_notes import NOTE, of_ended_node
+    from stator_node.engine.transport.links import Links
+    from stator_node.engine.transport.seeds import Seeds
+    from stator_node.engine.transport.tls_files import for_connecting
+
     if not settings.seeds or (node_id := node_id_in(settings.folder)) is None:
         return
     hello = Hello(settings.cluster_id, process.process_name("ending"), "gateway", settings.zone)

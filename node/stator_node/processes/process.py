@@ -17,7 +17,7 @@ from typing import Any, Final, TypeVar
 
 import uvloop
 
-from stator_node import open_files
+from stator_node import dataclass_code, open_files
 from stator_node.health import Health, HealthServer
 from stator_node.problems import Problems
 from stator_node.processor_waits import ProcessorWaits
@@ -46,6 +46,7 @@ def run(serve: Coroutine[Any, Any, int]) -> int:
     os.environ.setdefault("GRPC_ENABLE_FORK_SUPPORT", "0")
     sys.setswitchinterval(SWITCH_INTERVAL_SECONDS)
     gc.set_threshold(*COLLECTOR_THRESHOLDS)
+    gc.freeze()  # So far there are only modules, which `settle` need not search for garbage.
     bytes(KEPT_BLOCK_BYTES)
     try:
         return uvloop.run(_with_scheduler(serve))
@@ -92,6 +93,7 @@ def stop_at_end_of_input(stopped: asyncio.Event) -> None:
 
 def settle() -> None:
     """All that lasts is there: the garbage collector need not look at it again."""
+    dataclass_code.save()
     gc.collect()
     gc.freeze()
 

@@ -11,7 +11,6 @@ from functools import partial
 from stator_node.api.http.clock_endpoint import extra_endpoints
 from stator_node.api.http.request import ExtraEndpoint
 from stator_node.clock import SystemClock
-from stator_node.engine.cluster import metrics
 from stator_node.engine.operations.streams import StreamOperation
 from stator_node.health import Health, HealthServer
 from stator_node.interfaces import Executor
@@ -88,6 +87,8 @@ async def serve_locally(
     )
     health = process.new_health(settings.telemetry, control.problems)
     if control.view is not None:
+        from stator_node.engine.cluster import metrics
+
         health.metrics.of_others = partial(metrics.fetch, control.view)
     async with AsyncExitStack() as stack:
         stack.push_async_callback(control.stop)

@@ -5,11 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from stator_core.features.access.authorization.lookups import Resource
 from stator_node.engine.cluster.partition_call import PartitionCalls
-from stator_node.engine.cluster.view import ClusterView
 from stator_node.engine.commit.group_commit import GroupCommit
 from stator_node.engine.commit.replica import Replica
 from stator_node.engine.local.streams import LocalStreams
@@ -17,7 +16,6 @@ from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.storage.pool_key import PoolKey, PoolKeyRefused
 from stator_node.engine.storage.range_walks import Walker
 from stator_node.engine.storage.volume import Volume
-from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.engine.system.leadership import Leadership
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle
@@ -27,6 +25,10 @@ from stator_node.interfaces import AskRegion, Caller, Clock, ItemStore, RegionLi
 from stator_node.roles.archived_records import ArchivedRecords
 from stator_node.roles.role import CannotStart, Role, Work
 from stator_node.roles.settings import LocalSettings, SupervisorSettings
+
+if TYPE_CHECKING:
+    from stator_node.engine.cluster.view import ClusterView
+    from stator_node.engine.supervisor.supervisor import Supervisor
 
 
 @dataclass(frozen=True, slots=True)

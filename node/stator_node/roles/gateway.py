@@ -4,19 +4,21 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Iterator, Mapping, Set
 from dataclasses import dataclass
-from typing import Final, Protocol
+from typing import TYPE_CHECKING, Final, Protocol
 
 from stator_core.exposition import Family, one
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster.partition_call import PartitionCalls
 from stator_node.engine.operations.request_metrics import CountedExecutor
 from stator_node.engine.operations.streams import StreamOperation
-from stator_node.engine.routing.remote_tables import RemoteTables
 from stator_node.engine.usage.deltas import Sources
 from stator_node.interfaces import Clock, Executor, RefusalCallback, ignore_refusal
 from stator_node.problems import Problems
 from stator_node.roles.role import Role
 from stator_node.roles.settings import GatewaySettings, LocalSettings
+
+if TYPE_CHECKING:
+    from stator_node.engine.routing.remote_tables import RemoteTables
 
 # In the order in which a request passes them. A stage that no feature adds costs nothing.
 STAGES: Final = (

@@ -23,6 +23,7 @@ from pathlib import Path
 from typing import Any, Final, NoReturn
 
 from stator_node import __main__ as command
+from stator_node import dataclass_code
 from stator_node.processes import process
 from stator_node.testing.servers import READY
 
@@ -137,6 +138,7 @@ def _run(words: list[str], environment: dict[str, str], seconds: float) -> None:
 
 
 def _import(names: list[str]) -> None:
+    dataclass_code.keep()
     for name in names:
         with contextlib.suppress(ImportError):  # The server that needs it says so itself.
             importlib.import_module(name)
@@ -145,7 +147,7 @@ def _import(names: list[str]) -> None:
 
 def main() -> None:
     signal.signal(signal.SIGTERM, lambda *_: sys.exit())
-    _import(["stator_node.processes.local"])
+    _import(["stator_node.cli.commands", "stator_node.processes.local"])
     with contextlib.suppress(BrokenPipeError):
         while line := sys.stdin.readline():
             _run(**json.loads(line))

@@ -20,14 +20,16 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import asdict, astuple, dataclass
-from typing import Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 import orjson
 
-from stator_core.engine.ingestion.index_files import Origin
 from stator_core.engine.partitions.descriptor import PartitionDescriptor
 from stator_core.engine.partitions.state import PartitionState
 from stator_core.model.formats.entry_format import EntryRefused
+
+if TYPE_CHECKING:
+    from stator_core.engine.ingestion.index_files import Origin
 
 VERSION: Final = 1
 # After so long a leader no longer takes a ticket back, so that its files can go.

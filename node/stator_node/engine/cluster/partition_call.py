@@ -15,6 +15,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Sequence
 from functools import partial
+from typing import TYPE_CHECKING
 
 import orjson
 
@@ -23,11 +24,13 @@ from stator_core.engine.partitions.descriptor import PartitionDescriptor
 from stator_core.errors import DynamoDBError, InternalServerError, ServiceUnavailable
 from stator_core.services import ServiceError
 from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.cluster.view import ClusterView
 from stator_node.engine.transport.frame_format import CURRENT, EVENTUAL, RESULT, Status
 from stator_node.engine.transport.links import Answered
 from stator_node.interfaces import Clock
 from stator_node.pending import Pending
+
+if TYPE_CHECKING:
+    from stator_node.engine.cluster.view import ClusterView
 
 REQUEST_SECONDS_MAX = 5.0  # for one try
 TOTAL_SECONDS_MAX = 8.0  # for all tries together; clients give up after ten and more

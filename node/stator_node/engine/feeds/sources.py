@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from typing import Protocol
+from typing import TYPE_CHECKING, Protocol
 
 from stator_core.clock import HybridClock
 from stator_core.engine.partitions.archive_spans import Spans
@@ -18,9 +18,11 @@ from stator_core.model.tables.table import Table
 from stator_core.raft.refusals import Refusal
 from stator_node.engine.commit.group_commit import STORAGE_FAILED, Commit
 from stator_node.engine.commit.raft_commit import NotLeading
-from stator_node.engine.replicas.host import PartitionHost
-from stator_node.engine.replicas.hosted import HostedPartition
 from stator_node.pending import wait
+
+if TYPE_CHECKING:
+    from stator_node.engine.replicas.host import PartitionHost
+    from stator_node.engine.replicas.hosted import HostedPartition
 
 
 class Source(Protocol):

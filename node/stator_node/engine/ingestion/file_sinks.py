@@ -18,14 +18,13 @@ import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Iterator
 from functools import partial
-from typing import Any, Final, NamedTuple, Protocol
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol
 
 import orjson
 from xxhash import xxh3_64
 
 from stator_core.engine.full_disk import check_disk_space
 from stator_core.engine.ingestion import messages, sorted_runs
-from stator_core.engine.ingestion.index_files import Origin
 from stator_core.engine.ingestion.messages import Built, Stage
 from stator_core.engine.ingestion.sorted_runs import Run
 from stator_core.engine.ingestion.tickets import Name, Ticket
@@ -42,6 +41,9 @@ from stator_node.engine.storage.staging import Staging
 from stator_node.engine.transport.links import Links
 from stator_node.pending import side_by_side, wait
 from stator_node.scheduler import Batches
+
+if TYPE_CHECKING:
+    from stator_core.engine.ingestion.index_files import Origin
 
 logger = logging.getLogger(__name__)
 

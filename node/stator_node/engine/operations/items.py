@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable
 from functools import partial
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import orjson
 
@@ -42,8 +42,10 @@ from stator_node.engine.commit.replica import Charge, Replica
 from stator_node.engine.commit.storage_errors import STORAGE_ERRORS, for_client
 from stator_node.engine.disk_reads.misses import Walk
 from stator_node.engine.operations.batch_totals import merge_metrics
-from stator_node.engine.operations.fence import Fence
 from stator_node.pending import Pending, after
+
+if TYPE_CHECKING:
+    from stator_node.engine.operations.fence import Fence
 
 Answer = bytes | Pending[bytes]
 ItemOperation = Callable[[dict[str, Any]], Answer]

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import partial
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from stator_core.errors import ResourceNotFoundException
 from stator_core.model.tables.arn import region_in_arns
@@ -16,9 +16,11 @@ from stator_core.model.tables.table import Table
 from stator_core.requests.references.resolver import is_foreign
 from stator_core.requests.transactions import transact_get_items, transact_write_items
 from stator_node.engine.operations.items import Answer
-from stator_node.engine.operations.transaction_engine import TransactionEngine
 from stator_node.interfaces import Caller
 from stator_node.pending import Pending, then
+
+if TYPE_CHECKING:
+    from stator_node.engine.operations.transaction_engine import TransactionEngine
 
 
 class TransactionOperations:

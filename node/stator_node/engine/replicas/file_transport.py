@@ -15,19 +15,21 @@ import logging
 import uuid
 from collections import deque
 from collections.abc import Callable, Coroutine
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import orjson
 from xxhash import xxh3_64_digest
 
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.storage.staging import Place
-from stator_node.engine.transport.byte_limit import ByteLimit
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.links import Links
-from stator_node.engine.transport.server import Request
 from stator_node.interfaces import StorageFailed
 from stator_node.pending import Pending, Tasks, wait
+
+if TYPE_CHECKING:
+    from stator_node.engine.transport.byte_limit import ByteLimit
+    from stator_node.engine.transport.server import Request
 
 logger = logging.getLogger(__name__)
 

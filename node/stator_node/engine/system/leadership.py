@@ -11,15 +11,17 @@ import asyncio
 import contextlib
 import logging
 from collections.abc import Callable, Coroutine
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from stator_core.errors import DynamoDBError, InternalServerError
 from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.system.client import StoreAway, SystemClient
-from stator_node.engine.system.folder_copy import FolderCopy
-from stator_node.engine.system.replicated_store import ReplicatedStore
 from stator_node.interfaces import Caller, ItemStore, StorageFailed
 from stator_node.pending import Pending, Tasks, as_pending, wait
+
+if TYPE_CHECKING:
+    from stator_node.engine.system.folder_copy import FolderCopy
+    from stator_node.engine.system.replicated_store import ReplicatedStore
 
 logger = logging.getLogger(__name__)
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from hashlib import blake2b
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import orjson
 
@@ -21,10 +21,12 @@ from stator_core.model.keys import keys
 from stator_core.model.tables.table import Table
 from stator_core.requests.items import delete_item, put_item, update_item
 from stator_node.engine.commit.replica import Replica
-from stator_node.engine.operations.fence import Fence
 from stator_node.engine.transactions.staging import run_step
 from stator_node.interfaces import Caller
 from stator_node.pending import Pending
+
+if TYPE_CHECKING:
+    from stator_node.engine.operations.fence import Fence
 
 Body = dict[str, Any]
 SINGLE_WRITES: Final[dict[str, Callable[[Body], WriteRequest]]] = {

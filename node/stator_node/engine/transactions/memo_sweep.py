@@ -10,6 +10,7 @@ import asyncio
 import logging
 from collections.abc import Mapping
 from functools import partial
+from typing import TYPE_CHECKING
 
 from stator_core.clock import HybridClock, stamp_at
 from stator_core.engine.scheduling import WorkClass
@@ -20,8 +21,10 @@ from stator_node.engine.commit.group_commit import Commit, Group, GroupCommit
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.commit.sliced_walk import Bounds, Entries, SlicedWalk
 from stator_node.engine.commit.storage_errors import STORAGE_ERRORS
-from stator_node.engine.replicas.hosted import HostedPartition
 from stator_node.interfaces import Clock
+
+if TYPE_CHECKING:
+    from stator_node.engine.replicas.hosted import HostedPartition
 
 logger = logging.getLogger(__name__)
 

@@ -7,6 +7,7 @@ for it, and is a replay.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from typing import TYPE_CHECKING
 
 from stator_core.engine.full_disk import check_writes
 from stator_core.engine.transactions import steps
@@ -16,9 +17,11 @@ from stator_core.model.formats.transaction_format import ANCHOR_BYTES, NO_DIGEST
 from stator_core.model.tables.table import Table
 from stator_core.requests.transactions.actions import Action, Token, Written, cancelled, reason_of
 from stator_node.engine.commit.replica import Replica
-from stator_node.engine.operations.transaction_engine import Found
 from stator_node.engine.transactions.staging import charge_reads, need_reads, read_items, run_step
 from stator_node.pending import Pending, as_pending, then
+
+if TYPE_CHECKING:
+    from stator_node.engine.operations.transaction_engine import Found
 
 PRIMARY = bytes(ANCHOR_BYTES)  # of all tokens; no table has the identifier 0
 

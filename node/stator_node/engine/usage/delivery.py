@@ -8,17 +8,19 @@ from __future__ import annotations
 import asyncio
 import contextlib
 from collections.abc import Awaitable, Callable
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 import orjson
 
 from stator_core.errors import DynamoDBError
 from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.cluster.view import ClusterView
 from stator_node.engine.transport.frame_format import Status
-from stator_node.engine.transport.server import Request
 from stator_node.engine.usage.deltas import ROUND_SECONDS, Deltas, Sinks, Sources
 from stator_node.pending import wait
+
+if TYPE_CHECKING:
+    from stator_node.engine.cluster.view import ClusterView
+    from stator_node.engine.transport.server import Request
 
 PUSH_DELTAS: Final = (
     "TellUsage"  # from gateways to their supervisor; no server knows this operation

@@ -32,7 +32,6 @@ class Backups(Feature):
         from stator_node.engine.object_store.store import open_store
         from stator_node.engine.system.confirmed_objects import ConfirmedStore
         from stator_node.features.backups.archive.problems import WatchedStore
-        from stator_node.features.backups.jobs import other_regions
         from stator_node.features.backups.jobs.service import BackupService
         from stator_node.features.backups.jobs.task_requests import SCRATCH
         from stator_node.roles.control import LocalData
@@ -64,6 +63,8 @@ class Backups(Feature):
         if role.ask_region and (
             receive := self.service.join_regions(settings.region, role.ask_region)
         ):
+            from stator_node.features.backups.jobs import other_regions
+
             role.listeners[other_regions.MESSAGE] = receive
 
     def _add_pool_records(
@@ -124,7 +125,6 @@ def _by_data(
 ) -> tuple[ArchiveManager, ItemSink, StreamOperation]:
     """What keeps the archive, what fills a table, and Scan, for where the items are."""
     from stator_node.engine.operations.items import ItemOperations
-    from stator_node.engine.routing.router import ClusterRouter
     from stator_node.features.backups.archive.wiring import (
         cluster_archive_manager,
         local_archive_manager,
@@ -140,6 +140,8 @@ def _by_data(
         scan = ItemOperations(catalog.serving, data.replica).by_name()["Scan"]
         sink = LocalSink(data.replica, data.room_bytes, catalog.serving)
         return local, sink, lambda body, _: scan(body)
+    from stator_node.engine.routing.router import ClusterRouter
+
     parts = role.store, catalog, data.view, data.supervisor.descriptions.describe, archive, clock
     remote = cluster_archive_manager(*parts, probes=isinstance(role.settings, SupervisorSettings))
     router = ClusterRouter(data.view, data.partition_calls, {})

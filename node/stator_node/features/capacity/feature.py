@@ -35,7 +35,7 @@ AUTO_SCALING: Final = (
 
 class Capacity(Feature):
     operations = (*AUTO_SCALING, "StatorEstimateCost")
-    object_scaling: ObjectScaling  # of the present control role
+    object_scaling: ObjectScaling  # of a supervisor's present control role
     _clock: Clock  # of its tables, which tests may move
 
     def __init__(self, monitoring: Monitoring) -> None:
@@ -54,7 +54,6 @@ class Capacity(Feature):
 
     def control(self, role: ControlRole) -> None:
         from stator_node.clock import SystemClock
-        from stator_node.features.capacity.throttling.sharing import Sharing
         from stator_node.features.capacity.throttling.warm_throughput import WarmThroughputRaiser
         from stator_node.roles.control import LocalData
 
@@ -68,6 +67,8 @@ class Capacity(Feature):
         if isinstance(role.data, LocalData):
             self._commit = role.data.commit
         else:
+            from stator_node.features.capacity.throttling.sharing import Sharing
+
             role.run(Sharing(role.data.view, SystemClock()).run)
 
     def _add_costs(self, role: ControlRole) -> None:
@@ -84,14 +85,16 @@ class Capacity(Feature):
 
     def _add_scaling(self, role: ControlRole) -> None:
         from stator_core.features.access.authorization.required import TARGET
-        from stator_node.features.capacity.scaling.objects import ObjectScaling
         from stator_node.features.capacity.scaling.operations import operations
         from stator_node.features.capacity.scaling.scaler import Scaler
         from stator_node.features.capacity.scaling.target_store import TargetStore
 
         targets = TargetStore(role.store, role.catalog, role.life, role.clock)
         scaler = Scaler(targets, self._monitoring.collector.history, lambda: role.operations)
-        self.object_scaling = ObjectScaling(targets)
+        if not isinstance(role.settings, LocalSettings):
+            from stator_node.features.capacity.scaling.objects import ObjectScaling
+
+            self.object_scaling = ObjectScaling(targets)
         self._monitoring.alarms.derive(scaler.alarms)
         role.operations |= operations(targets)
         role.finders[TARGET] = targets.resources

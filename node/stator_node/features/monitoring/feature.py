@@ -102,14 +102,15 @@ class Monitoring(Feature):
         role.add_metrics(hot.families)
 
     def _add_overview(self, role: ControlRole) -> None:
-        from stator_node.features.monitoring.pool_overview import PoolOverview, of_one_process
         from stator_node.roles.control import ClusterData
 
-        role.operations["StatorDescribePool"] = (
-            PoolOverview(role.data.view, role.data.supervisor, role.clock).describe
-            if isinstance(role.data, ClusterData)
-            else of_one_process
-        )
+        if isinstance(data := role.data, ClusterData):
+            from stator_node.features.monitoring.pool_overview import PoolOverview
+
+            overview = PoolOverview(data.view, data.supervisor, role.clock)
+            role.operations["StatorDescribePool"] = overview.describe
+        else:
+            role.operations["StatorDescribePool"] = _describe_one_process
 
     def gateway(self, role: GatewayRole) -> None:
         from stator_node.engine.usage import delivery
@@ -137,3 +138,9 @@ class Monitoring(Feature):
         node.requests.register({OperationCode.USAGE: partial(delivery.answer, node.sources)})
         node.requests.reported[delivery.COUNTS] = lambda: True
         role.add_metrics(host.meters.families)
+
+
+def _describe_one_process(body: dict[str, Any], caller: Caller) -> bytes:
+    from stator_node.features.monitoring.pool_overview import of_one_process
+
+    return of_one_process(body, caller)

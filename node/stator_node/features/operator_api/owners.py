@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import orjson
 
-from stator_core.features.operator_api.specs.desired_table import DesiredTable
 from stator_core.requests.members.shapes import STRING, Structure, check
 from stator_core.requests.tables.members import read_table_name
 from stator_node.interfaces import Caller
+
+if TYPE_CHECKING:
+    from stator_core.features.operator_api.specs.desired_table import DesiredTable
 
 SHAPE = Structure("StatorDescribeOwnersInput", {"TableName": STRING})
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack
-from typing import Any, NamedTuple, Protocol
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol
 
 import orjson
 from xxhash import xxh3_128_hexdigest
@@ -16,7 +16,6 @@ from stator_core.features.triggers.progress import Progress
 from stator_core.features.triggers.trigger import Definition, additions_of, definition_json
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.cluster.view import ClusterView
 from stator_node.engine.commit.group_commit import GroupCommit
 from stator_node.engine.local.feed_source import LocalSource
 from stator_node.engine.local.streams import LocalStreams
@@ -24,12 +23,15 @@ from stator_node.engine.transport.frame_format import Status
 from stator_node.features.triggers.dead_letter_table import DeadLetterTables
 from stator_node.features.triggers.delivery.context import Call, DeliveryContext
 from stator_node.features.triggers.delivery.deliverers import Deliverers
-from stator_node.features.triggers.node_requests import TRIGGERS
-from stator_node.features.triggers.turns.cluster_keeper import TURNS
+from stator_node.features.triggers.turns.keeper import TURNS
 from stator_node.features.triggers.turns.taking import Turns
 from stator_node.interfaces import Clock
 from stator_node.pending import wait
 
+if TYPE_CHECKING:
+    from stator_node.engine.cluster.view import ClusterView
+
+TRIGGERS: Final = "triggers"  # in the report of every node that keeps their cursors
 ANSWER_SECONDS = 1.0
 NOT_ALL_ABLE = "Some storage nodes are of a version without triggers: try again after the upgrade."
 

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any
 
 import orjson
 
@@ -28,6 +28,7 @@ from stator_node.engine.transport.server import Request
 from stator_node.features.triggers.dead_letter_table import DeadLetterTables
 from stator_node.features.triggers.delivery.context import Call, DeliveryContext
 from stator_node.features.triggers.delivery.deliverers import Deliverers
+from stator_node.features.triggers.leaders import TRIGGERS
 from stator_node.features.triggers.turns import cluster_keeper
 from stator_node.features.triggers.turns.taking import Turns
 from stator_node.interfaces import Caller
@@ -35,8 +36,6 @@ from stator_node.pending import when_cancelled
 
 if TYPE_CHECKING:
     from stator_node.engine.routing.router import ClusterRouter
-
-TRIGGERS: Final = "triggers"  # in the report of every node that keeps their cursors
 
 
 class TriggerRequests:

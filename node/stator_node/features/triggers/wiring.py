@@ -7,7 +7,6 @@ from dataclasses import dataclass
 
 from stator_core.features.triggers.trigger import Json, Target, Trigger
 from stator_node.engine.operations.items import ItemOperations
-from stator_node.engine.routing.router import ClusterRouter
 from stator_node.engine.storage.records import Records
 from stator_node.features.triggers import dead_letter_keeping, functions, service
 from stator_node.features.triggers.dead_letter_keeping import DeadLetterKeeping
@@ -17,9 +16,8 @@ from stator_node.features.triggers.functions import Functions
 from stator_node.features.triggers.leaders import ClusterLeaders, Leaders, LocalLeaders
 from stator_node.features.triggers.service import TriggerService
 from stator_node.features.triggers.targets import invoke
-from stator_node.features.triggers.turns.cluster_keeper import TURNS, ClusterKeeper
 from stator_node.features.triggers.turns.control_calls import in_turns
-from stator_node.features.triggers.turns.keeper import MemoryKeeper
+from stator_node.features.triggers.turns.keeper import TURNS, MemoryKeeper
 from stator_node.features.triggers.turns.taking import Turns
 from stator_node.pending import as_pending, wait
 from stator_node.roles.archived_records import ArchivedRecords
@@ -82,6 +80,8 @@ def _at_url(function: FunctionSettings) -> Target:
 def _turns(role: ControlRole) -> Turns:
     if isinstance(data := role.data, LocalData):
         return Turns(MemoryKeeper(), "local")
+    from stator_node.features.triggers.turns.cluster_keeper import ClusterKeeper
+
     process = f"{data.view.links.hello.sender_id} {role.clock.now()}"
     return Turns(ClusterKeeper(data.partition_calls), process)
 
@@ -89,6 +89,8 @@ def _turns(role: ControlRole) -> Turns:
 def _by_data(role: ControlRole, call: Call, turns: Turns) -> tuple[Leaders, DeadLetterTables]:
     data = role.data
     if not isinstance(data, LocalData):
+        from stator_node.engine.routing.router import ClusterRouter
+
         router = ClusterRouter(data.view, data.partition_calls, {})
         execute = lambda operation, body: router.execute(operation, body, role.caller)
         return ClusterLeaders(data.view), DeadLetterTables(execute, role.clock)

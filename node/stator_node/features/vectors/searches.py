@@ -18,7 +18,6 @@ from stator_core.requests.vectors.condition import equalities_of
 from stator_core.requests.vectors.search import Search
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.cluster.partition_call import PartitionCalls, Scattered
-from stator_node.engine.routing.router import partition_holding
 from stator_node.interfaces import Caller
 from stator_node.pending import Pending, Tasks, wait
 
@@ -51,6 +50,8 @@ class Searches:
 
 
 def in_partitions(calls: PartitionCalls) -> Find:
+    from stator_node.engine.routing.router import partition_holding
+
     async def find(table: Table, index: Index, search: Search) -> list[bytes]:
         if equalities_of(search.condition) is None and not calls.view.all_know(CONDITIONS):
             raise ServiceUnavailable(OLDER_NODES)

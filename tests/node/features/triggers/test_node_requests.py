@@ -7,7 +7,7 @@ import pytest
 from stator_core.errors import ServiceUnavailable
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.features.triggers.node_requests import TRIGGERS
+from stator_node.features.triggers.leaders import TRIGGERS
 from support.triggering import AWAY, in_a_cluster, number_of, poisoned
 
 pytestmark = pytest.mark.long

@@ -29,7 +29,6 @@ from dataclasses import replace
 from enum import Enum
 from typing import Final
 
-from stator_core.engine.placement.first_partitions import partitions_for
 from stator_core.features.global_tables.membership.repair_rounds import BACKLOG_SECONDS_MAX
 from stator_core.model.replicas.agreement import Agreement, Member, State
 from stator_core.model.tables.table import Fill, Table
@@ -52,6 +51,8 @@ def propose(agreement: Agreement, member: Member, items: int, size: int, now: fl
 
 def begun(table: Table, agreement: Agreement, nodes: int, now: float) -> Table:
     """This member's new table, ready for a copy if its source has proposed one."""
+    from stator_core.engine.placement.first_partitions import partitions_for
+
     match agreement.get(f"size:{agreement.own}"):
         # A local index and its collections' sizes are only ever written with their items.
         case [int(items), int(size)] if not table.local_indexes:

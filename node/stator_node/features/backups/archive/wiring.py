@@ -5,10 +5,9 @@ from __future__ import annotations
 import sys
 from collections.abc import Awaitable, Callable
 from functools import partial
+from typing import TYPE_CHECKING
 
 from stator_core.model.tables.table import Table
-from stator_node.engine.cluster.partition_call import PartitionCalls
-from stator_node.engine.cluster.view import ClusterView
 from stator_node.engine.commit.group_commit import GroupCommit
 from stator_node.engine.local.streams import LocalStreams
 from stator_node.engine.object_store.bucket import Objects
@@ -19,12 +18,14 @@ from stator_node.features.backups.archive.archivers import Archivers
 from stator_node.features.backups.archive.local import LocalPartitions, save
 from stator_node.features.backups.archive.problems import NoArchive
 from stator_node.features.backups.archive.record import ArchiveRecord
-from stator_node.features.backups.archive.remote import RemotePartitions
 from stator_node.features.backups.archive.removal import Claims
 from stator_node.features.backups.archive.retained_points import RetainedPoints
 from stator_node.features.backups.archive.slices import Slices
 from stator_node.features.backups.archive.timeline_maintenance import TimelineContext
 from stator_node.interfaces import Clock, ItemStore
+
+if TYPE_CHECKING:
+    from stator_node.engine.cluster.view import ClusterView
 
 
 def local_archive_manager(
@@ -57,6 +58,9 @@ def cluster_archive_manager(
     *,
     probes: bool = True,
 ) -> ArchiveManager:
+    from stator_node.engine.cluster.partition_call import PartitionCalls
+    from stator_node.features.backups.archive.remote import RemotePartitions
+
     record, objects = ArchiveRecord(store), archive or NoArchive()
     partitions = RemotePartitions(PartitionCalls(view, clock, lambda: 0.5), describe)
     claims = Claims(record, objects, clock)

@@ -5,19 +5,21 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from stator_core.features.backups.archive.timelines import RetainedPoint, Window
 from stator_core.model.tables.table import Table
 from stator_node.engine.object_store.bucket import Store
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle
-from stator_node.features.backups.archive.interface import ArchiveInterface
 from stator_node.features.backups.archive.reader import Reader
 from stator_node.features.backups.jobs.jobs import FOR_ARCHIVE, Job, Jobs
 from stator_node.features.backups.jobs.table_loader import TableLoader
 from stator_node.features.backups.jobs.workers import Workers
 from stator_node.interfaces import Caller, Clock
+
+if TYPE_CHECKING:
+    from stator_node.features.backups.archive.interface import ArchiveInterface
 
 LOOK_SECONDS = 1.0
 Members = dict[str, Any]

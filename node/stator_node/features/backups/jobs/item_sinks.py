@@ -42,7 +42,6 @@ from stator_node.engine.cluster.partition_call import PartitionCalls, Scattered
 from stator_node.engine.commit.replica import Replica
 from stator_node.engine.disk_reads import background
 from stator_node.engine.disk_reads.misses import PointRead
-from stator_node.engine.routing.router import partition_holding
 from stator_node.engine.transactions.staging import run_step
 from stator_node.pending import Pending, side_by_side, then, wait
 
@@ -130,6 +129,8 @@ class ClusterSink:
         return [outcomes[number] for number in range(len(puts))]
 
     async def mark(self, table: Table, marks: Sequence[bytes]) -> None:
+        from stator_node.engine.routing.router import partition_holding
+
         calls, body, place = self._partition_calls, bulk_writes.encode(Request((), marks)), 0
         while place < HASH_SPACE:
             await wait(calls.send(table.identifier, (place,), OperationCode.BULK_PUT, body))

@@ -139,6 +139,9 @@ class Jobs:
         """The oldest first."""
         return sorted((j for j in self._jobs.values() if j.kind == kind), key=lambda j: j.started)
 
+    def any(self) -> bool:
+        return bool(self._jobs)
+
     def running(self) -> list[Job]:
         return [job for job in self._jobs.values() if job.ended is None]
 

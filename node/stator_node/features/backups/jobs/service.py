@@ -10,12 +10,12 @@ import logging
 from collections.abc import Awaitable, Callable
 from functools import partial
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import orjson
 
 from stator_core.engine.scheduling import Clients
 from stator_core.errors import DynamoDBError, InternalServerError, ServiceUnavailable
-from stator_node.engine.cluster.view import ClusterView
 from stator_node.engine.commit.storage_errors import for_client
 from stator_node.engine.ingestion.file_sinks import FileSink
 from stator_node.engine.object_store.bucket import Store, StoreFailed
@@ -23,25 +23,15 @@ from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.storage.range_walks import Walker
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle
-from stator_node.features.backups.archive.interface import ArchiveInterface
 from stator_node.features.backups.archive.pool_records import ControlRecords
-from stator_node.features.backups.jobs import no_archive
-from stator_node.features.backups.jobs.bulk_puts import BulkPuts
 from stator_node.features.backups.jobs.context import BackupContext, Members, Operation
-from stator_node.features.backups.jobs.exports import Exports
-from stator_node.features.backups.jobs.imports import Imports
 from stator_node.features.backups.jobs.item_sinks import ItemSink
 from stator_node.features.backups.jobs.jobs import Jobs
 from stator_node.features.backups.jobs.operations import OPERATIONS
-from stator_node.features.backups.jobs.other_regions import RemoteSources, SharedArchive
-from stator_node.features.backups.jobs.pool_restores import PoolRestores
-from stator_node.features.backups.jobs.rehearsals import Rehearsals
-from stator_node.features.backups.jobs.restores import Restores
-from stator_node.features.backups.jobs.stator_operations import StatorOperations
 from stator_node.features.backups.jobs.table_backups import TableBackups
 from stator_node.features.backups.jobs.table_loader import TableLoader
-from stator_node.features.backups.jobs.task_requests import WORKS, reader_of
-from stator_node.features.backups.jobs.tasks import TaskContext, TaskRunner
+from stator_node.features.backups.jobs.task_requests import reader_of, works
+from stator_node.features.backups.jobs.tasks import TaskContext, TaskRunner, Work
 from stator_node.features.backups.jobs.workers import Workers
 from stator_node.interfaces import (
     AskRegion,
@@ -52,6 +42,11 @@ from stator_node.interfaces import (
     StorageFailed,
 )
 from stator_node.pending import Pending, Tasks
+
+if TYPE_CHECKING:
+    from stator_node.engine.cluster.view import ClusterView
+    from stator_node.features.backups.archive.interface import ArchiveInterface
+    from stator_node.features.backups.jobs.restores import Restores
 
 logger = logging.getLogger(__name__)
 
@@ -85,50 +80,86 @@ class BackupService:
         self._scan = scan
         self._requests = Tasks()
         self.jobs = Jobs(records, clock, lifecycle.storage_failed)
-        self._restoring: tuple[BackupContext, Restores] | None = None
+        self._context: BackupContext | None = None
+        self._restores: Restores | None = None  # None until `_with_jobs`
+        self._works: dict[str, Work] = {}  # likewise empty
+        self._pool_records: ControlRecords | None = None
         self._chores: list[Callable[[], Awaitable[None]]] = []
         self._operations: dict[str, Operation] = {
-            name: partial(no_archive.answer, catalog, name) for name in OPERATIONS
+            name: partial(_without_archive, catalog, name) for name in OPERATIONS
         }
         if archive_manager is not None and store is not None:
             reader = reader_of(store, scratch, records)
             clients, walker = Clients(consumed), walker or Walker(records)
             context = TaskContext(store, reader, sink, walker, clients, clients, file_sink)
-            own = TaskRunner(context, WORKS)
-            workers = Workers(own, view)
+            workers = Workers(TaskRunner(context, self._works), view)
             working = self.jobs, TableLoader(catalog, lifecycle, sink, workers), workers
             parts = catalog, lifecycle, archive_manager, store, reader, *working, clock
-            self._register(BackupContext(*parts), sink)
+            self._context, self._sink = BackupContext(*parts), sink
+            self._backups = TableBackups(self._context)
+            lifecycle.before_deletion = self._backups.before_deletion
+            self._of_backups = self._backups.operations()
+            self._operations |= self._of_backups
+            self._chores += (self.jobs.end_overdue, self._backups.end_overdue, self._backups.expire)
+            if view is not None or self._may_have_jobs(self._context):
+                self._with_jobs(self._context)
 
-    def _register(self, context: BackupContext, sink: ItemSink) -> None:
-        backups = TableBackups(context)
-        restores = Restores(context, backups)
-        self._restoring = context, restores
-        context.life.before_deletion = backups.before_deletion
-        self._operations |= backups.operations() | restores.operations()
-        self._operations |= StatorOperations(context, backups, restores).operations()
-        exports = Exports(context)
-        self._operations |= exports.operations() | Imports(context).operations()
-        bulk_puts = BulkPuts(context, sink)
-        self._operations |= bulk_puts.operations()
-        self._chores += (context.jobs.end_overdue, backups.end_overdue)
-        self._chores += (backups.expire, restores.release_ended, exports.release_orphans)
+    def _may_have_jobs(self, context: BackupContext) -> bool:
+        """Whether a job is on record, or there is anything that one may have left behind."""
+        tables = context.catalog.tables.values()
+        return bool(
+            self.jobs.any()
+            or context.archive_manager.retained_points
+            or any(it.is_being_filled or it.name.endswith(it.table_id) for it in tables)
+        )
+
+    def _with_jobs(self, context: BackupContext) -> Restores:
+        """Adds the operations and chores of restores, exports, imports, bulk puts and rehearsals.
+
+        One process that has none of them waits with this until it is asked for one, because their
+        modules would take a twentieth of its start.
+        """
+        from stator_node.features.backups.jobs.bulk_puts import BulkPuts
+        from stator_node.features.backups.jobs.exports import Exports
+        from stator_node.features.backups.jobs.imports import Imports
+        from stator_node.features.backups.jobs.rehearsals import Rehearsals
+        from stator_node.features.backups.jobs.restores import Restores
+        from stator_node.features.backups.jobs.stator_operations import StatorOperations
+
+        if self._restores is not None:
+            return self._restores
+        backups = self._backups
+        self._works |= works()
+        self._restores = restores = Restores(context, backups)
+        exports, bulk_puts = Exports(context), BulkPuts(context, self._sink)
         rehearsals = Rehearsals(context, restores, self._scan)
-        self._operations |= rehearsals.operations()
-        self._chores.append(rehearsals.clear_away)
-        self._chores.append(partial(context.filling.clear_orphans, context.jobs))
-        self._chores.append(bulk_puts.release_ended)
+        own = StatorOperations(context, backups, restores)
+        for each in (restores, own, exports, Imports(context), bulk_puts, rehearsals):
+            self._operations |= each.operations()
+        self._chores += (restores.release_ended, exports.release_orphans, rehearsals.clear_away)
+        self._chores += (partial(context.filling.clear_orphans, self.jobs), bulk_puts.release_ended)
+        self._add_pool_restores()
+        return restores
 
     def restore_pools(self, records: ControlRecords) -> None:
         """Answer StatorRestoreAll, if there is an archive. Call it before `run`."""
-        if self._restoring is not None:
-            self._operations |= PoolRestores(*self._restoring, records).operations()
+        self._pool_records = records
+        self._add_pool_restores()
+
+    def _add_pool_restores(self) -> None:
+        if self._context and self._restores and self._pool_records:
+            from stator_node.features.backups.jobs.pool_restores import PoolRestores
+
+            pools = PoolRestores(self._context, self._restores, self._pool_records)
+            self._operations |= pools.operations()
 
     def join_regions(self, region: str, ask: AskRegion) -> RegionListener | None:
         """Restore from other Regions. Returns what answers theirs, if there is an archive."""
-        if self._restoring is None:
+        from stator_node.features.backups.jobs.other_regions import RemoteSources, SharedArchive
+
+        if (context := self._context) is None:
             return None
-        context, restores = self._restoring
+        restores = self._with_jobs(context)
         restores.remote, shared = RemoteSources(region, ask), SharedArchive(context)
         self._chores.append(shared.release_unused)
 
@@ -145,12 +176,14 @@ class BackupService:
 
     async def run(self) -> None:
         """Take up the jobs that were interrupted. Cancelling this ends all work."""
-        if not self._chores:
+        if (context := self._context) is None:
             return
         self.jobs.resume()
         try:
             while True:
                 try:
+                    if self._restores is None and self._may_have_jobs(context):
+                        self._with_jobs(context)
                     self.jobs.forget_old()
                     for chore in self._chores:
                         await chore()
@@ -168,6 +201,8 @@ class BackupService:
 
     async def _answer(self, name: str, body: Members, caller: Caller) -> bytes:
         try:
+            if self._context is not None and name not in self._of_backups:
+                self._with_jobs(self._context)
             return orjson.dumps(await self._operations[name](body, caller))
         except DynamoDBError:
             raise
@@ -179,3 +214,9 @@ class BackupService:
         except Exception:
             logger.exception("%s has met a bug", name)
             raise InternalServerError("Internal server error") from None
+
+
+async def _without_archive(catalog: Catalog, name: str, body: Members, caller: Caller) -> Members:
+    from stator_node.features.backups.jobs import no_archive
+
+    return await no_archive.answer(catalog, name, body, caller)

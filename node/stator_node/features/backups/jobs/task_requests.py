@@ -8,38 +8,46 @@ from __future__ import annotations
 import logging
 import shutil
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import orjson
 
 from stator_core.engine.scheduling import Clients
 from stator_node.engine.cluster.operation_codes import OperationCode
 from stator_node.engine.object_store.bucket import Store
-from stator_node.engine.storage_node.node import Node
 from stator_node.engine.transport.frame_format import Status
-from stator_node.engine.transport.server import Request
 from stator_node.features.backups.archive.reader import Reader
-from stator_node.features.backups.jobs import (
-    bulk_task,
-    export_task,
-    import_task,
-    large_import_task,
-    restore_task,
-)
 from stator_node.features.backups.jobs.item_sinks import TASKS, ClusterSink
-from stator_node.features.backups.jobs.tasks import Json, TaskContext, TaskRunner
+from stator_node.features.backups.jobs.tasks import Json, TaskContext, TaskRunner, Work
 from stator_node.interfaces import ItemStore
 from stator_node.pending import Tasks, when_cancelled
+
+if TYPE_CHECKING:
+    from stator_node.engine.storage_node.node import Node
+    from stator_node.engine.transport.server import Request
 
 logger = logging.getLogger(__name__)
 
 SCRATCH = "archive-scratch"  # in the data folder; emptied at every start
-WORKS = {
-    "restore": restore_task.steps,
-    "export": export_task.steps,
-    "import": import_task.steps,
-    large_import_task.WORK: large_import_task.steps,
-    "bulk": bulk_task.steps,
-}
+
+
+def works() -> dict[str, Work]:
+    """Each kind of task, by its name."""
+    from stator_node.features.backups.jobs import (
+        bulk_task,
+        export_task,
+        import_task,
+        large_import_task,
+        restore_task,
+    )
+
+    return {
+        "restore": restore_task.steps,
+        "export": export_task.steps,
+        "import": import_task.steps,
+        large_import_task.WORK: large_import_task.steps,
+        "bulk": bulk_task.steps,
+    }
 
 
 def reader_of(store: Store, scratch: Path | None, beside: ItemStore) -> Reader:
@@ -55,7 +63,7 @@ def register(node: Node, store: Store, folder: Path | None) -> None:
     clients = Clients(node.host.served), Clients(node.host.meters.consumed)
     sink = ClusterSink(node.partition_calls)
     context = TaskContext(store, reader, sink, node.walker, *clients, node.file_sink)
-    runner, answering = TaskRunner(context, WORKS), Tasks()
+    runner, answering = TaskRunner(context, works()), Tasks()
 
     async def answer(request: Request) -> None:
         asked = orjson.loads(request.body)

@@ -12,14 +12,13 @@ import logging
 from collections import Counter
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
+from typing import TYPE_CHECKING
 
 import orjson
 
 from stator_core.engine.full_disk import SPARED_MEBIBYTES
-from stator_core.engine.placement.first_partitions import WRITERS_MIN
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.cluster.view import ClusterView, NodeView
 from stator_node.engine.ingestion import file_sinks
 from stator_node.engine.transport.frame_format import Status
 from stator_node.features.backups.archive.reader import Reader
@@ -27,6 +26,9 @@ from stator_node.features.backups.jobs.item_sinks import TASKS
 from stator_node.features.backups.jobs.jobs import FOR_TURN, Job
 from stator_node.features.backups.jobs.tasks import ANSWER_SECONDS, Json, Step, TaskRunner
 from stator_node.pending import wait
+
+if TYPE_CHECKING:
+    from stator_node.engine.cluster.view import ClusterView, NodeView
 
 logger = logging.getLogger(__name__)
 
@@ -66,6 +68,8 @@ class Workers:
     @property
     def count(self) -> int:
         """Into how many shares a large job is worth dividing."""
+        from stator_core.engine.placement.first_partitions import WRITERS_MIN
+
         return 1 if self.view is None else max(WRITERS_MIN, len(self.view.nodes))
 
     def suit_files(self, table: Table, size: int) -> bool:

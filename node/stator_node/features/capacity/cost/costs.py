@@ -12,7 +12,7 @@ import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Iterable
 from pathlib import Path
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import orjson
 
@@ -27,7 +27,6 @@ from stator_core.model import samples
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.description import TableStatistics
 from stator_core.model.tables.table import Table
-from stator_node.engine.cluster.view import ClusterView
 from stator_node.engine.commit.storage_errors import for_client
 from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.tables.catalog import Catalog
@@ -36,6 +35,9 @@ from stator_node.features.capacity.cost import price_file
 from stator_node.interfaces import Caller, Clock, StorageFailed
 from stator_node.pending import Pending, Tasks
 from stator_node.scheduler import running_scheduler
+
+if TYPE_CHECKING:
+    from stator_node.engine.cluster.view import ClusterView
 
 logger = logging.getLogger(__name__)
 

@@ -6,17 +6,19 @@ and the followers that keep up, count by it. So no request that is sent after th
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import orjson
 
 from stator_core.model.tables.table import Insight
 from stator_core.requests.tables import contributor_insights
-from stator_node.engine.cluster.view import ClusterView
 from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle
 from stator_node.interfaces import Caller, Clock
+
+if TYPE_CHECKING:
+    from stator_node.engine.cluster.view import ClusterView
 
 FOLLOWERS_SECONDS: Final = 5.0  # They answer eventual reads, but one may be away.
 

@@ -4,13 +4,15 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
-from stator_node.engine.cluster.view import ClusterView
 from stator_node.engine.usage import delivery
 from stator_node.engine.usage.deltas import ROUND_SECONDS, SAMPLES, Sinks, Sources
 from stator_node.features.monitoring.usage.history import History
 from stator_node.interfaces import Caller, Clock
+
+if TYPE_CHECKING:
+    from stator_node.engine.cluster.view import ClusterView
 
 # A round ends this long before the clock's next five seconds, so that every minute has twelve.
 EARLY_SECONDS: Final = 0.5

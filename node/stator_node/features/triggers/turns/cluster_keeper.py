@@ -22,10 +22,9 @@ from stator_node.engine.storage_node.node import Node
 from stator_node.engine.storage_node.partition_requests import OfBytes, RequestKinds, redirect
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.server import Request
-from stator_node.features.triggers.turns.keeper import ASK_SECONDS, MemoryKeeper
+from stator_node.features.triggers.turns.keeper import ASK_SECONDS, TURNS, MemoryKeeper
 from stator_node.pending import Pending, Tasks, wait, when_cancelled
 
-TURNS: Final = "turns"  # in the report of every node that answers these requests
 ANSWER_SECONDS: Final = 1.0
 
 

@@ -1,0 +1,71 @@
+"""What `stator local` imports. Imports are nearly all of its start."""
+
+from __future__ import annotations
+
+import re
+from contextlib import closing
+
+from support.blackbox import Connection, Stator
+from support.control_plane import table_body
+
+# Patterns of modules and packages, by what needs them. `stator_` is left out of our own.
+NEEDED_BY = {
+    "a cluster": [
+        r"node\.engine\.(storage_node|supervisor|routing|cluster\.view|transport\.server)",
+        r"node\.engine\.replicas\.(host|hosted)|core\.raft\.raft|core\.engine\.placement",
+        r"node\.processes\.(local_zones|storage|supervisor|gateway)",
+    ],
+    "the operator": [r"node\.features\.operator_api\.(?!feature|owners)\w+|operator|kubernetes"],
+    "--access and --audit": [r"yaml|jwt|node\.features\.access\.audit\.(?!choices)\w+"],
+    "encryption": [r"cryptography|node\.features\.encryption\.(store|key_manager)"],
+    "the cache's ports": [r"node\.features\.cache\.(node|dax|stage)"],
+    "Regions": [r"node\.features\.global_tables\.(membership|replication|strong)"],
+    "functions": [r"aiohttp|node\.features\.triggers\.local_functions"],
+    "telemetry": [r"opentelemetry|prometheus_client"],
+    "--strict": [r"node\.features\.capacity\.(strict|throttling\.fairness)"],
+    "a vector index": [r"numpy|faiss|node\.features\.vectors\.arrays"],
+    "the console": [r"jinja2|node\.features\.console"],
+    "a migration": [r"boto3|botocore|node\.features\.migration\.(?!settings)\w+"],
+    "seeds and imports": [r"node\.item_files|node\.processes\.seeds"],
+    "an archive in use": [r"obstore|zstandard|node\.features\.backups\.jobs\.(restores|\w+_task)"],
+}
+NAME, KEY = {"TableName": "Plain"}, {"pk": {"S": "a"}}
+EVERYDAY = [
+    ("CreateTable", table_body(**NAME)),
+    ("DescribeTable", NAME),
+    ("DescribeContinuousBackups", NAME),
+    ("PutItem", NAME | {"Item": KEY}),
+    ("UpdateItem", NAME | {"Key": KEY, "UpdateExpression": "REMOVE x"}),
+    ("GetItem", NAME | {"Key": KEY}),
+    ("Scan", NAME),
+    ("TransactWriteItems", {"TransactItems": [{"Delete": NAME | {"Key": KEY}}]}),
+    ("ExecuteStatement", {"Statement": "SELECT * FROM Plain WHERE pk = 'a'"}),
+    ("DeleteTable", NAME),
+]
+
+
+def imported_in(log):
+    return set(re.findall(r"^import time: .*\| +([\w.]+)$", log, re.MULTILINE))
+
+
+def test_it_imports_nothing_of_what_is_off_and_nothing_more_for_everyday_requests(tmp_path):
+    server = Stator(tmp_path, "--no-sync")
+    server.environment = {"PYTHONPROFILEIMPORTTIME": "1"}
+    try:
+        at_start = imported_in(server.start().written)
+        with closing(Connection(server.url)) as connection:
+            assert [connection.call(*each).error for each in EVERYDAY] == [None] * len(EVERYDAY)
+        later = imported_in(server.written) - at_start
+    finally:
+        server.kill()
+
+    assert "stator_node.processes.local" in at_start
+    names = {name.removeprefix("stator_") for name in at_start - {"operator"}}  # Python's own
+    needless = {
+        name: feature
+        for feature, patterns in NEEDED_BY.items()
+        for name in names
+        if re.match(rf"(?:{'|'.join(patterns)})(?:\.|$)", name)
+    }
+    assert needless == {}
+    assert {name for name in later if name.startswith("stator_")} == set()
