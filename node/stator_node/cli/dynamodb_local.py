@@ -139,7 +139,8 @@ def _translate(
         raise WrongWords("-dbPath and -inMemory do not go together")
     # DynamoDB Local has one port, so people run a second one at 8001, which is gRPC's by default.
     words = ["local", f"--port={options.get('port', 8000)}", "--grpc-port=0"]
-    differences, warnings = [], []
+    differences: list[str] = []
+    warnings: list[str] = []
     if "--strict" not in named:
         differences.append("all keys and Regions share one set of tables, as with -sharedDb")
     if host := environment.get(HOST_VARIABLE):

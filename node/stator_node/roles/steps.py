@@ -41,7 +41,8 @@ class OwnClient:
         await asyncio.sleep(0)  # An answer may come at once, and signals need the event loop.
         body = orjson.loads(orjson.dumps(members))  # Parsers change a body in place.
         answer = self._front.execute(operation, body, self._caller)
-        parsed: dict[str, Any] = orjson.loads(await wait(as_pending(answer)))
+        text: bytes = await wait(as_pending(answer))
+        parsed: dict[str, Any] = orjson.loads(text)
         return parsed
 
     async def put_items(self, table: str, items: Iterable[Item]) -> int:

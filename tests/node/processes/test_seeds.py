@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import gzip
 import json
+from contextlib import closing
 
 import orjson
 import pytest
@@ -15,6 +16,8 @@ from stator_node.processes.seeds import Seeds
 from stator_node.roles.role import CannotStart
 from stator_node.roles.settings import SeedFile
 from stator_node.roles.steps import OwnClient
+from stator_node.testing.servers import Servers
+from support import blackbox
 from support.control_plane import table_body
 
 TABLES = {"Things": table_body(TableName="Things")}
@@ -145,3 +148,39 @@ def test_a_start_that_ended_before_it_created_the_table_binds_no_later_one(serve
     with pytest.raises(Killed):
         server.start(seed(ITEM), creates=False)
     assert server.start() == server.start() == {}
+
+
+def count_at(url):
+    with closing(blackbox.Connection(url)) as connection:
+        scan = {"TableName": "Things", "Select": "COUNT", "ConsistentRead": True}
+        return connection.surely("Scan", scan).body["Count"]
+
+
+@pytest.mark.long
+def test_the_fixture_fills_the_table_for_each_test(tmp_path, seed):
+    (tmp_path / "table.json").write_text(json.dumps(TABLES["Things"]))
+    flags = "--template=table.json", f"--seed=Things={seed(ITEM).path.name}"
+    with closing(Servers(tmp_path)) as servers:
+        for _ in range(2):
+            assert count_at(servers.start(flags).url) == 1
+            servers.stop()
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("zones", [1, pytest.param(3, marks=pytest.mark.thorough)])
+def test_a_server_that_is_killed_amid_its_seed_finishes_it(tmp_path, seed, start_stator, zones):
+    """The table's one write unit holds the first start up in the middle."""
+    units = {"ReadCapacityUnits": 1, "WriteCapacityUnits": 1}
+    table = TABLES["Things"] | {"BillingMode": "PROVISIONED", "ProvisionedThroughput": units}
+    (tmp_path / "table.json").write_text(json.dumps(table))
+    file = seed([{"pk": str(number)} for number in range(2_000)]).path
+    place = f"--zones={zones}", f"--encryption-key={tmp_path / 'key'}"
+    flags = *place, f"--template={tmp_path / 'table.json'}", f"--seed=Things={file}"
+    first = blackbox.Stator(tmp_path, *flags, "--enforce-capacity")
+    first.is_ready = lambda: "Things is throttled" in first.written
+    first.start().kill()
+    assert "Stator is ready" not in first.written
+
+    with pytest.raises(blackbox.ServerFailed, match="Things has only a part of its seed"):
+        start_stator(*place, data=tmp_path / "data")
+    assert count_at(start_stator(*flags, data=tmp_path / "data").url) == 2_000
