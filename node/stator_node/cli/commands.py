@@ -95,9 +95,10 @@ def _read(words: list[str]) -> tuple[Command, Settings]:
         help="print the version and exit",
     )
     commands = parser.add_subparsers(dest="command", required=True, metavar="COMMAND")
+    chosen = words[0] if words and words[0] in COMMANDS else None
     for name, command in COMMANDS.items():
         own = commands.add_parser(name, help=command.purpose)
-        if name in words:  # The flags of all commands would take a thirtieth of a start.
+        if chosen in (name, None):  # The flags of the others would take a thirtieth of a start.
             command.add_arguments(own)
     parsed = parser.parse_args(words)
     command = COMMANDS[parsed.command]

@@ -138,7 +138,7 @@ def partitions(cluster, name):
 )
 def test_partitions_and_shares_follow_from_the_size_and_the_pool(items, mebibytes, workers, counts):
     given = items, mebibytes << 20, workers
-    assert (table_loader.partitions_for(*given), table_loader.shares_for(*given)) == counts
+    assert (first_partitions.partitions_for(*given), table_loader.shares_for(*given)) == counts
 
 
 def test_an_import_is_divided_by_the_size_of_its_files(monkeypatch):
