@@ -168,6 +168,8 @@ def _checked_file(seed: SeedFile, path: Path, schema: Schema) -> ItemFile:
         raise Unreadable(
             f"A seed's file has at most {FILE_BYTES_MAX >> 20} MiB. Divide it, or use ImportTable"
         )
+    if not content.strip(b" \t\r\n\xef\xbb\xbf\xfe\xff"):  # as a command that failed leaves it
+        raise Unreadable("The file is empty. For a seed without items, write [] into it")
     answers = {"table": seed.table} | dict(seed.options)
     numbers = [
         column.strip()

@@ -118,6 +118,12 @@ def test_a_wrong_row_is_named_and_nothing_is_created(server, seed):
     assert server.tables == {}
 
 
+def test_an_empty_file_is_no_seed_but_an_empty_array_is(server, seed):
+    with pytest.raises(CannotStart, match="/seed: The file is empty"):
+        server.start(seed("\ufeff\r\n"))
+    assert server.start(seed([])) == {}
+
+
 def test_an_ambiguous_file_names_the_option_that_decides(server, seed):
     text = "pk;size\na;1.500\n"
     with pytest.raises(CannotStart, match=r"(?s)/seed: Line 2: .*--seed-option decimal=point"):
