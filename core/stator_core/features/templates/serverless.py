@@ -10,11 +10,12 @@ from typing import Any, Final
 
 from stator_core.features.templates.stacks import FUNCTION_NAME_CHARACTERS_MAX, Stack
 from stator_core.features.templates.template import Json, Reading
-from stator_core.features.templates.values import Value
+from stator_core.features.templates.values import DEPTH_MAX, Value
 from stator_core.features.templates.variables import Variables
 from stator_core.located import FileRefused, Members, Place
 
 _SECTIONS: Final = ("Parameters", "Mappings", "Conditions", "Resources", "Outputs")
+_EXTENSION_LEVELS: Final = 2  # the resource and its Properties
 _EVENT_MEMBERS: Final = {
     "arn": "Stream",
     "batchSize": "BatchSize",
@@ -36,11 +37,7 @@ def stack_of(document: Any, place: Place, reading: Reading) -> tuple[Stack, dict
     """The stack, and the tags that its tables get from it. Raises FileRefused."""
     variables = Variables(document, place, reading)
     service, provider = variables.root, variables.root["provider"]
-    template: dict[str, Any] = {name: Members(place) for name in _SECTIONS}
-    for part in _parts(service["resources"]):
-        for section in _SECTIONS:
-            for name, value in part[section].members().items():
-                template[section].put(name, value.written, value.place)
+    template = _sections(service["resources"], variables)
     try:
         _add_functions(template, service)
     except FileRefused:
@@ -55,6 +52,44 @@ def stack_of(document: Any, place: Place, reading: Reading) -> tuple[Stack, dict
     given = Value(provider["stackTags"].data, provider["stackTags"].place, stack.resolve, "tags")
     tags = {str(key): value.text() for key, value in given.members().items() if value.is_given}
     return stack, {"STAGE": variables.stage()} | tags
+
+
+def _sections(resources: Value, variables: Variables) -> Json:
+    """A later part adds to what an earlier one has. An extension replaces whole properties."""
+    found = {name: Members(resources.place) for name in (*_SECTIONS, "extensions")}
+
+    def add(section: str, name: str, later: Value, levels: int) -> None:
+        place = found[section].places.get(name, later.place)
+        earlier = Value(found[section].get(name), place, variables.expand, name)
+        found[section].put(name, _merged(earlier, later, levels), place)
+
+    for part in _parts(resources):
+        for section in found:
+            for name, value in part[section].members().items():
+                add(section, name, value, DEPTH_MAX)
+    extensions = Value(found.pop("extensions"), resources.place, variables.expand)
+    for name, extension in extensions.members().items():
+        if name in found["Resources"]:
+            add("Resources", name, extension, _EXTENSION_LEVELS)
+    return found
+
+
+def _merged(earlier: Value, later: Value, levels: int) -> Any:
+    """What is written once stays unresolved. As in the Framework, lists merge by position."""
+    if earlier.written is None or levels == 0:
+        return later.written
+    if isinstance(earlier.data, dict) and isinstance(later.data, dict):
+        members = Members(earlier.place)
+        for name, value in earlier.members().items():
+            members.put(name, value.written, value.place)
+        for name, value in later.members().items():
+            members.put(name, _merged(earlier[name], value, levels - 1), value.place)
+        return members
+    if isinstance(earlier.data, list) and isinstance(later.data, list):
+        first, second = earlier.items(), later.items()
+        both = [_merged(one, other, levels - 1) for one, other in zip(first, second, strict=False)]
+        return both + [each.written for each in (*first[len(both) :], *second[len(both) :])]
+    return later.written
 
 
 def _parts(section: Value) -> list[Value]:

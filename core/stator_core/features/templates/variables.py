@@ -85,6 +85,9 @@ class Variables:
         value = self._reading.parameter(name)
         if value is None:
             value = self._value(source, argument.strip("'\""), address, place)
+        if value is None and source == "file" and not _is_data(argument.strip("'\"")):
+            why = "is code, which is not run (`serverless print` writes the service without it)"
+            return Unresolved(place, f"${{{text}}} {why}", name)
         if value is None:
             how = f", and the environment has no {address}" if source == "env" else ""
             return Unresolved(place, f"${{{text}}} has no value{how}", name)
@@ -127,14 +130,18 @@ class Variables:
 
     def _of_file(self, path: str, address: str, place: Place) -> Any:
         """Paths begin at the service's folder, also in a file that is included."""
-        if not path.lower().endswith((".yml", ".yaml", ".json")):
-            return None  # A program, which is not run.
+        if not _is_data(path):
+            return None
         file = beside(self.root.place.file, path)
         try:
             document = self._reading.included(file, place)
         except FileMissing as missing:
             return missing
         return _at(Value(document, Place(file), self.expand), address)
+
+
+def _is_data(path: str) -> bool:
+    return path.lower().endswith((".yml", ".yaml", ".json"))
 
 
 def _at(value: Value, address: str) -> Any:

@@ -57,6 +57,7 @@ def test_a_variable_is_resolved(written, parameters, name):
         ("${env:NAME}", "the environment has no NAME; give --parameter NAME=VALUE"),
         ("${self:custom.secret, 'abc'}", "line 8: ${ssm:/needed/by/no/table} has no value; give"),
         ("${file(name.js):name}", "give --parameter 'file(name.js):name=VALUE'"),
+        ("${file(name.js)}", "${file(name.js)} is code, which is not run"),
         ("${file(absent.yml)}", "line 19: app/absent.yml: there is no such file"),
         ("${self:custom.circle}", "line 9: refers to itself"),
         ("a-${self:custom.names}", "must be a text"),
@@ -73,3 +74,20 @@ def test_variables_that_double_at_each_level_are_refused():
     said = refusal(service("${self:custom.v0}", f"{levels}  v30: {'x' * 100}\n"))
 
     assert "a text of more than 65536 characters" in said
+
+
+def test_parts_of_the_resources_are_merged_and_an_extension_replaces_properties():
+    first = table("TableName: first", "Tags: [{Key: a, Value: b}]")
+    second = """\
+Resources:
+  Things: {DeletionPolicy: Retain, Properties: {TableName: second, KeySchema: [{KeyType: HASH}]}}
+extensions:
+  Things: {Properties: {Tags: []}}
+  OfAFunctionLogGroup: {Properties: {RetentionInDays: "${env:UNSET}"}}
+"""
+    text = SERVICE + "resources: ['${file(first.yml)}', '${file(second.yml)}']"
+
+    (found,) = read(text, beside={"app/first.yml": first, "app/second.yml": second}).tables
+
+    assert (found.name, found.as_created().hash_key.name) == ("second", "id")
+    assert [key for key, _ in found.as_created().tags] == ["STAGE", "team"]
