@@ -14,6 +14,7 @@ from stator_node.documents import documents
 from stator_node.roles.settings import TemplateSettings
 
 FILE_BYTES_MAX: Final = 4 << 20  # CloudFormation takes 1 MB; a model has its items besides.
+_CODE_ENDINGS: Final = (".js", ".cjs", ".mjs", ".ts", ".py")
 
 
 def template_of(
@@ -22,12 +23,23 @@ def template_of(
     """`bound` are the names of --function. Raises FileRefused."""
     parameters, runs = dict(settings.parameters), settings.runs_functions
     given = Given(_read, region, account, parameters, os.environ, runs, frozenset(bound))
-    return kinds.template_of([file for path in settings.files for file in _files_of(path)], given)
+    named = [file for path in settings.files for file in _files_of(path)]
+    template = kinds.template_of(named, given)
+    # Each stage of the CDK has the same logical ids, so their tables would have the same names.
+    for stage in (each for path in settings.files for each in sorted(path.glob("assembly-*"))):
+        if stage not in settings.files:
+            template.notes.append(
+                f"{stage} is a stage, and is passed over; name it to get its tables"
+            )
+    return template
 
 
 def _files_of(path: Path) -> list[str]:
     """A folder is the CDK's, and stands for its stacks. Those include their nested ones."""
     if not os.path.isdir(path):
+        if path.suffix in _CODE_ENDINGS:
+            why = "is code, which is not run; give what `serverless print` or `cdk synth` writes"
+            raise FileRefused(Place(str(path)), why)
         return [str(path)]
     stacks = sorted(map(str, path.glob(f"*{kinds.CDK_ENDING}")))
     if not stacks:

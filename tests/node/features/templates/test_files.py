@@ -60,3 +60,21 @@ def test_a_missing_file_and_another_folder_are_refused(tmp_path):
         tables_of(tmp_path / "absent")
     with pytest.raises(FileRefused, match="name a file in it"):
         tables_of(tmp_path)
+
+
+def test_a_stage_of_the_cdk_is_named_since_its_tables_are_not_made(tmp_path):
+    (tmp_path / "Pipeline.template.json").write_text(table())
+    (stage := tmp_path / "assembly-Dev").mkdir()
+    (stage / "DevShop.template.json").write_text(table(name="Staged"))
+
+    found = files.template_of(TemplateSettings((tmp_path,)), "us-east-1", "111122223333")
+
+    assert found.notes == [f"{stage} is a stage, and is passed over; name it to get its tables"]
+    assert [each.name for each in tables_of(stage)] == ["Staged"]
+
+
+def test_a_program_is_refused_with_the_command_that_makes_a_template_of_it(tmp_path):
+    (tmp_path / "serverless.ts").write_text("module.exports = {\n  service: 'shop',\n};")
+
+    with pytest.raises(FileRefused, match=r"is code, which is not run.*serverless print"):
+        tables_of(tmp_path / "serverless.ts")
