@@ -20,7 +20,8 @@ from stator_core.features.operator_api.specs.table_steps import Step
 from stator_core.features.templates import descriptions
 from stator_core.features.templates.template import Json, WantedTable, refusing
 from stator_core.located import FileRefused
-from stator_core.model.tables import status
+from stator_core.model.tables import encryption, status
+from stator_core.model.tables.arn import kms_key_arn
 from stator_core.model.tables.table import ResourcePolicy, Table, TimeToLive
 from stator_core.requests.tables import (
     create_table,
@@ -32,6 +33,7 @@ from stator_core.requests.tables import (
 
 _DAY_SECONDS: Final = 86_400.0
 _FIRST_NEW_IDENTIFIER: Final = 1_000
+_INDEX_KINDS: Final = ("LocalSecondaryIndexes", "GlobalSecondaryIndexes", "VectorIndexes")
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,6 +65,7 @@ def plan_of(wanted: WantedTable, present: Present | None, replicas: list[str]) -
     with refusing(wanted.place, f"table {wanted.name}"):
         desired, steps = wanted.desired(), []
         if present is None:
+            create_table.parse(copy.deepcopy(desired.body))  # Only this checks its policy.
             table = _at_rest(wanted.as_created())
             steps.append(Step("CreateTable", desired.body))
             if desired.policy:
@@ -119,7 +122,22 @@ def _desired_beside(wanted: WantedTable, table: Table, present: Present) -> Desi
     if definition.other_regions(present.description):
         unsaid.append("StreamSpecification")
     kept = {name: it for name, it in desired_table.body_of(table).items() if name in unsaid}
-    return desired_table.parse(copy.deepcopy(kept | wanted.body))
+    body = kept | wanted.body
+    body["AttributeDefinitions"] = _definitions(body, kept, table)
+    # A description has the ARN of the key, also where the table was made with an alias.
+    named = body.get("SSESpecification", {}).get("KMSMasterKeyId")
+    if named and kms_key_arn(table.arn, named) == encryption.named_key(table):
+        del body["SSESpecification"]
+    return desired_table.parse(copy.deepcopy(body))
+
+
+def _definitions(body: Json, kept: Json, table: Table) -> list[Json]:
+    """The file's attribute definitions, and those that only the kept indexes need."""
+    names = {each["IndexName"] for kind in _INDEX_KINDS for each in kept.get(kind, ())}
+    indexes = [each for each in table.indexes if each.name in names]
+    types = {it.name: it.type for index in indexes for it in index.defined_attributes}
+    types |= {it["AttributeName"]: it["AttributeType"] for it in body["AttributeDefinitions"]}
+    return [{"AttributeName": name, "AttributeType": kind} for name, kind in types.items()]
 
 
 def _after(step: Step, table: Table, now: float, identifiers: count[int]) -> Table:
@@ -169,8 +187,7 @@ def _replica_steps(wanted: WantedTable, regions: list[str]) -> list[Step]:
 def _spoken(step: Step) -> str:
     match step.body:
         case {"KeySchema": _}:
-            kinds = ("LocalSecondaryIndexes", "GlobalSecondaryIndexes", "VectorIndexes")
-            names = [each["IndexName"] for kind in kinds for each in step.body.get(kind, ())]
+            names = [each["IndexName"] for kind in _INDEX_KINDS for each in step.body.get(kind, ())]
             indexes = f"; indexes {', '.join(names)}" if names else ""
             return f"create the table with the key {definition.key_text(step.body)}{indexes}"
         case {"TimeToLiveSpecification": {"AttributeName": name, "Enabled": is_on}}:

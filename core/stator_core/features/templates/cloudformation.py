@@ -11,7 +11,7 @@ from typing import Final
 
 from stator_core.features.operator_api.specs.desired_table import RECOVERY, TIME_TO_LIVE
 from stator_core.features.templates.stacks import TABLES, Stack
-from stator_core.features.templates.template import Json, WantedTable
+from stator_core.features.templates.template import PROTECTION, Json, WantedTable
 from stator_core.features.templates.values import Unresolved, Value
 from stator_core.requests.members.shapes import BOOLEAN, INTEGER, STRING, Shape
 from stator_core.requests.tables import create_table
@@ -25,6 +25,14 @@ from stator_core.requests.tables.members import (
 
 REPLICA: Final = "Custom::DynamoDBReplica"  # what the CDK makes of a Table's replicationRegions
 RECOVERY_DAYS: Final = 35
+# What neither a SimpleTable nor a model of the Workbench can say.
+UNSAID_BY_SIMPLE_KINDS: Final = (
+    "LocalSecondaryIndexes",
+    "VectorIndexes",
+    "StreamSpecification",
+    TIME_TO_LIVE,
+    PROTECTION,
+)
 _GLOBAL_INDEXES: Final = "GlobalSecondaryIndexes"
 _UNITS: Final = "ProvisionedThroughput"
 
@@ -59,8 +67,10 @@ def tables_of(stack: Stack, stack_tags: Mapping[str, str]) -> list[WantedTable]:
         kind, properties = stack.type_of(name), resource["Properties"]
         body: Json = {"TableName": stack.name_of(name)}
         regions, witnesses, is_strong = _replicas_beside(stack, body["TableName"]), [], False
+        unsaid: tuple[str, ...] = (PROTECTION,)
         if kind.endswith("SimpleTable"):
             body |= _simple_table(stack, properties)
+            unsaid = (*UNSAID_BY_SIMPLE_KINDS, _GLOBAL_INDEXES)
         elif kind.endswith("GlobalTable"):
             body |= _global_table(stack, properties)
             regions = [each["Region"].text() for each in properties["Replicas"].given_items()]
@@ -73,7 +83,7 @@ def tables_of(stack: Stack, stack_tags: Mapping[str, str]) -> list[WantedTable]:
         body["Tags"] = [*body.get("Tags", ()), *more]
         body = {member: each for member, each in body.items() if each != []}
         witness = next(iter(witnesses), None)
-        tables.append(WantedTable(resource.place, body, (), tuple(regions), is_strong, witness))
+        tables.append(WantedTable(resource.place, body, unsaid, tuple(regions), is_strong, witness))
     return tables
 
 

@@ -6,17 +6,17 @@ from typing import Final
 
 from stator_core.features.migration import definition
 from stator_core.features.operator_api.specs.desired_table import TIME_TO_LIVE
-from stator_core.features.templates.template import Json, WantedTable
+from stator_core.features.templates.template import PROTECTION, Json, WantedTable
 from stator_core.features.templates.values import Value
 from stator_core.requests.tables import create_table
 
-_SETTINGS: Final = ("StreamSpecification", "DeletionProtectionEnabled")
+_SETTINGS: Final = ("StreamSpecification", PROTECTION)
 
 
 def of_request(request: Value) -> WantedTable:
     """Raises FileRefused."""
     body = request.structure(create_table.SHAPE.members)
-    return WantedTable(request.place, body, (TIME_TO_LIVE,) + ("Tags",) * ("Tags" not in body))
+    return WantedTable(request.place, body, (TIME_TO_LIVE, "Tags", PROTECTION))
 
 
 def of_description(described: Value) -> WantedTable:

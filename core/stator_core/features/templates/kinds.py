@@ -111,6 +111,9 @@ def _add_exports(stack: Stack, reading: Reading) -> None:
 def _check_names(tables: list[WantedTable]) -> None:
     places: dict[str, Place] = {}
     for table in tables:
+        if places.get(table.name) == table.place:
+            why = f"two stacks would make the table {table.name}"
+            raise FileRefused(table.place, f"{why}; give it a TableName that differs between them")
         if table.name in places:
             raise FileRefused(table.place, f"table {table.name} is in {places[table.name]} already")
         places[table.name] = table.place

@@ -19,6 +19,7 @@ from stator_core.model.tables.table import Table
 
 Json = dict[str, Any]
 
+PROTECTION: Final = "DeletionProtectionEnabled"  # ends only where a file says false
 STEPS_MAX: Final = 500_000
 NESTING_MAX: Final = 40
 TEXT_CHARACTERS_MAX: Final = 1 << 16
@@ -31,7 +32,7 @@ class WantedTable:
 
     place: Place
     body: Json
-    unsaid: tuple[str, ...] = ()  # members that its kind of file cannot have: they stay as they are
+    unsaid: tuple[str, ...] = ()  # members that stay as they are where `body` lacks them
     regions: tuple[str, ...] = ()  # of all replicas of a global table
     is_strong: bool = False
     witness: str | None = None

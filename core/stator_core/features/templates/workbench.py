@@ -5,15 +5,13 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any, Final
 
-from stator_core.features.operator_api.specs.desired_table import TIME_TO_LIVE
-from stator_core.features.templates.cloudformation import scaling_of
+from stator_core.features.templates.cloudformation import UNSAID_BY_SIMPLE_KINDS, scaling_of
 from stator_core.features.templates.template import Json, WantedTable, refusing
 from stator_core.features.templates.values import Value
-from stator_core.model.keys import rules
 from stator_core.requests.items import put_item
 from stator_core.requests.tables.members import PROJECTION, PROVISIONED_THROUGHPUT
 
-_UNSAID: Final = ("StreamSpecification", "DeletionProtectionEnabled", "Tags", TIME_TO_LIVE)
+_UNSAID: Final = (*UNSAID_BY_SIMPLE_KINDS, "Tags")
 _UNITS: Final = {"ReadCapacityUnits": 5, "WriteCapacityUnits": 5}  # the Workbench's default
 
 
@@ -75,9 +73,9 @@ def _with_items(wanted: WantedTable, table: Value) -> WantedTable:
     for owner in (table, *table["TableFacets"].given_items()):
         for row in owner["TableData"].given_items():
             with refusing(row.place, f"an item of {wanted.name}"):
-                checked = put_item.parse({"TableName": wanted.name, "Item": _item(row)}).item
-                rules.check_item_key(created, checked)
-            items[repr([checked[name] for name in created.key_names])] = _item(row)
+                checked = put_item.parse({"TableName": wanted.name, "Item": _item(row)})
+                checked.check(created)
+            items[repr([checked.item[name] for name in created.key_names])] = _item(row)
     return replace(wanted, items=tuple(items.values()))
 
 

@@ -46,8 +46,8 @@ class Applier:
             others = [each for each in table.regions if each != region]
             lacking = [each for each in others if linked is not None and each not in linked]
             if lacking and len(table.regions) > 1:
-                named = ", ".join(lacking)
-                self._say(f"{table.name}: no replica in {named}, which --regions does not name")
+                why = "which the server's --regions does not name"
+                self._say(f"{table.name}: no replica in {', '.join(lacking)}, {why}")
             if len(table.regions) < 2 or (lacking and table.is_strong):
                 others = []
             replicas = [each for each in others if each not in lacking]

@@ -125,3 +125,46 @@ def test_a_server_that_is_not_there_is_named(capsys):
 
     assert commands.run(["apply", str(EXAMPLES / "create-table.json"), f"--endpoint={url}"]) == 1
     assert f"no answer from {url}" in capsys.readouterr().err
+
+
+def test_a_simple_table_keeps_the_index_stream_and_time_to_live_that_it_cannot_say(apply):
+    full = table(
+        "GlobalSecondaryIndexes: [{IndexName: ByDay, KeySchema: [{AttributeName: day,"
+        " KeyType: HASH}], Projection: {ProjectionType: ALL}}]",
+        "StreamSpecification: {StreamViewType: KEYS_ONLY}",
+        "TimeToLiveSpecification: {AttributeName: until, Enabled: true}",
+        name="Simple",
+    )
+    apply(text=full.replace("Type: S}", "Type: S}, {AttributeName: day, AttributeType: N}"))
+
+    said = apply(text="Resources: {Simple: {Type: AWS::Serverless::SimpleTable}}")
+
+    assert said == ["Simple: nothing differs"]
+
+
+def test_deletion_protection_ends_only_where_a_file_says_so(apply):
+    request = table("TableName: Guarded").partition("Properties:\n")[2]
+    apply(text=table("DeletionProtectionEnabled: true", name="Guarded"))
+
+    assert apply(text=table(name="Guarded")) == apply(text=request) == ["Guarded: nothing differs"]
+    assert apply(text=table("DeletionProtectionEnabled: false", name="Guarded")) == [
+        "Guarded: set DeletionProtectionEnabled False"
+    ]
+
+
+def test_a_key_that_is_named_by_an_alias_is_not_set_again(apply):
+    key = "SSESpecification: {SSEEnabled: true, SSEType: KMS, KMSMasterKeyId: alias/one}"
+    text = table(key, name="Aliased")
+    apply(text=text)
+
+    assert apply(text=text) == ["Aliased: nothing differs"]
+    assert "KMSMasterKeyId alias/other" in apply(text=text.replace("/one", "/other"))[0]
+
+
+def test_a_wrong_policy_of_a_new_table_is_refused_before_anything_is_made(apply, call):
+    wrong = table(POLICY.replace("Deny", "Maybe").replace("Changed", "Wrong"), name="Wrong")
+
+    said = apply(text=table(name="Before") + wrong.removeprefix("Resources:\n"), code=1)
+
+    assert "template.yaml, line 8: table Wrong: " in said and "Invalid policy document" in said
+    assert "Before" not in call("ListTables")["TableNames"]
