@@ -80,7 +80,7 @@ def main() -> None:
     for case in options.case or CASES:
         run = Run(CLIENTS, rounds=0, seconds=0, items=ITEMS, tree=None, folder=None)
         with run.stack:
-            started = [start(run, *each, *CASES[case]) for each in trees]
+            started = [start(run, tree, python, *CASES[case]) for tree, python in trees]
             for name in options.request or REQUESTS:
                 sides = [Side(server, REQUESTS[name](signer)) for server, signer in started]
                 print(row(case, name, *compare(sides, options.seconds)), flush=True)
