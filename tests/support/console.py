@@ -13,6 +13,7 @@ from support.blackbox import CACHE, STATOR, Server
 
 AXE = CACHE / "axe-core-4.10.3"
 SCREENSHOTS = os.environ.get("STATOR_SCREENSHOTS")  # a folder for a picture of each judged page
+PHONE = {"width": 360, "height": 740}
 TABLET = {"width": 768, "height": 1024}
 DESK = {"width": 1280, "height": 800}
 PATIENCE_MILLISECONDS = 60_000
@@ -85,10 +86,14 @@ class Tab:
         self.page.get_by_text(text).locator("visible=true").first.wait_for()
 
     def judge(self, name: str) -> None:
-        """In both themes axe finds nothing serious, and a tablet need not scroll sideways."""
+        """In both themes axe finds nothing serious, and no phone or tablet scrolls sideways."""
         page = self.page
         page.wait_for_load_state()
         page.evaluate(axe_source())
+        page.set_viewport_size(PHONE)
+        if SCREENSHOTS:
+            page.screenshot(path=f"{SCREENSHOTS}/{name}-phone.png", full_page=True)
+        assert page.evaluate("document.documentElement.scrollWidth") <= PHONE["width"], name
         for theme, size, rules in (("dark", TABLET, ["color-contrast"]), ("light", DESK, None)):
             page.emulate_media(color_scheme=theme)
             page.set_viewport_size(size)
@@ -102,4 +107,4 @@ class Tab:
 
     def close(self) -> None:
         self.page.close()
-        assert self._complaints == []
+        assert self._complaints == [], self._complaints

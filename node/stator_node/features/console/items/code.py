@@ -1,4 +1,4 @@
-"""A request as a command of the AWS CLI and as Python, to copy. Users' text stays text in both."""
+"""A request for the AWS CLI, boto3 and the SDK for JavaScript. Users' text stays text in all."""
 
 from __future__ import annotations
 
@@ -18,12 +18,12 @@ _FETCHED: Final = re.compile(r"(?:fileb?|https?)://")
 class Code(NamedTuple):
     cli: str
     boto3: str
+    javascript: str
 
 
 def code_of(operation: str, request: Json, endpoint: str, region: str) -> Code:
-    return Code(
-        _cli(operation, request, endpoint, region), _python(operation, request, endpoint, region)
-    )
+    writers = _cli, _python, _javascript
+    return Code(*(write(operation, request, endpoint, region) for write in writers))
 
 
 def _cli(operation: str, request: Json, endpoint: str, region: str) -> str:
@@ -44,21 +44,62 @@ def _option(name: str, value: Any) -> str:
 
 
 def _python(operation: str, request: Json, endpoint: str, region: str) -> str:
-    members, found = dict(request), "SearchResults" if operation == "SearchVectors" else "Items"
-    for name in members.keys() & _VALUE_MAPS:
-        members[name] = _with_bytes({"M": members[name]})["M"]
-    if "Parameters" in members:
-        members["Parameters"] = _with_bytes({"L": members["Parameters"]})["L"]
     return "\n".join(
         (
             "import boto3\n",
             f"client = boto3.client('dynamodb', endpoint_url={endpoint!r}, region_name={region!r})",
             f"answer = client.{_words(operation, '_')}(",
-            *(f"    {name}={value!r}," for name, value in members.items()),
+            *(f"    {name}={value!r}," for name, value in _members(request).items()),
             ")",
-            f"print(answer[{found!r}])",
+            f"print(answer[{_found(operation)!r}])",
         )
     )
+
+
+def _javascript(operation: str, request: Json, endpoint: str, region: str) -> str:
+    """A module for Node, with version 3 of the SDK. Its plain client keeps numbers as text."""
+    place = _literal({"endpoint": endpoint, "region": region})
+    return "\n".join(
+        (
+            f'import {{ DynamoDBClient, {operation}Command }} from "@aws-sdk/client-dynamodb";\n',
+            f"const client = new DynamoDBClient({place});",
+            f"const answer = await client.send(new {operation}Command({{",
+            *(f"  {name}: {_literal(value)}," for name, value in _members(request).items()),
+            "}));",
+            f"console.dir(answer.{_found(operation)}, {{ depth: null, maxArrayLength: null }});",
+        )
+    )
+
+
+def _literal(value: Any) -> str:
+    if isinstance(value, bytes):
+        return f'Buffer.from("{base64.b64encode(value).decode()}", "base64")'
+    if isinstance(value, list):
+        return f"[{', '.join(map(_literal, value))}]"
+    if isinstance(value, dict):
+        members = (f"{_property(name)}: {_literal(each)}" for name, each in value.items())
+        return f"{{ {', '.join(members)} }}"
+    return written(value)
+
+
+def _property(name: str) -> str:
+    if name == "__proto__":  # Without brackets it would set the object's prototype.
+        return f"[{written(name)}]"
+    return name if name.isascii() and name.isidentifier() else written(name)
+
+
+def _found(operation: str) -> str:
+    return "SearchResults" if operation == "SearchVectors" else "Items"
+
+
+def _members(request: Json) -> Json:
+    """With bytes for binaries, as the SDKs take them."""
+    members = dict(request)
+    for name in members.keys() & _VALUE_MAPS:
+        members[name] = _with_bytes({"M": members[name]})["M"]
+    if "Parameters" in members:
+        members["Parameters"] = _with_bytes({"L": members["Parameters"]})["L"]
+    return members
 
 
 def _with_bytes(value: Json) -> Json:

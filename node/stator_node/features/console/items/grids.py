@@ -9,6 +9,7 @@ from typing import Final, NamedTuple
 
 from stator_core.model.values.item import AttributeValue, Item, type_of
 from stator_node.features.console.items.saving import digest_of
+from stator_node.features.console.items.sorting import ranks_of
 from stator_node.features.console.web.visit import url
 from stator_node.item_files.json_text import written
 from stator_node.item_files.schemas import Schema, texts_of
@@ -16,6 +17,7 @@ from stator_node.item_files.values import SETS, TYPES, cut
 
 COLUMNS_MAX: Final = 30
 CELL_CHARACTERS_MAX: Final = 80
+EDITED_NAME_CHARACTERS_MAX: Final = 255
 
 
 class Cell(NamedTuple):
@@ -32,8 +34,16 @@ class Row(NamedTuple):
     link: str = ""
 
 
+class Column(NamedTuple):
+    """`name` is JSON, and empty if the values are not edited in place. `ranks` sort the rows."""
+
+    label: str
+    name: str
+    ranks: list[int]
+
+
 class Grid(NamedTuple):
-    columns: list[str]
+    columns: list[Column]
     rows: list[Row]
     columns_left_out: int
 
@@ -45,7 +55,8 @@ def grid_of(items: Sequence[Item], schema: Schema | None, index: str = "") -> Gr
     others = sorted(counts.keys() - keys, key=lambda name: (-counts[name], name))
     names = keys + sorted(others[: COLUMNS_MAX - len(keys)], key=str.casefold)
     rows = [_row(item, names, schema) for item in items]
-    return Grid([cut(name) for name in names], rows, len(counts) - len(names))
+    columns = [Column(cut(name), _edited_as(name, schema), ranks_of(items, name)) for name in names]
+    return Grid(columns, rows, len(counts) - len(names))
 
 
 def as_shown(items: Sequence[Item], names: Sequence[str] = ()) -> dict[str, str]:
@@ -78,6 +89,11 @@ def cell_of(value: AttributeValue) -> Cell:
         if len(text := text + piece) > CELL_CHARACTERS_MAX:
             break
     return Cell(cut(text, CELL_CHARACTERS_MAX), TYPES[kind])
+
+
+def _edited_as(name: str, schema: Schema | None) -> str:
+    is_key = schema is None or any(key.name == name for key in schema.keys)
+    return "" if is_key or len(name) > EDITED_NAME_CHARACTERS_MAX else json.dumps(name)
 
 
 def _row(item: Item, names: list[str], schema: Schema | None) -> Row:

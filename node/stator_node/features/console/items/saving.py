@@ -63,7 +63,7 @@ def put_if_new(schema: Schema, item: Item) -> Json:
 
 
 async def create(api: Ask, schema: Schema, item: Item) -> float:
-    """Gives the write units, as the next three do. Raises Conflict."""
+    """Gives the write units, as the next four do. Raises Conflict."""
     request = put_if_new(schema, item) | {"ReturnValuesOnConditionCheckFailure": "ALL_OLD"}
     try:
         return units_of(await api("PutItem", **request, **_WITH_UNITS))
@@ -76,6 +76,11 @@ async def create(api: Ask, schema: Schema, item: Item) -> float:
 async def change(api: Ask, schema: Schema, old: Item, new: Item) -> float:
     """Both have one key. Raises Conflict."""
     await _check_unchanged(api, schema, old)
+    return await change_part(api, schema, old, new)
+
+
+async def change_part(api: Ask, schema: Schema, old: Item, new: Item) -> float:
+    """Like `change`, but attributes that neither has may be anything, and stay as they are."""
     updates: Json = {name: {"Action": "DELETE"} for name in old if name not in new}
     updates |= {name: {"Value": value} for name, value in new.items() if old.get(name) != value}
     answer = await _write(api, schema, "UpdateItem", old, new, AttributeUpdates=updates or None)

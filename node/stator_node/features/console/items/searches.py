@@ -196,6 +196,12 @@ def value_of(kind: str, text: str) -> AttributeValue:
     return value
 
 
+def step_of(name: str) -> str:
+    """A name as a path or a list of names takes it."""
+    is_bare = name.isprintable() and name == name.strip() and not set(name) & set('."[],')
+    return name if is_bare else json_text.written(name)
+
+
 def listed(text: str) -> list[str]:
     """`a, b, "c, d"`. Raises WrongValue, WrongText."""
     advice = 'Write them as a, b, "c, d"'

@@ -36,7 +36,7 @@ export function showProblem(form, problem) {
   const input = problem.dataset.field && form.elements?.namedItem(problem.dataset.field);
   const line = Number(problem.dataset.line);
   input?.focus?.();
-  if (input && line) {
+  if (input && line && input.type !== "hidden") {
     const lines = input.value.split("\n");
     const start = lines.slice(0, line - 1).reduce((sum, each) => sum + each.length + 1, 0);
     input.setSelectionRange(start, start + (lines[line - 1] ?? "").length);

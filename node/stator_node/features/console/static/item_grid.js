@@ -1,10 +1,14 @@
 // The builder shows the fields that its choices need, and the grid counts what is selected.
 
+import { offer, typeAt } from "./item_attributes.js";
 import "./item_progress.js";
+import { sortBy } from "./item_sorting.js";
+import "./saved_queries.js";
 
 const byId = (id) => document.getElementById(id);
 const builder = byId("builder");
 const USUAL = { mode: "scan", index: "", match: "all", size: "50", columns: "" };
+const ORDER = ["sort", "order"];
 const EXAMPLES = {
   B: "base64", BOOL: "true or false", L: '["a", 1]', M: '{"a": 1}',
   SS: "a, b", NS: "1, 2", BS: "base64, base64",
@@ -34,6 +38,32 @@ function arrange() {
   byId("show-options").ariaExpanded = String(!byId("options").hidden);
 }
 
+// A filter takes the type of its attribute, or of the elements, until the user chooses one.
+function takeType(row) {
+  const [name, operator, type] = ["name", "op", "type"].map((each) =>
+    row.querySelector(`[name=${each}]`),
+  );
+  const path = name.value.trim();
+  const own = typeAt(path);
+  const element = { SS: "S", NS: "N", BS: "B", L: typeAt(`${path}[0]`) ?? "S" }[own];
+  if (!own || row.dataset.isTypeChosen) return;
+  type.value = (operator.value.endsWith("contains") && element) || own;
+}
+
+// The names that were typed stay, and the last one is completed.
+function offerColumns() {
+  const before = builder.elements.columns.value.match(/^.*,\s*/)?.[0] ?? "";
+  offer(byId("column-names"), (it) => it.name && before + it.path);
+}
+
+builder.addEventListener("input", ({ target }) => {
+  const row = target.closest("#filters .test");
+  if (target.name === "columns") offerColumns();
+  if (!row) return;
+  if (target.name === "type") row.dataset.isTypeChosen = "true";
+  if (target.name === "name" || target.name === "op") takeType(row);
+  arrangeTest(row);
+});
 builder.addEventListener("change", arrange);
 builder.addEventListener("click", ({ target }) => {
   if (target.id === "add-filter") {
@@ -51,12 +81,24 @@ builder.addEventListener("formdata", ({ formData }) => {
   for (const [name, usual] of Object.entries(USUAL)) {
     if (formData.get(name) === usual) formData.delete(name);
   }
+  for (const [name, value] of new URLSearchParams(location.search)) {
+    if (ORDER.includes(name)) formData.set(name, value);
+  }
 });
+// A filter that came in the address with another type than its attribute's keeps that type.
+for (const row of byId("filters").children) {
+  const type = row.querySelector("[name=type]");
+  const given = type.value;
+  takeType(row);
+  if (type.value !== given) [type.value, row.dataset.isTypeChosen] = [given, "true"];
+}
+offer(byId("attributes"), (it) => it.path);
+offerColumns();
 arrange();
 const wrong = builder.querySelector(".problem")?.dataset.field;
 if (wrong) builder.querySelector(`[name="${wrong}"]:enabled`)?.focus();
 
-const boxes = [...document.querySelectorAll(".items [name=key]")];
+const boxes = [...document.querySelectorAll(".items .pick [name=key]")];
 
 function countSelected() {
   const count = boxes.filter((box) => box.checked).length;
@@ -74,6 +116,27 @@ if (boxes.length) {
   });
   countSelected();
 }
+
+// The address holds the order, and so do the ways that lead on from this page.
+function withOrder(address, heading) {
+  const url = new URL(address, location.href);
+  for (const name of ORDER) url.searchParams.delete(name);
+  if (heading.ariaSort) url.searchParams.append("sort", heading.textContent.trim());
+  if (heading.ariaSort === "descending") url.searchParams.append("order", "descending");
+  return url.pathname + url.search;
+}
+
+document.addEventListener("sorted", ({ target }) => {
+  const address = withOrder(location.href, target);
+  history.replaceState(null, "", address);
+  byId("selection").elements.back.value = address;
+  for (const link of document.querySelectorAll(".pager a")) link.href = withOrder(link, target);
+});
+const asked = new URLSearchParams(location.search);
+const sorted = [...document.querySelectorAll("[data-ranks]")].find(
+  (heading) => heading.textContent.trim() === asked.get("sort"),
+);
+if (sorted) sortBy(sorted, asked.get("order") === "descending" ? "descending" : "ascending");
 
 const menu = document.querySelector(".menu");
 document.addEventListener("click", ({ target }) => {

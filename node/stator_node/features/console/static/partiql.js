@@ -1,5 +1,8 @@
 // PartiQL's history, which only this browser has. The address names the statement that last ran.
 
+import "./item_sorting.js";
+import "./saved_queries.js";
+
 const HISTORY_MAX = 50;
 const byId = (id) => document.getElementById(id);
 const form = byId("statement");

@@ -1,4 +1,4 @@
-"""Lists backups and exports, the newest first, a page at a time."""
+"""Lists backups, exports and imports, the newest first, a page at a time."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ from stator_node.features.console.web.visit import Visit
 
 BACKUPS_A_PAGE: Final = 25
 EXPORTS_A_PAGE: Final = 10
+IMPORTS_A_PAGE: Final = 10
 
 
 async def backups(visit: Visit, table: str | None) -> Json:
@@ -23,13 +24,27 @@ async def backups(visit: Visit, table: str | None) -> Json:
 
 
 async def exports(visit: Visit, table_arn: str | None) -> Json:
-    """One that may not be described has its summary. `older` is the next page's `exports`."""
+    """`older` is the next page's `exports`."""
     api, token = visit.api, visit.text("exports") or None
     page = await api("ListExports", TableArn=table_arn, MaxResults=EXPORTS_A_PAGE, NextToken=token)
-    summaries = page.get("ExportSummaries", [])
-    asking = (part(api("DescribeExport", ExportArn=each["ExportArn"])) for each in summaries)
-    shown = [
-        told.value["ExportDescription"] if told.value else summary
+    shown = await _described(visit, "Export", "ExportDescription", page.get("ExportSummaries", []))
+    return {"shown": shown, "older": page.get("NextToken")}
+
+
+async def imports(visit: Visit) -> Json:
+    """`older` is the next page's `imports`."""
+    token = visit.text("imports") or None
+    page = await visit.api("ListImports", PageSize=IMPORTS_A_PAGE, NextToken=token)
+    summaries = page.get("ImportSummaryList", [])
+    shown = await _described(visit, "Import", "ImportTableDescription", summaries)
+    return {"shown": shown, "older": page.get("NextToken")}
+
+
+async def _described(visit: Visit, kind: str, member: str, summaries: list[Json]) -> list[Json]:
+    """An export or import that may not be described keeps its summary."""
+    arn = f"{kind}Arn"
+    asking = (part(visit.api(f"Describe{kind}", **{arn: each[arn]})) for each in summaries)
+    return [
+        told.value[member] if told.value else summary
         for summary, told in zip(summaries, await asyncio.gather(*asking), strict=True)
     ]
-    return {"shown": shown, "older": page.get("NextToken")}

@@ -3,13 +3,17 @@
 from __future__ import annotations
 
 import math
+import re
 from collections.abc import Iterable
 from datetime import UTC, datetime
+from typing import Final
 
 import orjson
 
 from stator_node.features.console.client.protocols import Json
 from stator_node.features.console.web.visit import BadInput, Visit
+
+_INDEX: Final = re.compile(r"(index-\d+-)name")
 
 
 class Attributes:
@@ -34,7 +38,7 @@ class Attributes:
             self._define(name, visit.text("hash-type", "S"), "hash-type")
             roles.append((name, "HASH"))
         for kind in "SNB":
-            for name in _names(visit.text(field := f"filters-{kind}")):
+            for name in names(visit.text(field := f"filters-{kind}")):
                 self._define(name, kind, field)
                 roles.append((name, "INLINE_FILTER"))
         return [{"AttributeName": name, "SearchSchemaElementType": role} for name, role in roles]
@@ -48,6 +52,23 @@ class Attributes:
 
     def definitions(self) -> list[Json]:
         return [{"AttributeName": name, "AttributeType": it} for name, it in self._types.items()]
+
+
+def new_table(visit: Visit) -> Json:
+    """The name, keys, indexes and capacity, as CreateTable and ImportTable take them."""
+    name, attributes = visit.required("name", "The table's name"), Attributes()
+    keys, mode = attributes.schema(visit), visit.text("mode", "PAY_PER_REQUEST")
+    capacity = {"ProvisionedThroughput": units(visit)} if mode == "PROVISIONED" else {}
+    made: Json = {"TableName": name, "KeySchema": keys, "BillingMode": mode} | capacity
+    for prefix in (found[1] for each in visit.fields if (found := _INDEX.fullmatch(each))):
+        if visit.text(f"{prefix}kind") == "local":
+            sort = attributes.key(visit, f"{prefix}sort", "A local index's sort key", "RANGE")
+            member, added = "LocalSecondaryIndexes", index(visit, prefix, [keys[0], sort])
+        else:
+            own_keys = attributes.schema(visit, prefix)
+            member, added = "GlobalSecondaryIndexes", index(visit, prefix, own_keys) | capacity
+        made.setdefault(member, []).append(added)
+    return made | {"AttributeDefinitions": attributes.definitions()}
 
 
 def index(visit: Visit, prefix: str, keys: list[Json]) -> Json:
@@ -66,13 +87,13 @@ def vector_index(visit: Visit, schema: list[Json]) -> Json:
 def _name_and_projection(visit: Visit, prefix: str) -> Json:
     projection: Json = {"ProjectionType": visit.text(f"{prefix}projection", "ALL")}
     if projection["ProjectionType"] == "INCLUDE":
-        names = visit.required(f"{prefix}included", "The list of attributes")
-        projection["NonKeyAttributes"] = _names(names)
+        included = visit.required(f"{prefix}included", "The list of attributes")
+        projection["NonKeyAttributes"] = names(included)
     name = visit.required(f"{prefix}name", "The index's name")
     return {"IndexName": name, "Projection": projection}
 
 
-def _names(text: str) -> list[str]:
+def names(text: str) -> list[str]:
     return [each.strip() for each in text.split(",") if each.strip()]
 
 

@@ -1,4 +1,4 @@
-"""The editor of one item.
+"""The editor of one item, and of one value in the grid.
 
 Its form carries the item as it was opened, so the console keeps nothing. Where saving would lose
 something, the answer is a question, whose buttons send the form again and name what may be lost.
@@ -15,6 +15,7 @@ from aiohttp import web
 from stator_core.model.values.item import Item
 from stator_node.features.console.client.api import Problem
 from stator_node.features.console.items import item_texts, kept_types, saving
+from stator_node.features.console.items.attributes import attributes_of
 from stator_node.features.console.items.grids import as_shown, cell_of, editor_url, grid_url
 from stator_node.features.console.items.item_texts import Edit
 from stator_node.features.console.items.saving import Conflict
@@ -31,6 +32,7 @@ routes = Routes()
 TEXT_CHARACTERS_MAX: Final = 16 << 20
 NAMED_MAX: Final = 8  # of an item's sets and binaries
 DIFFERENCES_MAX: Final = 20
+_MISFIT: Final = "This form does not fit the table. Copy your text, and open the editor again."
 
 
 class NoItem(Problem):
@@ -45,16 +47,21 @@ async def new(visit: Visit) -> web.Response:
 @routes.get("/tables/{table}/items/edit")
 async def edit(visit: Visit) -> web.Response:
     schema = await schema_of(visit.api, visit.table)
+    item, units = await _fetched(visit, schema, visit.fields.getall("key", []))
+    key_text = json.dumps(texts_of(schema.keys, item))
+    context = {"key": key_text, "label": schema.label_of(item), "similar": _similar(schema, item)}
+    return _editor(visit, schema, item, units=units, as_shown=as_shown([item]), **context)
+
+
+async def _fetched(visit: Visit, schema: Schema, key_texts: object) -> tuple[Item, float]:
     try:
-        key = key_from(schema.keys, visit.fields.getall("key", []))
+        key = key_from(schema.keys, key_texts)
     except WrongValue as wrong:
         raise BadInput(f"{wrong}.") from None
     item, units = await saving.fetch(visit.api, schema, key)
     if item is None:
         raise NoItem(f"{schema.table} has no item {schema.label_of(key)}. It may be deleted.")
-    key_text = json.dumps(texts_of(schema.keys, item))
-    context = {"key": key_text, "label": schema.label_of(item), "similar": _similar(schema, item)}
-    return _editor(visit, schema, item, units=units, as_shown=as_shown([item]), **context)
+    return item, units
 
 
 def _similar(schema: Schema, item: Item) -> str:
@@ -73,6 +80,7 @@ def _editor(visit: Visit, schema: Schema, item: Item | None, **context: Any) -> 
         "opened": json.dumps(item),
         "back": grid_url(visit.table, came_from),
         "types": TYPES,
+        "attributes": attributes_of([item] if item else [], schema),
     }
     return visit.page("item_editor/page.html", schema=schema, shown=shown, **context)
 
@@ -92,10 +100,10 @@ def _shown(item: Item, schema: Schema, is_plain: bool) -> dict[str, str]:
 
 @routes.post("/tables/{table}/items/convert")
 async def convert(visit: Visit) -> web.Response:
-    """To the other form of JSON."""
+    """To plain JSON, or to DynamoDB JSON, of which the page also makes its form."""
     schema = await schema_of(visit.api, visit.table)
     item, doubt = _edit(visit, schema, is_final=False)
-    shown = _shown(item, schema, visit.text("form") != "plain")
+    shown = _shown(item, schema, visit.text("to") == "plain")
     return web.json_response(shown | ({"note": f"Check the types. {doubt}"} if doubt else {}))
 
 
@@ -130,6 +138,59 @@ async def save(visit: Visit) -> web.Response:
     return visit.done(back, f"{did} {label}. Write units: {number(units)}.")
 
 
+@routes.get("/tables/{table}/items/value")
+async def value(visit: Visit) -> web.Response:
+    """The item's key and one attribute, as they are now."""
+    schema = await schema_of(visit.api, visit.table)
+    item, _ = await _fetched(visit, schema, _json_field(visit, "key"))
+    return web.json_response(_part(item, schema, _edited_name(visit, schema)))
+
+
+@routes.post("/tables/{table}/items/value")
+async def save_value(visit: Visit) -> web.Response:
+    """Only a change of this attribute is a conflict, because no other is written."""
+    schema = await schema_of(visit.api, visit.table)
+    name, back = _edited_name(visit, schema), grid_url(visit.table, visit.text("back"))
+    if (old := _carried(visit, "over" if "over" in visit.fields else "opened", schema)) is None:
+        raise BadInput(_MISFIT)
+    old, new, label = _part(old, schema, name), schema.key_of(old), schema.label_of(old)
+    if not visit.text("removing"):
+        new = _part(_edit(visit, schema, is_final=True).item, schema, name)
+    if schema.key_of(new) != schema.key_of(old):
+        raise BadInput(_MISFIT)
+    if new == old:
+        return visit.done(back, f"Nothing was changed in {label}.")
+    try:
+        units = await saving.change_part(visit.api, schema, old, new)
+    except Conflict as conflict:
+        if conflict.found is None:
+            raise NoItem(f"Someone has deleted {label}. Nothing was saved.") from None
+        found = _part(conflict.found, schema, name)
+        rows, link = _differences(old, found, new), editor_url(schema, old)
+        return _question(visit, "changed", found, rows=rows, most=DIFFERENCES_MAX, link=link)
+    did = "Saved" if name in new else "Removed"
+    return visit.done(back, f"{did} {cut(name)} of {label}. Write units: {number(units)}.")
+
+
+def _part(item: Item, schema: Schema, name: str) -> Item:
+    return schema.key_of(item) | ({name: item[name]} if name in item else {})
+
+
+def _edited_name(visit: Visit, schema: Schema) -> str:
+    name = _json_field(visit, "name")
+    if type(name) is not str or any(key.name == name for key in schema.keys):
+        raise BadInput("Only an attribute that is no key is edited in place. Open the item.")
+    return name
+
+
+def _json_field(visit: Visit, field: str) -> Any:
+    """Keys and names travel as JSON, since a browser changes the line ends of fields."""
+    try:
+        return json_text.read(visit.text(field))
+    except WrongText:
+        raise BadInput(_MISFIT) from None
+
+
 def _edit(visit: Visit, schema: Schema, is_final: bool) -> Edit:
     if len(text := visit.text("text")) > TEXT_CHARACTERS_MAX:
         raise BadInput("This is far more than an item takes, which is 400 KB.", "text")
@@ -151,7 +212,7 @@ def _carried(visit: Visit, field: str, schema: Schema | None = None) -> Item | N
                 return item
     except (WrongText, WrongValue):
         pass
-    raise BadInput("This form does not fit the table. Copy your text, and open the editor again.")
+    raise BadInput(_MISFIT)
 
 
 def _question(visit: Visit, about: str, item: Item | None, **context: Any) -> web.Response:

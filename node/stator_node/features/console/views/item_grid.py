@@ -10,6 +10,7 @@ from aiohttp import web
 
 from stator_node.features.console.client.api import Problem
 from stator_node.features.console.items import downloads, paging, searches
+from stator_node.features.console.items.attributes import attributes_of
 from stator_node.features.console.items.bulk import Bulk
 from stator_node.features.console.items.code import code_of
 from stator_node.features.console.items.grids import as_shown, grid_of
@@ -52,7 +53,7 @@ async def grid(visit: Visit) -> web.Response:
     try:
         return builder(**await _found(visit, schema, search, int(size)))
     except Problem as problem:
-        return builder(status=problem.status, problem=problem)
+        return builder(status=problem.status, problem=problem, attributes=attributes_of([], schema))
 
 
 async def _found(visit: Visit, schema: Schema, search: Search, size: int) -> dict[str, Any]:
@@ -78,6 +79,7 @@ async def _found(visit: Visit, schema: Schema, search: Search, size: int) -> dic
         "links": links,
         "files": {name: _link(visit, "download", format=name) for name in _FORMATS},
         "grid": grid_of(page.items, schema, search.index),
+        "attributes": attributes_of(page.items, schema),
         "as_shown": as_shown(page.items, search.shown_names(schema)),
         "code": code_of(search.operation, page.request, api.endpoint, api.region),
     }

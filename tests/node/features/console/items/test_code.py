@@ -44,3 +44,12 @@ def test_python_takes_text_as_text_and_binaries_as_bytes(monkeypatch):
 
     wanted = {"B": {"S": HOSTILE}, "k": {"L": [{"BS": [b"\0\xff"]}]}}
     assert names["answer"]["asked"] == {"ExclusiveStartKey": wanted}
+
+
+def test_javascript_takes_text_as_text_and_binaries_as_bytes():
+    value = {"M": {"__proto__": {"BS": ["AP8="]}, "a b": {"S": '`${x}`"\u2028'}}}
+
+    code = code_of("Query", {"ExpressionAttributeValues": {":v": value}}, *PLACE).javascript
+
+    assert '{ ":v": { M: { ["__proto__"]: { BS: [Buffer.from("AP8=", "base64")] }, ' in code
+    assert r'"a b": { S: "`${x}`\"\u2028" }' in code and "new QueryCommand({" in code

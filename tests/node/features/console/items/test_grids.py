@@ -10,7 +10,8 @@ def test_the_key_and_the_commonest_attributes_are_the_columns():
 
     grid = grid_of(rows, SCHEMA)
 
-    assert (grid.columns[0], grid.columns[-1], grid.columns_left_out) == ("pk", "z", 4972)
+    assert (grid.columns[0], grid.columns[-1]) == (("pk", "", [0, 1]), ("z", '"z"', [0, 1]))
+    assert grid.columns_left_out == 4972
 
 
 def test_a_cell_is_short_but_has_every_digit():

@@ -22,10 +22,23 @@ class Editor:
         return self.visitor.post(f"{self.path}/save", **self.fields, **button)
 
     def switch(self):
-        shown = json.loads(self.visitor.post(f"{self.path}/convert", **self.fields).html)
         other = "typed" if self.fields["form"] == "plain" else "plain"
+        shown = json.loads(self.visitor.post(f"{self.path}/convert", **self.fields, to=other).html)
         self.fields |= {"text": shown["text"], "kept": shown["kept"], "form": other}
         return shown["note"]
+
+
+class Value:
+    """One attribute of the item `a`, opened in the grid."""
+
+    def __init__(self, visitor, table, name):
+        self.visitor, self.path, self.name = visitor, f"/tables/{table}/items/value", name
+        self.opened = visitor.get(self.path, key='["a"]', name=json.dumps(name)).html
+
+    def save(self, value, key="a", **more):
+        text = json.dumps({"pk": {"S": key}, self.name: value})
+        fields = {"name": json.dumps(self.name), "opened": self.opened, "text": text}
+        return self.visitor.post(self.path, **fields, **more)
 
 
 @pytest.fixture
@@ -128,3 +141,38 @@ def test_a_refusal_and_a_broken_form_are_explained(console, url, table):
     assert refused.status == 403 and "dynamodb:UpdateItem" in refused.text
     for odd in ("[", "[]", "{}", '{"pk": 1}'):
         assert "This form does not fit the table" in editor.save(over=odd).text
+
+
+def test_a_value_is_saved_and_removed_beside_another_s_change(visitor, table, connection):
+    value = Value(visitor, table, "n")
+    put(connection, table, other := AWKWARD | ITEM)
+
+    assert "Saved n of a" in value.save(AWKWARD["deep"]).html
+    assert stored(connection, table) == [other | {"n": AWKWARD["deep"]}]
+    assert "Removed n of a" in Value(visitor, table, "n").save(ONE, removing="true").html
+    assert stored(connection, table) == [AWKWARD | {"pk": ITEM["pk"]}]
+
+
+@pytest.mark.parametrize("name", ["n", HOSTILE], ids=["changed", "added"])
+def test_a_value_that_another_has_written_is_replaced_only_if_asked(
+    visitor, table, connection, name
+):
+    value = Value(visitor, table, name)
+    put(connection, table, theirs := ITEM | {name: {"S": "theirs"}, "more": ONE})
+
+    asked = value.save(TWO)
+
+    assert "theirs" in asked.text and stored(connection, table) == [theirs]
+    assert value.save(TWO, **button_of(asked, "Replace it with mine")).location
+    assert stored(connection, table) == [theirs | {name: TWO}]
+
+
+def test_a_value_changes_no_key_and_brings_no_item_back(visitor, table, connection):
+    value = Value(visitor, table, "new")
+    connection.call("DeleteItem", {"TableName": table, "Key": {"pk": ITEM["pk"]}})
+
+    assert "Someone has deleted a" in value.save(ONE).text
+    assert "does not fit the table" in value.save(ONE, key="b").text
+    assert stored(connection, table) == []
+    put(connection, table, ITEM)
+    assert "that is no key" in Value(visitor, table, "pk").opened

@@ -5,6 +5,7 @@ import http.client
 import json
 import os
 import re
+import shutil
 import subprocess
 import sys
 import urllib.request
@@ -12,6 +13,7 @@ from pathlib import Path
 
 import pytest
 
+from clients.programs import command_of
 from support import blackbox
 from support.access_policies import allow
 from support.console import ConsoleProcess
@@ -184,6 +186,7 @@ def test_the_copied_code_finds_the_same_items(visitor, teams, tmp_path):
     second = visitor.get(visitor.get(f"/tables/{teams}/items", **query).link("Next"))
     statement = f"-- {HOSTILE}\nSELECT * FROM \"{teams}\" WHERE pk = '0007' AND team = ?"
     selected = visitor.post("/partiql", statement=statement, parameters=json.dumps([HOSTILE]))
+    sdk = Path(command_of("javascript")[-1]).parent  # The client of DAX brings the SDK with it.
     environment = {
         "PATH": f"{Path(sys.executable).parent}:{os.defpath}",
         "HOME": str(tmp_path),
@@ -192,7 +195,11 @@ def test_the_copied_code_finds_the_same_items(visitor, teams, tmp_path):
         "AWS_EC2_METADATA_DISABLED": "true",
     }
     for shown, wanted in ((second, [key for (key,) in keys_of(second)]), (selected, ["0007"])):
-        cli, python = map(html.unescape, re.findall(r"<pre id=.*?>([^<]*)", shown.html))
-        for words in (["sh", "-c", f"{cli} --query Items"], [sys.executable, "-c", python]):
-            done = subprocess.run(words, env=environment, capture_output=True, text=True)
+        cli, python, script = map(html.unescape, re.findall(r"<pre id=.*?>([^<]*)", shown.html))
+        for words in (
+            ["sh", "-c", f"{cli} --query Items"],
+            [sys.executable, "-c", python],
+            [shutil.which("node"), "--input-type=module", "-e", script],
+        ):
+            done = subprocess.run(words, env=environment, cwd=sdk, capture_output=True, text=True)
             assert re.findall(r"""["'](00\d\d)["']""", done.stdout) == wanted, done.stderr

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from support import blackbox
-from support.console import ConsoleProcess
+from support.console import PHONE, ConsoleProcess
 from support.console_items import AWKWARD, DIGITS, HOSTILE, named, put, stored
 from support.item_files import thing
 
@@ -105,6 +105,94 @@ def test_items_are_filtered_downloaded_deleted_and_uploaded(tab, create_table, c
     assert stored(connection, table) == before
 
 
+def column(tab, at):
+    return tab.page.locator(f".rows > table > tbody > tr > td:nth-child({at})").all_inner_texts()
+
+
+def test_a_page_is_sorted_edited_in_place_filtered_and_saved(tab, create_table, connection):
+    sizes = {"a": "10", "b": DIGITS, "c": "9", "d": DIGITS.replace(".8", ".7")}
+    items = [{"pk": {"S": pk}, "n": {"N": n}, "sizes": {"NS": [n]}} for pk, n in sizes.items()]
+    put(connection, table := create_table(), *items, {"pk": {"S": "e"}})
+    page, press = tab.page, tab.page.keyboard.press
+    page.goto(f"/tables/{table}/items")
+    tab.click("n")
+    assert column(tab, 2) == list("cadbe")
+    tab.click("n")
+    assert column(tab, 2) == list("bdace")
+
+    page.get_by_role("gridcell", name="10", exact=True).click()
+    tab.fill("Value", "1,5")
+    press("Enter")
+    tab.shows(re.compile('^"1,5" is no number'))
+    put(connection, table, items[0] | {"n": {"N": "11"}})
+    page.keyboard.type("8")
+    press("Enter")
+    tab.shows("Someone has changed this item")
+    tab.judge("items-value")
+    tab.click("Replace it with mine")
+    tab.shows("Saved n of a.")
+    page.wait_for_load_state()
+    assert column(tab, 2) == list("bdcae")
+    for key in ("ArrowUp", "ArrowRight", "Enter"):
+        press(key)
+    tab.click("Add element")
+    page.keyboard.type(DIGITS)
+    press("Enter")
+    tab.shows("Saved sizes of c.")
+    assert stored(connection, table)[2]["sizes"] == {"NS": ["9", DIGITS]}
+
+    page.set_viewport_size(PHONE)
+    tab.click("Add filter")
+    offered = page.locator("#attributes option").evaluate_all("all => all.map(it => it.value)")
+    assert offered == ["n", "pk", "sizes"]
+    page.keyboard.type("sizes")
+    assert page.locator("#filters [name=type]").input_value() == "NS"
+    tab.fill("Condition", "contains")
+    tab.fill("Value", DIGITS)
+    tab.click("Save query")
+    page.keyboard.type(HOSTILE)
+    press("Enter")
+    page.goto(f"/tables/{table}/items")
+    tab.click(HOSTILE)
+    tab.shows("2 items")
+    tab.click("This request as code")
+    assert column(tab, 2) == list("bc")
+    tab.judge("items-saved")
+    tab.click(f"Remove the saved query {HOSTILE}")
+    assert page.get_by_role("link", name=HOSTILE).count() == 0
+
+
+def test_a_form_changes_only_what_is_edited(tab, create_table, connection):
+    odd = {"pk": {"S": "a"}, "__proto__": {"M": {"a\nb": {"SS": ["\r\\", "x\n"]}}}}
+    put(connection, table := create_table(), item := AWKWARD | odd, *named(1))
+    page, keyboard = tab.page, tab.page.keyboard
+    page.goto(f"/tables/{table}/items")
+    tab.click("Edit a")
+    tab.click("Form")
+    page.locator("#fields").wait_for()
+    tab.click("Save")
+    tab.shows("Nothing was changed in a.")
+
+    tab.click("Edit a")  # The browser remembers the view.
+    page.get_by_role("group", name="flag").get_by_role("combobox").last.select_option("true")
+    page.get_by_role("group", name="empty").get_by_label("Remove").click()
+    tab.click("Add attribute")
+    for key in ("n", "Tab", "Tab", "x", "Control+Enter"):  # `n` is a number in the other item.
+        keyboard.press(key)
+    tab.shows(re.compile('^"x" is no number'))
+    keyboard.type(DIGITS)
+    tab.judge("item-form")
+    tab.click("Plain JSON")
+    tab.shows("These keep their types")
+    tab.click("Form")
+    page.locator("#fields").wait_for()
+    tab.click("Save")
+
+    tab.shows("Saved a.")
+    del item["empty"]
+    assert stored(connection, table)[1] == item | {"flag": {"BOOL": True}, "n": {"N": DIGITS}}
+
+
 def test_an_upload_asks_its_questions_and_forgets_the_answers_with_the_file(
     tab, create_table, connection
 ):
@@ -183,10 +271,19 @@ def test_partiql_pages_and_remembers(tab, create_table, connection):
     tab.click("Next")
     tab.shows("Page 2")
     assert tab.page.evaluate("document.activeElement.id") == "previous"
+    tab.click("n")
+    assert column(tab, 3) == sorted(column(tab, 3), key=int)
+    tab.click("Save query")
+    tab.fill("Name of this query", "All")
+    tab.click("Save")
     tab.judge("partiql")
 
     tab.page.goto("/partiql")
     tab.click(statement)
+    assert text_in(tab).input_value() == statement
+    text_in(tab).fill("")
+    with tab.page.expect_navigation():
+        tab.click("All")
     assert text_in(tab).input_value() == statement
     tab.click("Clear")
     tab.shows("The statements that you run are kept here")

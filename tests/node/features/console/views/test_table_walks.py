@@ -154,7 +154,7 @@ def test_add_a_trigger_and_see_records_and_dead_letters(tab, world):
 
 
 @pytest.mark.thorough
-def test_switch_on_recovery_restore_a_second_and_export(tab, world):
+def test_switch_on_recovery_restore_a_second_export_and_import(tab, world):
     client, bucket = world.client, world.folder / "data/buckets/my-dynamodb-exports"
     bucket.mkdir(parents=True)
     visit(tab, world, "OrdersTable", "backups")
@@ -201,6 +201,22 @@ def test_switch_on_recovery_restore_a_second_and_export(tab, world):
     tab.shows("The restore has begun")
     wait_until_active(client, "Winter")
     assert client.scan(TableName="Winter")["Count"] == 2
+
+    tab.click("Imports")
+    tab.click("Import from S3")
+    data = next(bucket.rglob("*.gz")).parent.relative_to(bucket.parent)
+    tab.fill("Bucket and prefix", f"s3://{data}/")
+    tab.fill("Compression", "gzip")
+    tab.fill("Table name", "Imported")
+    tab.fill("Partition key", "pk")
+    tab.judge("import-form")
+    tab.click("Import")
+    tab.shows("COMPLETED")
+    tab.judge("import")
+    tab.click("Show the items")
+    tab.shows("early")
+    tab.click("Imports")
+    tab.judge("imports")
 
 
 @pytest.mark.thorough

@@ -119,7 +119,7 @@ def test_the_code_of_a_search_runs(visitor, table, tmp_path):
     (models := tmp_path / ".aws/models/dynamodb/2012-08-10").mkdir(parents=True)
     model = botocore.session.get_session().get_service_data("dynamodb")
     (models / "service-2.json").write_text(json.dumps(model))
-    cli, python = map(html.unescape, re.findall(r"<pre id=.*?>([^<]*)", shown.html))
+    cli, python, _ = map(html.unescape, re.findall(r"<pre id=.*?>([^<]*)", shown.html))
     for words in (["sh", "-c", cli], [sys.executable, "-c", python]):
         done = subprocess.run(words, env=environment, capture_output=True, text=True)
         assert re.findall("hat|shoe|boot", done.stdout) == ["hat", "shoe"], done.stderr
