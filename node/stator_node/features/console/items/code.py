@@ -58,14 +58,17 @@ def _python(operation: str, request: Json, endpoint: str, region: str) -> str:
 
 def _javascript(operation: str, request: Json, endpoint: str, region: str) -> str:
     """A module for Node, with version 3 of the SDK. Its plain client keeps numbers as text."""
-    place = _literal({"endpoint": endpoint, "region": region})
     return "\n".join(
         (
             f'import {{ DynamoDBClient, {operation}Command }} from "@aws-sdk/client-dynamodb";\n',
-            f"const client = new DynamoDBClient({place});",
-            f"const answer = await client.send(new {operation}Command({{",
+            "const client = new DynamoDBClient({",
+            f"  endpoint: {written(endpoint)},",
+            f"  region: {written(region)},",
+            "});",
+            f"const command = new {operation}Command({{",
             *(f"  {name}: {_literal(value)}," for name, value in _members(request).items()),
-            "}));",
+            "});",
+            "const answer = await client.send(command);",
             f"console.dir(answer.{_found(operation)}, {{ depth: null, maxArrayLength: null }});",
         )
     )

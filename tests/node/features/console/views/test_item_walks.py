@@ -274,7 +274,7 @@ def test_partiql_pages_and_remembers(tab, create_table, connection):
     tab.click("n")
     assert column(tab, 3) == sorted(column(tab, 3), key=int)
     tab.click("Save query")
-    tab.fill("Name of this query", "All")
+    tab.fill("Save as", "All")
     tab.click("Save")
     tab.judge("partiql")
 
