@@ -109,6 +109,7 @@ def column(tab, at):
     return tab.page.locator(f".rows > table > tbody > tr > td:nth-child({at})").all_inner_texts()
 
 
+@pytest.mark.thorough
 def test_a_page_is_sorted_edited_in_place_filtered_and_saved(tab, create_table, connection):
     sizes = {"a": "10", "b": DIGITS, "c": "9", "d": DIGITS.replace(".8", ".7")}
     items = [{"pk": {"S": pk}, "n": {"N": n}, "sizes": {"NS": [n]}} for pk, n in sizes.items()]
