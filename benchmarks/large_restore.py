@@ -127,7 +127,7 @@ def main() -> None:
                 "Items of 1 KB. The archive is compressed, encrypted and on the data's disk. The",
                 f"import reads {IMPORTED_FILES} files of unsorted DynamoDB JSON in gzip. Processor",
                 "time is that of all processes, with their workers. Afterwards `stator verify`",
-                "finds all items in each node's folder.",
+                "finds all items in each node's folder, and the replicas equal.",
                 *table(COLUMNS, rows),
                 f"Another table takes {BESIDE_RATE} PutItem a second, without and then beside it.",
                 *table(BESIDE, beside),
