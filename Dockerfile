@@ -13,24 +13,36 @@ FROM ${BUILD_BASE} AS listing
 COPY pyproject.toml /
 RUN python3 -c 'import tomllib; project = tomllib.load(open("/pyproject.toml", "rb"))["project"]; print(*project["dependencies"], *project["optional-dependencies"]["operator"], *project["optional-dependencies"]["migrate"], sep="\n")' > /dependencies.txt
 
-FROM ${BUILD_BASE} AS build
+# The dependencies have a layer of their own, which a change of the source leaves as it is.
+FROM ${BUILD_BASE} AS dependencies
 RUN python3 -m venv --without-pip /opt/stator
+COPY --from=listing /dependencies.txt /
+# Left out: Kubernetes' generated classes, since the operator sends and reads plain JSON; NumPy's
+# tests; zstandard's build for PyPy; and what only compilers and type checkers read.
+RUN python3 -m pip --python /opt/stator/bin/python3 install --no-cache-dir --no-compile -r /dependencies.txt \
+    && cd /opt/stator/lib/python3*/site-packages \
+    && rm -r kubernetes/client/api/*_api.py kubernetes/client/models/v[0-9]*.py \
+        kubernetes/aio/client/api/*_api.py kubernetes/aio/client/models/v[0-9]*.py \
+    && rm -f zstandard/_cffi.*.so \
+    && find numpy -type d -name tests -prune -exec rm -r {} + \
+    && find . -type f \( -name '*.pyi' -o -name '*.pyx' -o -name '*.pxd' -o -name '*.[ach]' \) -delete \
+    && python3 -m compileall -q .
+
+FROM dependencies AS build
 WORKDIR /src
-# The dependencies first: they change less often than the source, and this layer is kept.
-COPY --from=listing /dependencies.txt .
-RUN python3 -m pip --python /opt/stator/bin/python3 install --no-cache-dir -r dependencies.txt
 COPY pyproject.toml README.md LICENSE ./
 COPY core core
 COPY node node
 COPY operator operator
-RUN python3 -m pip --python /opt/stator/bin/python3 install --no-cache-dir --no-deps . \
+RUN python3 -m pip --python /opt/stator/bin/python3 install --no-cache-dir --no-deps --root /project . \
     && mkdir -p /volumes/home \
     && mkdir -m 1777 /volumes/data /volumes/home/dynamodblocal /volumes/home/dynamodblocal/data
 # Beside the bytecode, the compiled methods of dataclasses: a container cannot write them later.
-RUN /opt/stator/bin/python3 -c 'import pkgutil, stator_core; from stator_node import dataclass_code; dataclass_code.keep(); [__import__(each.name) for each in pkgutil.walk_packages(stator_core.__path__, "stator_core.")]; import stator_node.cli.commands, stator_node.processes.local, stator_node.processes.local_zones, stator_node.processes.storage; dataclass_code.save()'
+RUN PYTHONPATH=$(echo /project/opt/stator/lib/python3*/site-packages) /opt/stator/bin/python3 -c 'import pkgutil, stator_core; from stator_node import dataclass_code; dataclass_code.keep(); [__import__(each.name) for each in pkgutil.walk_packages(stator_core.__path__, "stator_core.")]; import stator_node.cli.commands, stator_node.processes.local, stator_node.processes.local_zones, stator_node.processes.storage; dataclass_code.save()'
 
 FROM ${BASE}
-COPY --from=build /opt/stator /opt/stator
+COPY --from=dependencies /opt/stator /opt/stator
+COPY --from=build /project/opt/stator /opt/stator
 # Docker gives a new volume the mode of the folder that it is mounted on: any user may write /data,
 # and the folders that people mount on DynamoDB Local's image.
 COPY --from=build /volumes/ /
