@@ -48,7 +48,7 @@ SEEDED := tests/simulation tests/core tests/fuzz
 unexport PYTHONDONTWRITEBYTECODE
 
 .DEFAULT_GOAL := help
-.PHONY: help run setup test test-kubernetes test-regions kubernetes-packages check conformance conformance-zones conformance-cache guides faults \
+.PHONY: help run kind kind-down setup test test-kind test-kubernetes test-regions kubernetes-packages check conformance conformance-zones conformance-cache guides faults \
 	test-long test-long-seeds test-long-processes kubernetes-programs simulate differential fuzz bench \
 	bench-quick bench-headline-quick bench-disk-quick bench-against etcd format screenshot profile proto crds peers version clean
 
@@ -79,6 +79,12 @@ else
 	@echo "REGIONS is 1, 2 or 3; for more see docs/global-tables/replicate.md"; exit 2
 endif
 
+kind: ## a pool in three zones on kind, with a table; again after a change of the code (ARCHIVE=0 REGIONS=1 KIND_VALUES=FILE)
+	@examples/kind/kind.sh up
+
+kind-down: ## remove the clusters of `make kind`, with their data
+	@examples/kind/kind.sh down
+
 setup: .venv/installed-development ## install the product and everything its tests need into .venv
 
 test: setup ## the tests that take minutes and need Python alone
@@ -97,6 +103,9 @@ test-long-processes: setup ## clusters of processes, kills by the dozen, Java cl
 
 test-kubernetes: setup kubernetes-packages ## what needs Kubernetes: an API server, a cluster of three zones (THOROUGH=turn)
 	$(PYTEST) -n auto --dist loadgroup $(SHARE) tests/kubernetes
+
+test-kind: setup ## `docker run`, the Compose files and `make kind` in a Docker engine
+	$(PYTEST) tests/containers
 
 test-regions: setup kubernetes-packages ## a global table in three real clusters, with a cut of a minute
 	STATOR_CLUSTERS=3 STATOR_CUT_SECONDS=60 $(PYTEST) -s tests/kubernetes/test_regions_in_clusters.py

@@ -1,5 +1,5 @@
-# A cluster for a laptop: `kind create cluster --config kind-config.yaml`. Three workers stand for
-# three zones, by the label that storage pools spread over.
+# A cluster for a laptop, which `make kind` creates. Three workers stand for three zones, by the
+# label that storage pools spread over.
 kind: Cluster
 apiVersion: kind.x-k8s.io/v1alpha4
 name: stator

@@ -2,6 +2,10 @@
 image:
   # `kind load docker-image` has put it on the nodes.
   pullPolicy: Never
+operator:
+  replicas: 1
+  # New code reaches all pods sooner.
+  settledSeconds: 5
 pool:
   spec:
     zones: [zone-1, zone-2, zone-3]

@@ -42,3 +42,13 @@ jobs:
       - name: Let the cache read what root built
         if: always()
         run: sudo chown -R "$USER" "$STATOR_CACHE"
+
+  # With the runner's own Docker, kind, kubectl and Helm, and the published images.
+  kind:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+      # Two clusters need more watches of files than Linux's default.
+      - run: sudo sysctl fs.inotify.max_user_instances=1024 fs.inotify.max_user_watches=524288
+      - run: make test-kind

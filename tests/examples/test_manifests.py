@@ -12,7 +12,7 @@ from stator_operator.resources.custom_resources import RESOURCES
 EXAMPLES = ROOT / "examples"
 WRITTEN_BY_THE_OPERATOR = {"Partition"}
 NO_MANIFESTS = ("values.yaml", "local.yaml", "compose.yaml", "cloudformation.yaml")
-NO_MANIFESTS += ("in-place-of-dynamodb-local.yaml",)
+NO_MANIFESTS += ("in-place-of-dynamodb-local.yaml", "archive-values.yaml")
 
 
 def test_every_kind_that_users_write_has_an_example():

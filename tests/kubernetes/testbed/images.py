@@ -158,18 +158,23 @@ def _base() -> str:
         return image
     with tempfile.TemporaryDirectory() as made:
         root = Path(made) / "root"
-        options = ["--variant=minbase", f"--include={BASE_PACKAGES}", suite, str(root), *_mirror()]
-        try:
-            _run([str(found("debootstrap")), *options])
-        except BuildFailed as failure:
-            raise Missing(f"no base image: {failure}") from failure
-        finally:
-            # It may leave this one mounted, and what is below it is not ours to delete.
-            subprocess.run(["umount", str(root / "proc")], capture_output=True, check=False)
-        for folder in NOT_NEEDED:
-            shutil.rmtree(root / folder, ignore_errors=True)
+        lay_out_debian(root, suite, BASE_PACKAGES)
         _build_from(BASE_FILE, root, image)
     return image
+
+
+def lay_out_debian(root: Path, suite: str, packages: str) -> None:
+    """The smallest Debian with these packages, in a folder. Raises Missing."""
+    options = ["--variant=minbase", f"--include={packages}", suite, str(root), *mirror()]
+    try:
+        _run([str(found("debootstrap")), *options])
+    except BuildFailed as failure:
+        raise Missing(f"no base image: {failure}") from failure
+    finally:
+        # It may leave this one mounted, and what is below it is not ours to delete.
+        subprocess.run(["umount", str(root / "proc")], capture_output=True, check=False)
+    for folder in NOT_NEEDED:
+        shutil.rmtree(root / folder, ignore_errors=True)
 
 
 @functools.cache
@@ -194,7 +199,7 @@ def python_version() -> str:
     return re.findall(r"ARG BASE=python:([\d.]+)", (ROOT / "Dockerfile").read_text())[0]
 
 
-def _mirror() -> list[str]:
+def mirror() -> list[str]:
     """Where the machine's apt gets Debian from. On another distribution, debootstrap chooses."""
     of_debian = "Created-By: Packages", "Label: Debian"
     command = ["apt-get", "indextargets", "--format", "$(REPO_URI)", *of_debian]

@@ -92,13 +92,13 @@ def found(name: str) -> Path:
 
 def go(folder: Path, *words: str) -> str:
     """What Go's own command prints in that folder. Raises Missing."""
-    return _run(folder, "env", *GO_ENVIRONMENT, _go_path(), *words)
+    return run_at(folder, "env", *GO_ENVIRONMENT, _go_path(), *words)
 
 
 def make_with_go(folder: Path, *words: str) -> None:
     """Run a Makefile that builds with `$(GO)`. Raises Missing."""
     flags = f"GOFLAGS={shlex.join(GO_FLAGS)}"
-    _run(folder, "env", *GO_ENVIRONMENT, flags, "make", f"GO={_go_path()}", *words)
+    run_at(folder, "env", *GO_ENVIRONMENT, flags, "make", f"GO={_go_path()}", *words)
 
 
 def _go_path() -> str:
@@ -114,7 +114,7 @@ def _build(name: str, folder: Path) -> None:
 
 def _fetch(name: str, folder: Path) -> None:
     """Of the package that has this program, keep the programs that are used."""
-    table, unpack = (DEBIAN, _unpack_debian) if name in DEBIAN else (CONDA_FORGE, _unpack_conda)
+    table, unpack = (DEBIAN, _unpack_debian) if name in DEBIAN else (CONDA_FORGE, unpack_conda)
     package, _ = table[name]
     with tempfile.TemporaryDirectory() as made:
         whole = Path(made) / "package"
@@ -125,12 +125,12 @@ def _fetch(name: str, folder: Path) -> None:
                 shutil.copy(whole / member, folder / member)
 
 
-def _unpack_conda(package: str, folder: Path) -> None:
+def unpack_conda(package: str, folder: Path) -> None:
     if shutil.which("micromamba") is None:
         raise Missing(f"{package} comes from conda-forge: install `micromamba`, which fetches it")
     how = ("--yes", "--quiet", "--no-deps", "--override-channels", "--channel=conda-forge")
     with locked("micromamba"):
-        _run(folder.parent, "micromamba", "create", *how, f"--prefix={folder}", package)
+        run_at(folder.parent, "micromamba", "create", *how, f"--prefix={folder}", package)
 
 
 def _unpack_debian(package: str, folder: Path) -> None:
@@ -138,15 +138,15 @@ def _unpack_debian(package: str, folder: Path) -> None:
     place, package = folder.parent, DOWNLOADED.get(package, package)
     with locked("apt"):
         try:
-            _run(place, "apt-get", "download", package)
+            run_at(place, "apt-get", "download", package)
         except Missing:  # A machine's lists of packages may be older than the packages.
-            _run(place, "apt-get", "update", "-qq")
-            _run(place, "apt-get", "download", package)
+            run_at(place, "apt-get", "update", "-qq")
+            run_at(place, "apt-get", "download", package)
     for archive in place.glob("*.deb"):
-        _run(place, "dpkg-deb", "--extract", archive.name, str(folder))
+        run_at(place, "dpkg-deb", "--extract", archive.name, str(folder))
 
 
-def _run(at: Path, *command: str) -> str:
+def run_at(at: Path, *command: str) -> str:
     try:
         done = subprocess.run(
             command, cwd=at, capture_output=True, text=True, timeout=COMMAND_SECONDS, check=False

@@ -1,0 +1,156 @@
+"""The image in a Docker engine, as the pages start it. Ports 8000, 8001 and 8003 must be free."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import time
+import urllib.request
+
+import pytest
+from botocore.exceptions import BotoCoreError
+
+from support.blackbox import boto3_client, wait_for, wait_until_active
+
+pytestmark = pytest.mark.timeout(600, func_only=True)
+
+IMAGE = NAME = "stator-test"
+ITEM = {"Song": {"S": "Happy Day"}}
+PACKAGES_MEGABYTES_MAX = 350
+# What the Dockerfile takes files from, or what is imported only when a feature is on.
+USES_PACKAGES = """
+import boto3, faiss, numpy, stator_operator.__main__, stator_operator.apply_crds, zstandard
+import stator_node.cli.kubectl.__main__
+index = faiss.IndexHNSWFlat(4, 8)
+index.add(numpy.eye(4, dtype="float32"))
+assert index.search(numpy.eye(4, dtype="float32")[2:3], 1)[1][0][0] == 2
+assert zstandard.decompress(zstandard.compress(b"item")) == b"item"
+"""
+
+
+@pytest.fixture(scope="module")
+def image(engine, clone):
+    engine("docker", "build", "-t", IMAGE, ".", at=clone)
+    yield IMAGE
+    engine("docker", "rmi", IMAGE)
+
+
+@pytest.fixture
+def client():
+    with contextlib.closing(boto3_client("http://127.0.0.1:8000")) as made:
+        yield made
+
+
+@contextlib.contextmanager
+def composed(engine, file):
+    """`docker compose` for this file, as a project that nobody else has."""
+
+    def compose(*words):
+        return engine("docker", "compose", f"--project-name={NAME}", "-f", file, *words)
+
+    try:
+        yield compose
+    finally:
+        print(compose("logs"))
+        compose("down", "--volumes", "--rmi=local")
+
+
+def tables(client):
+    """Once the server answers."""
+
+    def listed():
+        with contextlib.suppress(BotoCoreError):
+            return client.list_tables()
+
+    return wait_for(listed, "an answer on port 8000", 90)["TableNames"]
+
+
+def write(client):
+    assert tables(client) == []
+    client.create_table(
+        TableName="Music",
+        AttributeDefinitions=[{"AttributeName": "Song", "AttributeType": "S"}],
+        KeySchema=[{"AttributeName": "Song", "KeyType": "HASH"}],
+        BillingMode="PAY_PER_REQUEST",
+    )
+    wait_until_active(client, "Music")
+    client.put_item(TableName="Music", Item=ITEM)
+    assert is_there(client)
+
+
+def is_there(client):
+    return tables(client) == ["Music"] and client.scan(TableName="Music")["Items"] == [ITEM]
+
+
+@pytest.mark.parametrize("words", ["", "-jar DynamoDBLocal.jar -inMemory -sharedDb"])
+def test_docker_run_serves_at_once_stops_when_asked_and_keeps_nothing(engine, image, client, words):
+    engine("docker", "run", "--detach", f"--name={NAME}", "-p", "8000:8000", image, *words.split())
+    try:
+        write(client)
+        began = time.monotonic()
+        engine("docker", "stop", "-t", "60", NAME)
+        assert time.monotonic() - began < 10, "Docker's default wait before it kills"
+        assert engine("docker", "inspect", "--format={{.State.ExitCode}}", NAME) == "0\n"
+        engine("docker", "start", NAME)
+        assert tables(client) == []
+    finally:
+        print(engine.attempt("docker", "logs", NAME))
+        engine("docker", "rm", "--force", NAME)
+
+
+def test_the_image_is_small_and_has_what_the_features_import(engine, image):
+    run = ("docker", "run", "--rm", "--entrypoint")
+    engine(*run, "python3", image, "-c", USES_PACKAGES)
+
+    megabytes = int(engine(*run, "du", image, "-sm", "/opt/stator").split()[0])
+
+    print(megabytes, "MB of packages in", engine("docker", "images", "--format={{.Size}}", image))
+    assert megabytes < PACKAGES_MEGABYTES_MAX
+
+
+def test_the_projects_compose_file_serves_its_application_and_keeps_the_data(engine, clone, client):
+    with composed(engine, clone / "examples" / "compose" / "compose.yaml") as compose:
+        compose("up", "--build", "--detach")
+        write(client)
+        with urllib.request.urlopen("http://127.0.0.1:8003") as page:
+            assert page.status == 200
+        compose("down")
+
+        assert '"Music"' in compose("run", "--rm", "application")
+        assert is_there(client)
+
+
+@pytest.fixture
+def file_of_aws(clone, image, tmp_path):
+    """The container has another name too, since the machine may have one of that name."""
+    text = (clone / "examples" / "compose" / "in-place-of-dynamodb-local.yaml").read_text()
+    text = text.replace("image: stator", f"image: {image}")
+    file = tmp_path / "compose.yaml"
+    file.write_text(text.replace("container_name: dynamodb-local", f"container_name: {NAME}"))
+    return file
+
+
+def test_the_compose_file_of_aws_serves_with_only_another_image(engine, file_of_aws, client):
+    """Docker makes the mounted folder, for root on Linux."""
+    with composed(engine, file_of_aws) as compose:
+        compose("up", "--detach")
+        write(client)
+        compose("restart")
+
+        assert is_there(client)
+        is_mounted = any((file_of_aws.parent / "docker" / "dynamodb").iterdir())
+        assert is_mounted or "THE DATA IS LOST" in compose("logs")
+
+
+def test_with_the_folders_owner_as_user_the_data_outlives_the_container(
+    engine, file_of_aws, client
+):
+    (file_of_aws.parent / "docker" / "dynamodb").mkdir(parents=True)
+    file_of_aws.write_text(f'{file_of_aws.read_text()}    user: "{os.getuid()}"\n')
+    with composed(engine, file_of_aws) as compose:
+        compose("up", "--detach")
+        write(client)
+        compose("down")
+        compose("up", "--detach")
+
+        assert is_there(client)
