@@ -77,9 +77,15 @@ make_cluster() {
 
 # No pod of Stator runs on the control plane.
 load_image() {
+    local node lacking=
+    for node in "$name"-worker{,2,3}; do
+        docker exec "$node" ctr --namespace k8s.io images list --quiet | grep -x "$IMAGE:$tag" >/dev/null ||
+            lacking=$lacking,$node
+    done
+    [ -n "$lacking" ] || return 0
     say "Loading the image into $name"
     docker tag "$IMAGE:$CLUSTER" "$IMAGE:$tag"
-    kind load docker-image "$IMAGE:$tag" --name "$name" --nodes "$name-worker,$name-worker2,$name-worker3"
+    kind load docker-image "$IMAGE:$tag" --name "$name" --nodes "${lacking#,}"
     docker rmi "$IMAGE:$tag" >/dev/null
 }
 

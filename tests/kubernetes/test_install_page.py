@@ -60,4 +60,4 @@ def test_the_page_installs_a_pool_and_makes_a_table(
 
 
 def test_the_page_names_the_image_that_the_chart_takes() -> None:
-    assert set(re.findall(r"localhost/stator:\S+", PAGE.read_text())) == {IMAGE}
+    assert set(re.findall(r"localhost/stator:[^\s`]+", PAGE.read_text())) == {IMAGE}
