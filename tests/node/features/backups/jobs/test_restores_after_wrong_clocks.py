@@ -26,7 +26,7 @@ async def write(it, value):
 
 async def restored(it, seconds, process=None):
     """The values, or None if the restore is refused."""
-    sources = Sources((process or it.process).backups._restoring[0])
+    sources = Sources((process or it.process).backups._context)
     try:
         source = await sources.table_anywhere("Music", None, seconds)
     except InvalidRestoreTimeException as error:
