@@ -44,6 +44,12 @@ use() {
 }
 
 exists() { kind get clusters 2>/dev/null | grep -x "$1" >/dev/null; }
+# Only a cluster that this clone has created is changed or deleted.
+is_foreign() { exists "$1" && [ ! -e "$STATE/$1.made" ]; }
+refuse_foreign() {
+    ! is_foreign "$name" || fail "The cluster $name was not made by this clone, and is left alone." \
+        "Choose another name with KIND_NAME=NAME, or run \`kind delete cluster --name $name\`."
+}
 has_secret() { [ -n "$(kubectl get secret "$1" --ignore-not-found --output name)" ]; }
 
 build_image() {
@@ -62,6 +68,7 @@ make_cluster() {
         kind export kubeconfig --name "$name" 2>/dev/null
     else
         say "Creating the cluster $name"
+        : >"$STATE/$name.made"
         kind create cluster --name "$name" --config kind-config.yaml ${KIND_NODE_IMAGE:+--image "$KIND_NODE_IMAGE"} ||
             fail "kind has failed. Its known causes, such as Linux's limits of inotify:" \
                 "https://kind.sigs.k8s.io/docs/user/known-issues/"
@@ -214,7 +221,8 @@ up() {
     [ -z "${KIND_VALUES:-}" ] || [ -f "$KIND_VALUES" ] || fail "KIND_VALUES names no file: $KIND_VALUES"
     need docker kind kubectl helm
     # A pool cannot stop being a Region.
-    ! exists "$CLUSTER-2" || REGIONS=2
+    ! exists "$CLUSTER-2" || is_foreign "$CLUSTER-2" || REGIONS=2
+    in_each_cluster refuse_foreign
     mkdir -p "$STATE" && chmod 700 "$STATE"
     build_image
     [ "$REGIONS" = 1 ] || make_certificates
@@ -226,8 +234,12 @@ up() {
 }
 
 remove_cluster() {
-    ! exists "$name" || kind delete cluster --name "$name"
-    rm -f "$STATE/$name.kubeconfig" "$STATE/$name.env"
+    if is_foreign "$name"; then
+        say "The cluster $name was not made by this clone, and is left alone"
+    elif exists "$name"; then
+        kind delete cluster --name "$name"
+    fi
+    rm -f "$STATE/$name".{kubeconfig,env,made}
 }
 
 down() {

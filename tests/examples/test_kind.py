@@ -47,3 +47,25 @@ def test_an_engine_that_does_not_answer_is_named_with_dockers_own_words(tmp_path
 )
 def test_a_wrong_value_is_named(tmp_path, word, said):
     assert said in refusal(tmp_path, TOOLS, word)
+
+
+@pytest.mark.parametrize("step, code", [("up", 1), ("down", 0)])
+def test_a_cluster_is_changed_only_by_the_clone_that_made_it(tmp_path, step, code):
+    script, calls = tmp_path / "examples/kind/kind.sh", tmp_path / "calls"
+    script.parent.mkdir(parents=True)
+    shutil.copy(ROOT / "examples/kind/kind.sh", script)
+    for name in TOOLS:
+        (tmp_path / name).write_text(f'#!/bin/sh\necho {name} "$@" >> {calls}; echo stator-1\n')
+        (tmp_path / name).chmod(0o755)
+    how = {"env": {"PATH": f"{tmp_path}:/usr/bin:/bin"}, "capture_output": True, "text": True}
+    done = subprocess.run([script, step], check=False, **how)
+
+    assert done.returncode == code and "not made by this clone" in done.stdout + done.stderr
+    assert {"kind get clusters"} == {
+        each for each in calls.read_text().splitlines() if not each.startswith("docker")
+    }
+    (tmp_path / ".kind").mkdir(exist_ok=True)
+    (tmp_path / ".kind/stator-1.made").touch()
+    subprocess.run([script, "down"], check=True, **how)
+    assert "kind delete cluster --name stator-1" in calls.read_text()
+    assert not (tmp_path / ".kind").exists()

@@ -6,20 +6,21 @@ and the rest is refused on arrival. `api/http/admission.py` in the node carries 
 
 Refusing costs time, and fewer requests under way make smaller batches, so less is served than
 before. That must not keep the overload alive: it ends as soon as less comes than `rate`, which the
-queue has served without these limits.
+queue has served without these limits. And where requests wait for a slow disk or another Region,
+the limit on those under way is itself the bottleneck. So it is doubled on trial every few seconds.
 """
 
 from __future__ import annotations
 
 import math
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import Final
 
 WAITING_SECONDS: Final = 0.025
 UNDER_WAY_SECONDS: Final = 0.04
 REQUESTS_MIN: Final = 4
-# If it serves less than this part of its rate, its requests wait for a slow disk or another Region.
-SERVED_PART_MIN: Final = 0.5
+TRIAL_EVERY_SECONDS: Final = 5
+TRIAL_GAIN_MIN: Final = 1.5  # Twice as many under way must serve so many times as much.
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,6 +29,8 @@ class Overload:
 
     rate: float
     under_way_max: int
+    seconds: int = 0  # since it began, or since the last trial
+    before_trial: int | None = None  # While one runs: what was begun in the second before it.
 
     @classmethod
     def at(cls, rate: float) -> Overload:
@@ -37,18 +40,16 @@ class Overload:
     def waiting_max(self) -> int:
         return _requests_in(WAITING_SECONDS, self.rate)
 
-    def after_second(self, begun: int, refused: int, share: int) -> Overload | None:
-        """None: it is over. Without an overload, the queue may have `share` requests under way."""
+    def after_second(self, begun: int, refused: int) -> Overload | None:
+        """None: it is over."""
         if not refused or begun + refused < self.rate:
             return None
-        if begun > self.rate:
-            faster = Overload.at(begun)
-            return replace(faster, under_way_max=max(faster.under_way_max, self.under_way_max))
-        if begun >= SERVED_PART_MIN * self.rate:
-            return self
-        if self.under_way_max < share:
-            return replace(self, under_way_max=min(share, 2 * self.under_way_max))
-        return Overload.at(begun)  # The limits are not the cause: the pool has become slower.
+        rate, before = max(self.rate, begun), self.before_trial
+        if before is not None and begun < TRIAL_GAIN_MIN * max(1, before):
+            return Overload(rate, self.under_way_max // 2)
+        if before is not None or self.seconds + 1 == TRIAL_EVERY_SECONDS:
+            return Overload(rate, 2 * self.under_way_max, before_trial=begun)
+        return Overload(rate, self.under_way_max, self.seconds + 1)
 
 
 def _requests_in(seconds: float, rate: float) -> int:

@@ -20,6 +20,7 @@ from typing import Final
 from stator_node.roles.role import CannotStart
 
 PREFIX: Final = "stator-in-memory-"
+NAME_BYTES: Final = 6
 DATA: Final = "data"
 SHARED_MEMORY: Final = "/dev/shm"  # A container with a read-only root may write nowhere else.
 # Storage processes end a moment after the server, and may write until then.
@@ -32,7 +33,7 @@ def new_name() -> Path:
         parent = tempfile.gettempdir()
     except FileNotFoundError:
         parent = SHARED_MEMORY
-    return Path(parent, PREFIX + os.urandom(6).hex(), DATA)
+    return Path(parent, PREFIX + os.urandom(NAME_BYTES).hex(), DATA)
 
 
 @contextlib.contextmanager
@@ -69,7 +70,7 @@ def _remove_abandoned(parent: Path) -> None:
     """A server locks its folder before it makes `DATA` there, so one with `DATA` and no lock is
     abandoned.
     """
-    for each in parent.glob(f"{PREFIX}*"):
+    for each in parent.glob(PREFIX + "[0-9a-f]" * 2 * NAME_BYTES):  # not a copy that somebody keeps
         with contextlib.suppress(OSError):
             if each.lstat().st_uid == os.geteuid() and (each / DATA).exists():
                 with _locked(each, fcntl.LOCK_EX | fcntl.LOCK_NB):

@@ -4,7 +4,6 @@ import pytest
 
 from stator_core.engine.overload import Overload
 
-SHARE = 1_024
 USUAL = Overload.at(4_000)
 
 
@@ -16,21 +15,29 @@ def test_it_holds_what_it_serves_in_some_hundredths_of_a_second():
 @pytest.mark.parametrize(
     "begun, refused, then",
     [
-        pytest.param(3_000, 5_000, USUAL, id="it lasts"),
+        pytest.param(3_000, 5_000, Overload(4_000, 160, 1), id="it lasts"),
         pytest.param(3_000, 900, None, id="all that comes could be served without the limits"),
         pytest.param(6_000, 0, None, id="nothing is refused"),
-        pytest.param(6_000, 2_000, Overload.at(6_000), id="the pool has become faster"),
-        pytest.param(1_000, 7_000, Overload(4_000, 320), id="too few are under way"),
+        pytest.param(6_000, 2_000, Overload(6_000, 160, 1), id="the pool has become faster"),
     ],
 )
 def test_each_second_it_is_judged_anew(begun, refused, then):
-    assert USUAL.after_second(begun, refused, SHARE) == then
+    assert USUAL.after_second(begun, refused) == then
 
 
-def test_a_pool_that_is_slow_with_all_its_share_under_way_gets_shorter_limits():
+def limits_while(offered, served):
+    """Of twelve seconds at most. `served` gives the rate for so many requests under way."""
     overload, found = USUAL, []
-    for _ in range(4):
-        overload = overload.after_second(1_000, 7_000, SHARE)
+    while overload is not None and len(found) < 12:
         found.append(overload.under_way_max)
+        begun = min(offered, served(overload.under_way_max))
+        overload = overload.after_second(begun, offered - begun)
+    return found
 
-    assert found == [320, 640, SHARE, 40] and overload.waiting_max == 25
+
+def test_a_limit_that_is_itself_the_bottleneck_does_not_keep_the_overload_alive():
+    assert limits_while(9_000, lambda under_way: round(under_way / 0.06)) == [*[160] * 5, 320, 640]
+
+
+def test_a_trial_that_serves_no_more_is_taken_back():
+    assert limits_while(9_000, lambda _: 2_500) == [*[160] * 5, 320] * 2

@@ -13,14 +13,15 @@ from support.control_plane import table_body
 
 
 def test_a_start_removes_abandoned_folders_and_no_others(tmp_path):
-    abandoned, running, new = (tmp_path / f"{in_memory.PREFIX}{it}" / "data" for it in "abc")
-    (beginning := tmp_path / f"{in_memory.PREFIX}d").mkdir()
+    abandoned, running, new = (tmp_path / f"{in_memory.PREFIX}{it * 12}" / "data" for it in "abc")
+    (beginning := tmp_path / f"{in_memory.PREFIX}{'d' * 12}").mkdir()
+    ((saved := abandoned.parent.with_suffix(".saved")) / "data").mkdir(parents=True)
     with in_memory.temporary(running):
         running.mkdir()
         abandoned.mkdir(parents=True)
         with in_memory.temporary(new):
-            assert set(tmp_path.iterdir()) == {running.parent, new.parent, beginning}
-    assert list(tmp_path.iterdir()) == [beginning]
+            assert set(tmp_path.iterdir()) == {running.parent, new.parent, beginning, saved}
+    assert set(tmp_path.iterdir()) == {beginning, saved}
 
 
 def test_it_takes_no_folder(capsys):

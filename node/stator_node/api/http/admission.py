@@ -63,7 +63,7 @@ class Queue:
         most = share if self.overload is None else min(share, self.overload.under_way_max)
         return bool(self.waiting) and len(self.under_way) < most
 
-    def tick(self, share: int) -> None:
+    def tick(self) -> None:
         self.ticks += 1
         if self.ticks < (WAIT_TICKS if self.overload is None else SECOND_TICKS):
             return
@@ -72,7 +72,7 @@ class Queue:
             self.waiting_max, self.rate = max(WAITING_MIN, self.begun), self.begun / seconds
         else:
             counts = round(self.begun / seconds), round(self.refused / seconds)
-            self.limit(self.overload.after_second(*counts, share))
+            self.limit(self.overload.after_second(*counts))
         self.count_anew()
 
     def limit(self, overload: Overload | None) -> None:
@@ -161,7 +161,8 @@ class Admission:
     def _turn(self) -> None:
         """Begin a turn's requests, one of each queue after the other."""
         loop, queues = asyncio.get_running_loop(), self._queues
-        ready, begun, share = list(queues.values()), 0, self._share()
+        share = max(1, UNDER_WAY_MAX // max(1, len(queues)))
+        ready, begun = list(queues.values()), 0
         while begun < BEGUN_PER_TURN_MAX and (
             ready := [each for each in ready if each.may_begin(share)]
         ):
@@ -185,9 +186,6 @@ class Admission:
             self._timer.cancel()
             self._timer = None
             queues.clear()
-
-    def _share(self) -> int:
-        return max(1, UNDER_WAY_MAX // max(1, len(self._queues)))
 
     def _take(self, queue: Queue) -> tuple[Begin, Refuse]:
         begin, refuse, size = queue.waiting.popleft()
@@ -214,7 +212,7 @@ class Admission:
             queue.stalled_ticks = 0 if has_moved else queue.stalled_ticks + 1
             if queue.stalled_ticks == STALL_TICKS:
                 queue.under_way.clear()
-            queue.tick(self._share())
+            queue.tick()
         earned, self._begun_in_tick = self._begun_in_tick * REFUSALS_PER_BEGUN, 0
         taken_back = min(self._taken_back, TAKEN_BACK_PER_TICK)
         self._taken_back -= taken_back

@@ -37,8 +37,12 @@ function arrangeWithin(row, outer) {
   const type = partOf(row, "type");
   partOf(row, "name").hidden = outer !== "M";
   type.hidden = SETS.includes(outer);
-  if (type.hidden && !(outer === "SS" && type.value === ESCAPED)) {
+  if (type.hidden && !(outer === "SS" && (row.typeOutsideSet ?? type.value) === ESCAPED)) {
+    row.typeOutsideSet ??= type.value; // The arrow keys pass a set's type on their way to another.
     type.value = outer[0];
+    arrange(row);
+  } else if (row.typeOutsideSet) {
+    [type.value, row.typeOutsideSet] = [row.typeOutsideSet, null];
     arrange(row);
   }
 }

@@ -171,6 +171,9 @@ def test_a_form_changes_only_what_is_edited(tab, create_table, connection):
     tab.click("Edit a")
     tab.click("Form")
     page.locator("#fields").wait_for()
+    of_map = page.get_by_role("group", name="__proto__").get_by_role("combobox").first
+    for passed in ("SS", "NS", "M"):  # as the arrow keys do
+        of_map.select_option(passed)
     tab.click("Save")
     tab.shows("Nothing was changed in a.")
 
