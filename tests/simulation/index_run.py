@@ -188,8 +188,8 @@ def run(seed: int) -> Report:
     """Run one seed. Whatever it raises tells the seed."""
     one, names, stage = IndexRun(seed), random.Random(seed), file_sinks._Staging.stage
 
-    async def stage_slowly(staging, sorted_run):
-        built = await stage(staging, sorted_run)
+    async def stage_slowly(*arguments):
+        built = await stage(*arguments)
         one.counts["staged"] += 1
         await asyncio.sleep(one.world.random.expovariate(1 / STAGED_SECONDS))
         return built

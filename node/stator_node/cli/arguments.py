@@ -174,9 +174,8 @@ def local_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) 
 
 def add_verify(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("folder", type=Path, help="the data folder")
-    parser.add_argument(
-        "others", type=Path, nargs="*", help="folders of other nodes, to compare the replicas"
-    )
+    said = "folders of other nodes, to compare the replicas"
+    parser.add_argument("others", type=Path, nargs="*", default=(), help=said)
     options.add_encryption_key(parser)
 
 
