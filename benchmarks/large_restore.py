@@ -41,7 +41,7 @@ from stator_core.model.keys.keys import item_key
 from stator_core.model.values.item import item_size
 from stator_node.engine.object_store.settings import StoreSettings
 from stator_node.engine.object_store.store import EncryptedObjects
-from stator_node.features.backups.archive.reader import Reader
+from stator_node.features.backups.archive.reading.reader import Reader
 from workloads import create_table, key_of
 
 ITEM_BYTES = 1000

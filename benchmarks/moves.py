@@ -46,9 +46,9 @@ from stator_core.model.keys.key_format import Layout
 from stator_core.model.tables.table import KeyAttribute
 from stator_core.model.values.item import item_size
 from stator_node.engine.storage.folder import DataFolder
-from stator_node.engine.storage.folder_staging import FolderStaging, Sealing
 from stator_node.engine.storage.rocksdb import RocksItemStore
-from stator_node.features.encryption.file_key_source import FileKeySource
+from stator_node.engine.storage.staged_files.folder_staging import FolderStaging, Sealing
+from stator_node.features.encryption.key_sources.file_key_source import FileKeySource
 from stator_node.features.encryption.opening import Encryption
 from stator_node.interfaces import ItemStore
 from workloads import SEED, create_table, key_of

@@ -59,7 +59,7 @@ ENTRANCES: dict[str, str] = {
 TESTED_ELSEWHERE: dict[str, str] = {
     "node/api/grpc/calls.py": "over a socket: test_server",
     "node/api/grpc/limits.py": "likewise",
-    "node/engine/system/replicated_leadership.py": "test_replicated_store",
+    "node/engine/system_partition/replicated_leadership.py": "test_replicated_store",
     "node/features/capacity/cost/watched.py": "test_costs",
     "core/engine/throttling/bill.py": "by what clients get: node/throttling/test_meters",
     "core/engine/throttling/meter.py": "by what clients get: node/throttling/test_meters",
@@ -151,12 +151,18 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "node/cli/topics.py": "test_commands",
     "node/cli/usage/arguments.py": "test_actions, test_insights_and_cost",
     "node/clock.py": "the machine's own: tests/cluster/test_machine_faults.py",
-    "node/engine/cluster/metrics.py": "between processes: tests/cluster/test_metrics.py",
+    "node/engine/cluster_client/metrics.py": "between processes: tests/cluster/test_metrics.py",
     "node/engine/commit/open_records.py": "needs a Raft group: test_participant",
-    "node/engine/storage_node/epoch_requests.py": "between processes: simulation/test_election",
-    "node/engine/storage_node/system_requests.py": "needs a Raft group: simulation/test_control",
+    "node/engine/storage_node/requests/epoch_requests.py": (
+        "between processes: simulation/test_election"
+    ),
+    "node/engine/storage_node/requests/system_requests.py": (
+        "needs a Raft group: simulation/test_control"
+    ),
     "node/engine/supervisor/election.py": "between processes: simulation/test_election",
-    "node/engine/system/": "one protocol: test_replicated_store there, and simulation/test_control",
+    "node/engine/system_partition/": (
+        "one protocol: test_replicated_store there, and simulation/test_control"
+    ),
     "node/engine/routing/own_tables.py": "system/test_replicated_store",
     "node/features/access/accounts/replica_account.py": "simulation/test_election",
     "node/cli/triggers/arguments.py": "test_actions",
@@ -165,7 +171,7 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "node/engine/feeds/index_reading.py": "test_index_rounds",
     "node/engine/feeds/local_index_filling.py": "backups/jobs/test_run_writing",
     "node/engine/ingestion/": "on running pods: backups/jobs/test_run_writing",
-    "node/engine/storage_node/ingestion_requests.py": "likewise",
+    "node/engine/storage_node/requests/ingestion_requests.py": "likewise",
     "core/model/formats/object_format.py": "backups/archive/test_objects",
     "node/engine/local/table_work.py": "the work of test_table_life, which runs on it",
     "node/engine/object_store/atomic_files.py": "on a folder and on S3: test_store",
@@ -173,7 +179,7 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "node/engine/object_store/clouds.py": "on a folder and on S3: test_store",
     "node/engine/object_store/obstore_buckets.py": "on a folder and on S3: test_store",
     "node/engine/object_store/settings.py": "on a folder and on S3: test_store",
-    "node/engine/operations/fence.py": "ranges: test_items; locks: test_participant",
+    "node/engine/operations/key_guard.py": "ranges: test_items; locks: test_participant",
     "node/engine/operations/own_region.py": (
         "node/access/test_every_operation, strict/test_regions_apart"
     ),
@@ -182,17 +188,21 @@ TESTED_ELSEWHERE: dict[str, str] = {
         "a Protocol alone; both engines have their tests"
     ),
     "node/engine/replicas/applying.py": "needs a Raft group: test_splits, test_merges",
-    "node/engine/replicas/context.py": "Protocols alone; host.py has its tests",
-    "node/engine/replicas/lifecycle.py": "on running pods: test_host, test_merges",
-    "node/engine/replicas/proposing.py": "needs a Raft group: test_hosted, test_splits",
-    "node/engine/replicas/scrubbing.py": "on running pods: test_scrub",
-    "node/engine/replicas/snapshots.py": "on running pods: test_host",
-    "node/engine/storage_node/control_requests.py": "asked over the wire: test_node_requests",
-    "node/engine/storage_node/item_requests.py": "likewise: test_partition_requests",
-    "node/engine/storage_node/member_requests.py": "likewise: test_node_requests",
-    "node/engine/storage_node/range_requests.py": "likewise: test_splits, test_merges",
-    "node/engine/storage_node/replica_requests.py": "likewise: test_node_requests",
-    "node/engine/storage_node/transaction_requests.py": "wiring; tests/node/engine/transactions",
+    "node/engine/replicas/context.py": "Protocols alone; replica_host.py has its tests",
+    "node/engine/replicas/lifecycle.py": "on running pods: test_replica_host, test_merges",
+    "node/engine/replicas/proposing.py": "needs a Raft group: test_hosted_replica, test_splits",
+    "node/engine/replicas/scrub_entries.py": "on running pods: test_scrub_comparison",
+    "node/engine/replicas/snapshots.py": "on running pods: test_replica_host",
+    "node/engine/storage_node/requests/control_requests.py": (
+        "asked over the wire: test_node_requests"
+    ),
+    "node/engine/storage_node/requests/item_requests.py": "likewise: test_partition_requests",
+    "node/engine/storage_node/requests/member_requests.py": "likewise: test_node_requests",
+    "node/engine/storage_node/requests/range_requests.py": "likewise: test_splits, test_merges",
+    "node/engine/storage_node/requests/replica_requests.py": "likewise: test_node_requests",
+    "node/engine/storage_node/requests/transaction_requests.py": (
+        "wiring; tests/node/engine/transactions"
+    ),
     "node/engine/supervisor/requests.py": (
         "asked by the command, as people ask: tests/cluster/test_cluster_command.py"
     ),
@@ -201,7 +211,7 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "node/engine/transactions/fan_out.py": "the splits of test_coordinator",
     "node/engine/transactions/lock_resolver.py": "test_recovery, test_deleted_tables",
     "node/engine/transactions/memo_sweep.py": "test_one_process, test_recovery",
-    "node/engine/transactions/staging.py": "test_one_process, test_participant",
+    "node/engine/transactions/step_runner.py": "test_one_process, test_participant",
     "node/engine/usage/delivery.py": "between processes: tests/cluster/test_capacity.py",
     "node/features/access/audit/choices.py": "constants alone; commands/test_audit_flags",
     "node/features/access/audit/stage.py": "wiring; tests/node/features/access/audit",
@@ -213,16 +223,16 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "node/features/backups/archive/node_requests.py": "asked by the keeper: test_remote",
     "node/item_files/": "stages of reading a file: tests/node/item_files, by format",
     "node/features/backups/jobs/context.py": "every test of its package",
-    "node/features/backups/jobs/export_task.py": "test_exports, test_workers",
+    "node/features/backups/jobs/transfer/export_task.py": "test_exports, test_workers",
     "node/features/backups/jobs/fill_requests.py": "likewise: backups/test_filling",
-    "node/features/backups/jobs/import_run.py": "test_imports",
-    "node/features/backups/jobs/import_task.py": "test_imports, test_workers",
+    "node/features/backups/jobs/transfer/import_run.py": "test_imports",
+    "node/features/backups/jobs/transfer/import_task.py": "test_imports, test_workers",
     "node/features/backups/jobs/item_sinks.py": "test_filling, test_restores",
     "node/features/backups/jobs/operations.py": "names alone; processes/test_control",
-    "node/features/backups/jobs/restore_task.py": "test_restores, test_workers",
+    "node/features/backups/jobs/restore/restore_task.py": "test_restores, test_workers",
     "node/features/backups/jobs/service.py": "wiring; every test of its package asks it",
     "node/features/backups/jobs/task_requests.py": "asked over the wire: test_workers",
-    "node/features/backups/jobs/transfers.py": "test_exports, test_imports",
+    "node/features/backups/jobs/transfer/transfers.py": "test_exports, test_imports",
     "node/features/cache/dax/context.py": "a dataclass alone; every test of its package",
     "node/features/cache/dax/limits.py": "likewise; test_connection meets each",
     "node/features/encryption/": "one store: test_store, test_key_manager, test_data_keys",

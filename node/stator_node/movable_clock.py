@@ -3,7 +3,8 @@
 Moved through the HTTP server (`api/http/clock_endpoint.py`), read by everything that lasts: time to
 live, the timestamps of writes and so the ages of streams, the times of tables. Not by the servers:
 signatures and the Date of answers concern the client and keep to the machine's clock. With
-three zones each process has one, and those of the storage processes follow (`cluster/clock.py`).
+three zones each process has one, and those of the storage processes follow
+(`cluster_client/clock.py`).
 Invariant: it never goes back, as long as the machine's does not.
 """
 

@@ -1,8 +1,9 @@
 """A lightweight future for the hot path: one result, one listener.
 
 An asyncio.Future defers every callback by one turn of the loop and costs microseconds; a write here
-is answered straight from the completion of its sync. Made by `replica.py` and `router.py`, listened
-to by the servers. Invariants: resolved once; one listener; a listener set late is called at once.
+is answered straight from the completion of its sync. Made by `item_executor.py` and `router.py`,
+listened to by the servers. Invariants: resolved once; one listener; a listener set late is called
+at once.
 """
 
 from __future__ import annotations

@@ -42,9 +42,9 @@ from stator_operator.metrics import Metrics
 from stator_operator.operator_settings import OperatorSettings
 from stator_operator.partitions.publishing import PartitionPublisher
 from stator_operator.pools.apply import Writer
-from stator_operator.pools.demand import SAMPLE_SECONDS
 from stator_operator.pools.leaders import Leaders
 from stator_operator.pools.observe import CHILD_KINDS, Observer
+from stator_operator.pools.planning.demand import SAMPLE_SECONDS
 from stator_operator.pools.reconcile import PoolReconcile
 from stator_operator.pools.supervisor_client import SupervisorClient
 from stator_operator.resync import Resync

@@ -13,8 +13,8 @@ from typing import Any
 
 import orjson
 
-from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.system.epochs import with_epoch
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.system_partition.epochs import with_epoch
 from stator_node.engine.transport.frame_format import (
     ANSWER_HEADER,
     FRAME_HEADER,

@@ -19,7 +19,7 @@ from contextlib import contextmanager
 
 from cluster.frames import FramePeer
 from cluster.zones import ZONES, Zones
-from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.transport.frame_format import Status
 from stator_node.processes import cluster_file
 from stator_node.processes.cluster_file import Place

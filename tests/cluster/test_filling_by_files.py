@@ -18,7 +18,7 @@ from stator_node.engine.storage.folder import DataFolder
 from stator_node.engine.storage.log_store import read_replica, stored_partitions
 from stator_node.engine.storage.rocksdb import RocksItemStore
 from stator_node.features.encryption.encrypted_folder import open_key_sets
-from stator_node.features.encryption.file_key_source import FileKeySource
+from stator_node.features.encryption.key_sources.file_key_source import FileKeySource
 from stator_node.features.encryption.store import EncryptedStore
 from support.blackbox import STATOR, wait_for
 

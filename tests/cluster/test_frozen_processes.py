@@ -10,7 +10,7 @@ import pytest
 from cluster.frames import FrameAnswer, FramePeer
 from cluster.load import under_load
 from cluster.zones import TABLE, Zones
-from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.transport.frame_format import Status
 from stator_node.processes import cluster_file
 from support.history_load import item_of, request_of

@@ -18,7 +18,7 @@ from cluster.network import Network
 from cluster.test_indexes import INDEX, create, song
 from cluster.zones import ZONES
 from stator_node.cli.cluster import NotDone
-from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.processes import cluster_file
 from stator_node.processes.local_zones import GATEWAY_ZONE
 from support.blackbox import surely, wait_for

@@ -19,7 +19,7 @@ from simulation import bank
 from stator_node.cli.backups.endpoint import Endpoint, Unanswered
 from stator_node.engine.storage.folder import DataFolder
 from stator_node.engine.storage.rocksdb import RocksItemStore
-from stator_node.features.encryption.file_key_source import FileKeySource
+from stator_node.features.encryption.key_sources.file_key_source import FileKeySource
 from stator_node.features.encryption.opening import Encryption
 from stator_node.interfaces import FAMILIES
 from support import s3_server

@@ -11,7 +11,7 @@ from stator_operator.kubernetes.event_reasons import EVENTS
 from stator_operator.kubernetes.watch_freshness import BEHIND_SECONDS_MAX
 from stator_operator.operator_process import LEASE_LOST
 from stator_operator.operator_settings import parse
-from stator_operator.pools.actions import Reason
+from stator_operator.pools.planning.actions import Reason
 
 PAGE = (ROOT / "docs" / "reference" / "operator.md").read_text(encoding="utf-8")
 TABLES = (ROOT / "docs" / "production" / "tables-as-objects.md").read_text(encoding="utf-8")

@@ -27,7 +27,7 @@ from stator_core.model.tables.table import Index, Table
 from stator_core.model.values import item
 from stator_core.requests.tables import create_table
 from stator_node.engine.commit.group_commit import GroupCommit
-from stator_node.engine.commit.replica import Replica
+from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.local.router import Router
 from stator_node.engine.local.streams import LocalStreams
 from stator_node.engine.local.table_work import LocalTableWork
@@ -122,17 +122,17 @@ class World:
         self.catalog = Catalog(self.store)
         counter = TableCounter(self.store, clock)
         commit = GroupCommit(self.store, loop, clock, sync=False)
-        self.replica = Replica(commit, loop, clock, HybridClock(), counter.writes)
+        self.executor = ItemExecutor(commit, loop, clock, HybridClock(), counter.writes)
         self.tables = TableLifecycle(
             self.catalog,
-            LocalTableWork(self.catalog, self.replica, counter),
+            LocalTableWork(self.catalog, self.executor, counter),
             clock,
             delay_seconds=0.0,
             account=ACCOUNT,
         )
         streams = LocalStreams(self.catalog, commit, clock)
         self.router = Router(
-            self.catalog, self.replica, self.tables, StreamOperations(streams, clock)
+            self.catalog, self.executor, self.tables, StreamOperations(streams, clock)
         )
 
     async def execute(self, operation: str, body: dict[str, Any]) -> Any:
@@ -158,7 +158,7 @@ class World:
 
     async def close(self) -> None:
         await self.tables.stop()
-        self.replica.commit.close()
+        self.executor.commit.close()
 
     def check(self) -> None:
         """What must hold whatever was asked."""
@@ -229,13 +229,13 @@ async def _prepare() -> MemoryItemStore:
         catalog.save(table_active(table))
     loop = asyncio.get_running_loop()
     commit = GroupCommit(store, loop, ManualClock(), sync=False)
-    replica = Replica(commit, loop, ManualClock(), HybridClock(), {})
+    executor = ItemExecutor(commit, loop, ManualClock(), HybridClock(), {})
     router = Router(
         catalog,
-        replica,
+        executor,
         TableLifecycle(
             catalog,
-            LocalTableWork(catalog, replica, TableCounter(store, ManualClock())),
+            LocalTableWork(catalog, executor, TableCounter(store, ManualClock())),
             ManualClock(),
             delay_seconds=0.0,
             account=ACCOUNT,
@@ -247,7 +247,7 @@ async def _prepare() -> MemoryItemStore:
         answer = router.execute("PutItem", body, CALLER)
         assert isinstance(answer, Pending)
         await wait(answer)
-    replica.commit.close()
+    executor.commit.close()
     return store
 
 

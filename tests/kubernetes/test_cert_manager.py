@@ -19,7 +19,7 @@ from pools import ZONES, Pool
 from stator_node.engine.transport.tls_files import TlsFiles
 from stator_operator import naming
 from stator_operator.objects.stateful_set import FRAMES_PORT
-from stator_operator.pools.actions import Reason
+from stator_operator.pools.planning.actions import Reason
 from support.blackbox import wait_for
 from support.certificates import refusal_of
 from testbed.cert_manager import cert_manager, certificate, is_present, issuers

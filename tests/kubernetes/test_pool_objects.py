@@ -17,9 +17,9 @@ import pytest
 from operators import define_resources
 from resource_changes import full_pool, pool
 from sample_pool import SETTINGS
-from stator_operator.pools.actions import Apply
 from stator_operator.pools.observation import ObservedPool
-from stator_operator.pools.plan import plan
+from stator_operator.pools.planning.actions import Apply
+from stator_operator.pools.planning.plan import plan
 from stator_operator.resources.storage_pool import Pool, pool_of
 from testbed.kubectl import Kubectl
 

@@ -3,8 +3,8 @@
 Pods, claims and StatefulSets are as Kubernetes' controllers keep them; volumes have identities and
 replicas, and a fake supervisor moves those. The planner's actions are carried out here, in
 part where the operator is killed, and every one of them is held against what a planner promises.
-`pools/test_plan.py` drives it. The world itself loses a volume only while all others are whole, so
-that what else is lost is the planner's doing.
+`planning/test_plan.py` drives it. The world itself loses a volume only while all others are whole,
+so that what else is lost is the planner's doing.
 """
 
 from __future__ import annotations
@@ -15,7 +15,13 @@ from random import Random
 
 from pool_data import COPIES, MAJORITY, Data, Volume
 from stator_operator import naming
-from stator_operator.pools.actions import (
+from stator_operator.pools.observation import (
+    ObservedClaim,
+    ObservedPod,
+    ObservedPool,
+    ObservedSet,
+)
+from stator_operator.pools.planning.actions import (
     Action,
     Apply,
     DeleteClaim,
@@ -26,12 +32,6 @@ from stator_operator.pools.actions import (
     MarkClaim,
     OrphanSet,
     RestartPod,
-)
-from stator_operator.pools.observation import (
-    ObservedClaim,
-    ObservedPod,
-    ObservedPool,
-    ObservedSet,
 )
 from stator_operator.resources.quantity import amount
 from stator_operator.resources.storage_pool import SETTLED_SECONDS, Pool

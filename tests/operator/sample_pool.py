@@ -7,7 +7,6 @@ from dataclasses import replace
 from typing import Any
 
 from stator_operator import naming
-from stator_operator.pools.actions import Apply
 from stator_operator.pools.observation import (
     ObservedClaim,
     ObservedNode,
@@ -15,7 +14,8 @@ from stator_operator.pools.observation import (
     ObservedPool,
     ObservedSet,
 )
-from stator_operator.pools.plan import plan
+from stator_operator.pools.planning.actions import Apply
+from stator_operator.pools.planning.plan import plan
 from stator_operator.resources.storage_pool import PodSettings, Pool, pool_of
 
 BODY: dict[str, Any] = {

@@ -1,7 +1,8 @@
 """A pool that sizes itself, for days: pods take their time to start and to leave, and cost load.
 
-`pools/test_auto_scaling.py` drives it. The load is shared evenly by the pods that serve, as leaders
-are, so a zone with more pods gets more of it. The record passes through a status at every look.
+`planning/test_auto_scaling.py` drives it. The load is shared evenly by the pods that serve, as
+leaders are, so a zone with more pods gets more of it. The record passes through a status at every
+look.
 """
 
 from __future__ import annotations
@@ -12,7 +13,6 @@ from typing import Any
 
 from sample_pool import GIBIBYTE, a_pool
 from stator_operator.kubernetes.conditions import Condition
-from stator_operator.pools.auto_scaling import Memory, scale
 from stator_operator.pools.observation import (
     ObservedClaim,
     ObservedNode,
@@ -20,7 +20,8 @@ from stator_operator.pools.observation import (
     ObservedPool,
     ObservedSet,
 )
-from stator_operator.pools.scaling_record import Decision, record_of, record_status
+from stator_operator.pools.planning.auto_scaling import Memory, scale
+from stator_operator.pools.planning.scaling_record import Decision, record_of, record_status
 from stator_operator.resources.storage_pool import Pool
 
 MINUTE, HOUR, DAY = 60, 3_600, 86_400

@@ -36,19 +36,21 @@ from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.keys.key_format import identifier_of
 from stator_node.engine.ingestion import file_sinks
 from stator_node.engine.object_store.bucket import StoreFailed
-from stator_node.features.backups.archive import (
+from stator_node.features.backups.archive.management import (
     archive_manager,
+    compaction,
+    timeline_maintenance,
+)
+from stator_node.features.backups.archive.reading import state
+from stator_node.features.backups.archive.reading.reader import Reader
+from stator_node.features.backups.archive.wiring import cluster_archive_manager
+from stator_node.features.backups.archive.writing import (
     archiver,
     archivers,
     bundle_writer,
-    compaction,
     pool_watermark,
     slices,
-    state,
-    timeline_maintenance,
 )
-from stator_node.features.backups.archive.reader import Reader
-from stator_node.features.backups.archive.wiring import cluster_archive_manager
 from stator_node.features.backups.jobs import tasks
 from stator_node.interfaces import StorageFailed
 from support import virtual_time

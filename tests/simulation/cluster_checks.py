@@ -25,10 +25,10 @@ from stator_core.model.feeds.indexes import index_changes
 from stator_core.model.formats import change_format, item_format
 from stator_core.model.keys import key_format, keys
 from stator_core.model.tables.table import Table
-from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.replicas.hosted_replica import HostedReplica
 
 VOTERS = 3
-Replicas = dict[int, list[tuple[Node, HostedPartition]]]
+Replicas = dict[int, list[tuple[Node, HostedReplica]]]
 
 
 def replicas_of(cluster: ClusterWorld) -> Replicas:
@@ -44,7 +44,7 @@ def why_not_calm(cluster: ClusterWorld) -> str:
     for node in cluster.machines:
         if not node.running or node.product is None:
             return f"{node.name} does not run"
-        if node.product.host.lives._leaving:
+        if node.product.host.lifecycle._leaving:
             return f"{node.name} is destroying a replica"
     found = replicas_of(cluster)
     for partition_id in cluster.observer.descriptors:
@@ -54,7 +54,7 @@ def why_not_calm(cluster: ClusterWorld) -> str:
     return ""
 
 
-def _why_not_calm(replicas: list[tuple[Node, HostedPartition]]) -> str:
+def _why_not_calm(replicas: list[tuple[Node, HostedReplica]]) -> str:
     leaders = [hosted for _, hosted in replicas if hosted.may_write]
     if not leaders:
         return "no leader"
@@ -76,7 +76,7 @@ def _why_not_calm(replicas: list[tuple[Node, HostedPartition]]) -> str:
     return _who_is_behind(leader)
 
 
-def _who_is_behind(leader: HostedPartition) -> str:
+def _who_is_behind(leader: HostedReplica) -> str:
     """Which follower of the feed has not had all of it."""
     assert leader.state is not None
     bounds = change_format.feed_bounds(leader.partition_id)
@@ -251,7 +251,7 @@ def _check_nothing_else(cluster: ClusterWorld, found: Replicas) -> None:
             raise PromiseBroken(f"{node.name} holds what no replica of its own owns: {left[:3]}")
 
 
-def found_leaders(found: Replicas) -> list[tuple[Node, HostedPartition]]:
+def found_leaders(found: Replicas) -> list[tuple[Node, HostedReplica]]:
     """One replica of each partition: they are equal by now."""
     return [
         (node, hosted)

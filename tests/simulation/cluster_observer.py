@@ -21,7 +21,7 @@ from simulation.promise import PromiseBroken
 from simulation.stamp_order_checker import StampOrderChecker
 from stator_core.engine.partitions import state as partition_state
 from stator_core.engine.partitions.descriptor import PartitionDescriptor
-from stator_core.engine.system.records import SYSTEM_PARTITION
+from stator_core.engine.system_partition.records import SYSTEM_PARTITION
 from stator_core.model.formats import change_format, item_format, log_format
 from stator_core.model.formats.entry_format import EntryKind as ChangeKind
 from stator_core.model.formats.entry_format import change_body, decode_writes, read_header
@@ -29,7 +29,7 @@ from stator_core.model.formats.log_format import entry_key
 from stator_core.model.keys.key_format import hash_of, identifier_of
 from stator_core.raft.log import BOOTSTRAP_INDEX
 from stator_core.raft.messages import EntryKind
-from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.storage.log_store import read_replica, stored_partitions
 from stator_node.interfaces import Cursor, Family, Operation, StorageFailed
 
@@ -68,7 +68,7 @@ class ClusterObserver:
         self.logs.observe(told)
         self.stamps.observe(told)
 
-    def changed(self, hosted: HostedPartition) -> None:
+    def changed(self, hosted: HostedReplica) -> None:
         """Called by the product where a replica's role or range has changed."""
         raft = hosted.raft
         leader = hosted.partition_id, hosted.replica_id, raft.term

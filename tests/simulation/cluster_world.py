@@ -29,18 +29,18 @@ from stator_core.engine.placement.types import Configuration
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.table import Table
 from stator_core.raft.settings import Settings
-from stator_node.engine.cluster.agreed_clock import AgreedClock
-from stator_node.engine.cluster.partition_call import PartitionCalls
-from stator_node.engine.cluster.reports import identifiers_of
-from stator_node.engine.cluster.view import POLL_SECONDS, ClusterView
+from stator_node.engine.cluster_client.agreed_clock import AgreedClock
+from stator_node.engine.cluster_client.partition_call import PartitionCalls
+from stator_node.engine.cluster_client.reports import identifiers_of
+from stator_node.engine.cluster_client.view import POLL_SECONDS, ClusterView
 from stator_node.engine.operations.streams import StreamOperations
-from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.routing.router import ClusterRouter
 from stator_node.engine.routing.streams import ClusterStreams
 from stator_node.engine.storage_node import node as storage_node
 from stator_node.engine.storage_node.time_keeping import keep_time
 from stator_node.engine.supervisor.supervisor import Supervisor
-from stator_node.engine.system.leadership import Leadership
+from stator_node.engine.system_partition.leadership import Leadership
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import Address, Links
@@ -145,7 +145,7 @@ class ClusterWorld:
         """Who meets faults: everybody but the person at the console."""
         return [name for name in self.world.nodes if name != CONSOLE]
 
-    def hosted(self) -> list[tuple[Node, HostedPartition]]:
+    def hosted(self) -> list[tuple[Node, HostedReplica]]:
         """Every replica that runs somewhere."""
         return [
             (node, hosted)

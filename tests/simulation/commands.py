@@ -34,8 +34,8 @@ from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables import table
 from stator_core.model.tables.table import TimeToLive
 from stator_core.raft.refusals import Refusal
-from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.supervisor.actions import ClusterActions
 from stator_node.engine.transport.frame_format import Status
 from stator_node.pending import wait
@@ -225,7 +225,7 @@ class Commands:
             if hosted.partition_id == descriptor.partition_id and hosted.may_write:
                 node.loop.call_soon(self._roll_here, hosted)
 
-    def _roll_here(self, hosted: HostedPartition) -> None:
+    def _roll_here(self, hosted: HostedReplica) -> None:
         with contextlib.suppress(Refusal):
             hosted.propose_change(EntryKind.ROLL, b"{}")
             self.done["roll"] = self.done.get("roll", 0) + 1

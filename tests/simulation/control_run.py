@@ -31,10 +31,10 @@ from simulation.cluster_world import CONSOLE, Shape
 from simulation.control_world import ACCOUNT, CALLER, ControlGateway, ControlWorld, Leading
 from simulation.faults import EVERYTHING, Faults, Rhythm
 from simulation.promise import PromiseBroken
-from stator_core.engine.system import head
+from stator_core.engine.system_partition import head
 from stator_core.errors import DynamoDBError, ResourceNotFoundException, ServiceUnavailable
 from stator_core.raft.settings import Settings
-from stator_node.engine.cluster.partition_call import refused_error
+from stator_node.engine.cluster_client.partition_call import refused_error
 from stator_node.engine.transport.frame_format import Status
 from stator_node.interfaces import StorageFailed
 from support.control_plane import table_body

@@ -18,13 +18,13 @@ import orjson
 from simulation.cluster_world import PLACEMENT, PORT, ClusterWorld, Shape
 from simulation.promise import PromiseBroken
 from simulation.world import Node
-from stator_core.engine.system import records
-from stator_core.engine.system.head import HEAD_KEY
-from stator_core.engine.system.records import SYSTEM_PARTITION
+from stator_core.engine.system_partition import records
+from stator_core.engine.system_partition.head import HEAD_KEY
+from stator_core.engine.system_partition.records import SYSTEM_PARTITION
 from stator_core.model.formats import item_format
-from stator_node.engine.cluster.agreed_clock import AgreedClock
-from stator_node.engine.cluster.partition_call import PartitionCalls
-from stator_node.engine.cluster.view import SUPERVISORS, ClusterView
+from stator_node.engine.cluster_client.agreed_clock import AgreedClock
+from stator_node.engine.cluster_client.partition_call import PartitionCalls
+from stator_node.engine.cluster_client.view import SUPERVISORS, ClusterView
 from stator_node.engine.routing.remote_tables import RemoteTables
 from stator_node.engine.storage.pool_key import PoolKey
 from stator_node.engine.supervisor.disk_watch import DiskWatch
@@ -33,13 +33,13 @@ from stator_node.engine.supervisor.fitness import Fitness
 from stator_node.engine.supervisor.requests import SupervisorRequests
 from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.engine.supervisor.table_work import ClusterTableWork
-from stator_node.engine.system.client import SystemClient
-from stator_node.engine.system.epochs import SupervisorLinks
-from stator_node.engine.system.folder_copy import STATE_KEY
-from stator_node.engine.system.leadership import Leadership
+from stator_node.engine.system_partition.client import SystemClient
+from stator_node.engine.system_partition.epochs import SupervisorLinks
+from stator_node.engine.system_partition.folder_copy import STATE_KEY
+from stator_node.engine.system_partition.leadership import Leadership
 from stator_node.engine.tables.catalog import Catalog
+from stator_node.engine.tables.describing import TableReading
 from stator_node.engine.tables.lifecycle import TableLifecycle
-from stator_node.engine.tables.reading import TableReading
 from stator_node.engine.transport.links import Links
 from stator_node.engine.transport.seeds import Seeds
 from stator_node.engine.transport.server import FrameServer
@@ -150,7 +150,7 @@ class ControlWorld(ClusterWorld):
         """No number ever stands for two things, and there is one system partition."""
         if node.name in self.released:
             del product.requests.reported[SUPERVISORS]
-        create = product.host.lives.create
+        create = product.host.lifecycle.create
 
         def watched(state, done):
             of = state.descriptor
@@ -162,7 +162,7 @@ class ControlWorld(ClusterWorld):
                     self.world.fail(node.name, "a partition is created", twice)
             create(state, done)
 
-        product.host.lives.create = watched
+        product.host.lifecycle.create = watched
 
     # Supervisors.
 

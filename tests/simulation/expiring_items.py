@@ -35,7 +35,7 @@ from stator_core.model.formats.change_format import ChangeFlag
 from stator_core.model.formats.item_format import payload_of
 from stator_core.model.keys.key_format import hash_of
 from stator_core.model.tables.table import StreamSpecification, TimeToLive
-from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.interfaces import StorageFailed
 
 WITHOUT = make_table(
@@ -190,7 +190,7 @@ class ExpiringItems:
 
     # In the end.
 
-    def why_not_calm(self, leaders: list[HostedPartition]) -> str:
+    def why_not_calm(self, leaders: list[HostedReplica]) -> str:
         """What is still to be filled, or to be swept; empty for nothing."""
         if any(not loop.is_closed() for loop in self._waiting.values()):
             return "a client waits"
@@ -208,7 +208,7 @@ class ExpiringItems:
                 return f"partition {hosted.partition_id}: something due is left"
         return ""
 
-    def check(self, leaders: list[tuple[Any, HostedPartition]]) -> dict[str, int]:
+    def check(self, leaders: list[tuple[Any, HostedReplica]]) -> dict[str, int]:
         """Raises PromiseBroken. Gives counts of what happened."""
         for name, gone in self._waiting.items():
             assert gone.is_closed()
@@ -247,7 +247,7 @@ class ExpiringItems:
             raise PromiseBroken(f"{name!r} went {swept} times: {named}")
 
     @staticmethod
-    def _check_index(node: Any, hosted: HostedPartition) -> None:
+    def _check_index(node: Any, hosted: HostedReplica) -> None:
         """Exactly what follows from the items, but for what a split has left in the left half."""
         assert hosted.state is not None
         held = hosted.state.descriptor.range

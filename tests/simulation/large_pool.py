@@ -28,16 +28,16 @@ from stator_core.engine.partitions.state import PartitionState
 from stator_core.engine.placement.tables import even_ranges
 from stator_core.engine.placement.types import Configuration
 from stator_core.raft.settings import Settings
-from stator_node.engine.cluster.partition_call import PartitionCalls
-from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.cluster_client.partition_call import PartitionCalls
+from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.routing.remote_tables import RemoteTables
 from stator_node.engine.routing.router import ClusterRouter
 from stator_node.engine.storage.log_store import ReplicaRecord, first_records
 from stator_node.engine.storage.pool_key import PoolKey
 from stator_node.engine.storage_node import node as storage_node
 from stator_node.engine.supervisor.election import Election, Surroundings
-from stator_node.engine.system.epochs import SupervisorLinks
-from stator_node.engine.tables.reading import TableReading
+from stator_node.engine.system_partition.epochs import SupervisorLinks
+from stator_node.engine.tables.describing import TableReading
 from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import Links
 from stator_node.engine.transport.seeds import Seeds

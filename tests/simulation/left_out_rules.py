@@ -20,8 +20,8 @@ from stator_core.model.formats.transaction_format import (
 from stator_node.engine.commit.raft_commit import RaftCommit
 from stator_node.engine.replicas import snapshot_source, snapshots
 from stator_node.engine.replicas.applying import Applying
-from stator_node.engine.storage_node.partition_requests import PartitionRequests
-from stator_node.engine.transactions import reading
+from stator_node.engine.storage_node.requests.partition_requests import PartitionRequests
+from stator_node.engine.transactions import lock_free_reads
 from stator_node.engine.transactions.coordinator import AttemptRun
 from stator_node.engine.transactions.lock_resolver import LockResolver
 from stator_node.engine.transactions.participant import Participant
@@ -167,7 +167,7 @@ def strong_reads_go_on_when_home_is_silent(honest, self, request, _):
     honest(self, request, as_pending(True))
 
 
-@replaces(reading, "has_moved", "hide and seek")
+@replaces(lock_free_reads, "has_moved", "hide and seek")
 def items_are_read_once(*_):
     return False
 

@@ -14,7 +14,7 @@ from simulation.cluster_world import ClusterWorld
 from simulation.world import Node
 from stator_core.model.formats import log_format
 from stator_core.model.formats.transaction_format import KINDS
-from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.transport.server import OwnRequest, Request
 from stator_node.interfaces import Operation
 

@@ -14,10 +14,10 @@ from simulation.region_clients import TABLE
 from stator_core.model.formats import item_format
 from stator_core.model.formats.transaction_format import LOCK, TOMBSTONE
 from stator_core.model.keys.key_format import IDENTIFIER_BYTES
-from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.cluster.partition_call import PartitionCalls
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.cluster_client.partition_call import PartitionCalls
 from stator_node.engine.commit.group_commit import GroupCommit
-from stator_node.engine.commit.replica import Replica
+from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.local.expiries import LocalExpiries
 from stator_node.engine.local.router import Router
 from stator_node.engine.local.streams import LocalStreams
@@ -108,12 +108,12 @@ class OneProcess(Region):
         disk.keep_batches(len(disk._batches))  # RocksDB flushes the log that it finds.
         catalog, counter = Catalog(disk), TableCounter(disk, clock)
         commit = GroupCommit(disk, node.loop, clock, sync=True, thread=ExecutorSyncs)
-        replica = Replica(commit, node.loop, clock, commit.stamps, counter.writes)
+        executor = ItemExecutor(commit, node.loop, clock, commit.stamps, counter.writes)
         streams = LocalStreams(catalog, commit, clock)
-        items = LocalReplication(catalog, commit, replica, streams, calls.carry, clock)
-        life, own = self._control(catalog, LocalTableWork(catalog, replica, counter), items, calls)
-        self.router = Router(catalog, replica, life, StreamOperations(streams, clock), own)
-        expiries = LocalExpiries(catalog, replica, clock, round_seconds=TTL_ROUND_SECONDS)
+        items = LocalReplication(catalog, commit, executor, streams, calls.carry, clock)
+        life, own = self._control(catalog, LocalTableWork(catalog, executor, counter), items, calls)
+        self.router = Router(catalog, executor, life, StreamOperations(streams, clock), own)
+        expiries = LocalExpiries(catalog, executor, clock, round_seconds=TTL_ROUND_SECONDS)
         for part in (items, streams, expiries):
             self.start(part.run())
         return commit

@@ -18,7 +18,7 @@ from simulation.workloads import CALLER, FOLLOWED, execute
 from stator_core.errors import InternalServerError, ServiceUnavailable
 from stator_core.features.backups.archive.timelines import Moment
 from stator_core.features.backups.requests import recovery
-from stator_node.engine.cluster.partition_call import PartitionCalls
+from stator_node.engine.cluster_client.partition_call import PartitionCalls
 from stator_node.engine.supervisor.table_work import ClusterTableWork
 from stator_node.engine.tables.lifecycle import TableLifecycle
 from stator_node.features.backups.jobs.item_sinks import ClusterSink

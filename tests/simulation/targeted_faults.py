@@ -15,7 +15,7 @@ from simulation.moments import Moment
 from simulation.world import Node
 from stator_core.clock import milliseconds_of
 from stator_core.engine.transactions.steps import ATTEMPT_SPAN
-from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.transactions import memo_sweep
 from stator_node.engine.transactions.recovery import LOCK_SECONDS_MAX, ROUND_SECONDS
 from stator_node.engine.transport.links import SILENT_SWEEPS_MAX, SWEEP_SECONDS
@@ -121,6 +121,6 @@ class TargetedFaults:
         self._world.network.cut(source.name, target.name, both=both)
         self._world.after(seconds, self._world.network.heal, source.name, target.name)
 
-    def _leaders(self, partition: int) -> list[tuple[Node, HostedPartition]]:
+    def _leaders(self, partition: int) -> list[tuple[Node, HostedReplica]]:
         everywhere = self._bank.cluster.hosted()
         return [(at, of) for at, of in everywhere if of.partition_id == partition and of.may_write]

@@ -8,7 +8,7 @@ from simulation import archive_run
 from simulation.world import SimulationFailed
 from stator_core.engine.partitions import archive_spans
 from stator_node.engine.ingestion import ingest_entries
-from stator_node.features.backups.archive import reader, walk
+from stator_node.features.backups.archive.reading import reader, walk
 from stator_node.features.backups.jobs import item_sinks
 from support.variants import thorough_but
 

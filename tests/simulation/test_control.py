@@ -11,7 +11,7 @@ import pytest
 
 from simulation import control_run
 from simulation.world import SimulationFailed
-from stator_core.engine.system.head import Head
+from stator_core.engine.system_partition.head import Head
 from stator_node.engine.tables import catalog
 
 pytestmark = pytest.mark.long

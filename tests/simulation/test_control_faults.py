@@ -13,13 +13,13 @@ from simulation.cluster_world import Shape
 from simulation.control_faults import done
 from simulation.control_world import ControlWorld
 from simulation.world import SimulationFailed
-from stator_core.engine.system.candidates import Pool
-from stator_core.engine.system.records import SYSTEM_IDENTIFIER
+from stator_core.engine.system_partition.candidates import Pool
+from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER
 from stator_core.problems import Cause
 from stator_core.raft.settings import Settings
-from stator_node.engine.cluster.newest_descriptions import NewestDescriptions
-from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.cluster.partition_call import PartitionCalls
+from stator_node.engine.cluster_client.newest_descriptions import NewestDescriptions
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.cluster_client.partition_call import PartitionCalls
 from support.control_plane import table_body
 from support.variants import thorough_but
 

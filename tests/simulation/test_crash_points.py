@@ -17,7 +17,7 @@ from simulation.cluster_world import ClusterWorld, Shape
 from simulation.moments import Moment
 from simulation.workloads import FOLLOWED, SPREAD
 from stator_core.model.formats.transaction_format import DECISION, LOCK
-from stator_node.engine.replicas.host import TICK_SECONDS
+from stator_node.engine.replicas.replica_host import TICK_SECONDS
 
 TABLES = (SPREAD, FOLLOWED.changed(global_indexes=()))
 ROLES = {"gateway": "g1", "home": "n1", "participant": "n2"}

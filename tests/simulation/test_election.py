@@ -16,14 +16,14 @@ from simulation.control_faults import done
 from simulation.control_run import write_if_let
 from simulation.control_world import ControlWorld
 from simulation.world import SimulationFailed
-from stator_core.engine.system import creation, head
-from stator_core.engine.system.records import SYSTEM_PARTITION
+from stator_core.engine.system_partition import creation, head
+from stator_core.engine.system_partition.records import SYSTEM_PARTITION
 from stator_core.errors import ServiceUnavailable
 from stator_core.raft.settings import Settings
-from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.storage.pool_key import PoolKey
-from stator_node.engine.system import folder_copy
-from stator_node.engine.system.epochs import with_epoch
+from stator_node.engine.system_partition import folder_copy
+from stator_node.engine.system_partition.epochs import with_epoch
 from stator_node.engine.transport.frame_format import Status
 from stator_node.pending import wait
 from support.control_plane import table_body

@@ -17,7 +17,7 @@ from simulation.bank_world import BankWorld
 from simulation.cluster_world import CONSOLE, ClusterWorld, Shape
 from simulation.workloads import FOLLOWED, SPREAD
 from stator_core.raft.settings import Settings
-from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.transport.server import OwnRequest
 
 TABLES = (SPREAD, FOLLOWED.changed(global_indexes=()))

@@ -9,7 +9,7 @@ from simulation.region_clients import TABLE, key_of, value_of
 from simulation.region_scenarios import cut, link
 from simulation.world import SimulationFailed
 from stator_core.engine.agreed_time import AgreedTime, _Majority
-from stator_node.engine.cluster.agreed_clock import AgreedClock
+from stator_node.engine.cluster_client.agreed_clock import AgreedClock
 
 pytestmark = pytest.mark.long
 

@@ -28,7 +28,7 @@ from stator_core.features.triggers import outcomes
 from stator_core.features.triggers.outcomes import Outcome
 from stator_core.model.feeds.stream import stamp_of_sequence_number
 from stator_core.model.keys import keys
-from stator_node.engine.cluster.partition_call import PartitionCalls
+from stator_node.engine.cluster_client.partition_call import PartitionCalls
 from stator_node.engine.feeds.feed_maintenance import has_delivered
 from stator_node.engine.supervisor.table_work import ClusterTableWork
 from stator_node.engine.tables.lifecycle import TableLifecycle

@@ -9,7 +9,7 @@ import orjson
 from stator_core.clock import stamp_at
 from stator_core.features.backups.archive.timelines import Moment
 from stator_node.engine.object_store.bucket import StoreFailed
-from stator_node.features.backups.archive.reader import Reader
+from stator_node.features.backups.archive.reading.reader import Reader
 from support.memory_store import at_once
 
 

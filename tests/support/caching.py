@@ -10,8 +10,8 @@ import orjson
 
 from stator_core.features.cache.rules import CacheRules
 from stator_node.cli.commands import parse
-from stator_node.engine.cluster.partition_call import PartitionCalls
-from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.cluster_client.partition_call import PartitionCalls
+from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.routing.router import ClusterRouter
 from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import Address, Links

@@ -50,7 +50,7 @@ class Gateway:
         settings = SimpleNamespace(account=ACCOUNT)
         role = GatewayRole(settings, world.catalog, link, {}, None, Sources(), self.clock)
         self.contents = contents = Contents(CacheRules())
-        freshness = OneProcess(world.replica.commit, contents)
+        freshness = OneProcess(world.executor.commit, contents)
         role.add_stage("cache", partial(CacheStage, role, contents, freshness, self.counters))
         role.assemble(world.router)
         self._execute, role.front = role.front.execute, self

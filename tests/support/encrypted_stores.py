@@ -9,7 +9,7 @@ from pathlib import Path
 
 from stator_node.features.encryption.key_files import KeyRecord
 from stator_node.features.encryption.key_sets import DataKeySets
-from stator_node.features.encryption.key_source import KeyUnavailable, Wrapped
+from stator_node.features.encryption.key_sources.key_source import KeyUnavailable, Wrapped
 from stator_node.features.encryption.store import EncryptedStore
 from stator_node.interfaces import SeekingStore
 from support.blackbox import wait_for

@@ -68,7 +68,7 @@ class Served:
 class OneProcess(Served, Node):
     def __init__(self, *, enforces=True):
         super().__init__()
-        self.meters = self.replica.meters = Meters(self.clock, enforces=enforces)
+        self.meters = self.executor.meters = Meters(self.clock, enforces=enforces)
         self.sources = Sources()
         held = lambda: {each.identifier for each in self.catalog.tables.values()}
         self.sources.add_samples(lambda: self.meters.samples(held()))

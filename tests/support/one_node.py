@@ -13,7 +13,7 @@ import orjson
 from stator_core.engine.scheduling import Clients
 from stator_core.model.tables.table import Table
 from stator_node.engine.commit.group_commit import GroupCommit
-from stator_node.engine.commit.replica import Replica
+from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.ingestion.file_maker import FileMaker
 from stator_node.engine.ingestion.file_sinks import LocalFileSink
 from stator_node.engine.local.expiries import LocalExpiries
@@ -21,7 +21,7 @@ from stator_node.engine.local.router import Router
 from stator_node.engine.local.streams import LocalStreams
 from stator_node.engine.local.table_work import LocalTableWork
 from stator_node.engine.operations.streams import StreamOperations
-from stator_node.engine.storage.range_walks import Walker
+from stator_node.engine.storage.worker.range_walks import Walker
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle
 from stator_node.engine.tables.statistics import TableCounter
@@ -52,12 +52,12 @@ class Node:
         self.catalog = Catalog(self.store)
         self.counter = TableCounter(self.store, self.clock)
         self.commit = GroupCommit(self.store, loop, self.clock, sync=sync, thread=LoopSyncs)
-        self.replica = Replica(
+        self.executor = ItemExecutor(
             self.commit, loop, self.clock, self.commit.stamps, self.counter.writes
         )
         self.life = TableLifecycle(
             self.catalog,
-            LocalTableWork(self.catalog, self.replica, self.counter),
+            LocalTableWork(self.catalog, self.executor, self.counter),
             self.clock,
             delay_seconds=DELAY_SECONDS,
             account=ACCOUNT,
@@ -68,23 +68,23 @@ class Node:
         parts = self.catalog, self.commit, self.streams, self.object_store.archive, self.clock
         self.archive_manager = local_archive_manager(*parts, lambda: self.free_bytes)
         self.keeping = loop.create_task(self.archive_manager.run())
-        sink = LocalSink(self.replica, lambda: self.free_bytes, self.catalog.serving)
+        sink = LocalSink(self.executor, lambda: self.free_bytes, self.catalog.serving)
         parts = self.store, self.catalog, self.life, sink, self.archive_manager
         scan = lambda body, caller: self.router.execute("Scan", body, caller)
         self.walker = walker = Walker(self.store)
         by_files = walker.staging, FileMaker(walker, Clients(float)), lambda: self.free_bytes
-        file_sink = LocalFileSink(self.replica, *by_files, self.catalog.tables.get)
-        own = {"consumed": self.replica.meters.consumed, "file_sink": file_sink}
+        file_sink = LocalFileSink(self.executor, *by_files, self.catalog.tables.get)
+        own = {"consumed": self.executor.meters.consumed, "file_sink": file_sink}
         self.backups = BackupService(*parts, self.object_store, self.clock, scan, **own)
         self.backing_up = loop.create_task(self.backups.run())
         self.router = Router(
             self.catalog,
-            self.replica,
+            self.executor,
             self.life,
-            StreamOperations(self.streams, self.clock, self.replica),
+            StreamOperations(self.streams, self.clock, self.executor),
             self.backups.operations(),
         )
-        self.expiries = LocalExpiries(self.catalog, self.replica, self.clock)
+        self.expiries = LocalExpiries(self.catalog, self.executor, self.clock)
         self.life.resume()
 
     def send(self, operation: str, body: dict[str, Any]) -> bytes | Pending[bytes]:

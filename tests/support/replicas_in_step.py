@@ -11,7 +11,7 @@ import time
 from pathlib import Path
 
 from cluster.frames import FramePeer
-from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.processes import cluster_file
 from support.blackbox import Connection, wait_for
 

@@ -7,7 +7,7 @@ from typing import Any
 
 import orjson
 
-from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from support.small_cluster import SmallCluster
 
 

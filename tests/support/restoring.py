@@ -8,7 +8,8 @@ import pytest
 
 from stator_core.engine import scheduling
 from stator_core.errors import DynamoDBError
-from stator_node.features.backups.archive import archiver, slices, state
+from stator_node.features.backups.archive.reading import state
+from stator_node.features.backups.archive.writing import archiver, slices
 from stator_node.features.backups.jobs import tasks
 from support import virtual_hosts
 from support.one_node import Node, item, table_body

@@ -21,7 +21,7 @@ from stator_core.model.tables import table
 from stator_core.model.tables.status import table_active
 from stator_core.model.tables.table import Table
 from stator_core.requests.tables import create_table
-from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.transport.frame_format import Hello, Status
 from stator_node.engine.transport.links import Address, Answer
 from stator_node.pending import Pending

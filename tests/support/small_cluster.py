@@ -20,19 +20,19 @@ import orjson
 
 from stator_core.engine.placement.types import Configuration
 from stator_core.raft.settings import Settings
-from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.cluster.partition_call import PartitionCalls
-from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.cluster_client.partition_call import PartitionCalls
+from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.object_store.bucket import Store
 from stator_node.engine.operations.streams import StreamOperations
-from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.routing.router import ClusterRouter
 from stator_node.engine.routing.streams import ClusterStreams
 from stator_node.engine.storage_node.node import Node, build
 from stator_node.engine.supervisor import old_record
 from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.engine.supervisor.table_work import ClusterTableWork
-from stator_node.engine.system.leadership import Leadership
+from stator_node.engine.system_partition.leadership import Leadership
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle
 from stator_node.engine.transport.frame_format import Hello
@@ -112,7 +112,7 @@ class Pod:
         self.store.lose_power()
 
     @property
-    def partitions(self) -> dict[int, HostedPartition]:
+    def partitions(self) -> dict[int, HostedReplica]:
         assert self.node is not None
         return self.node.host.partitions
 

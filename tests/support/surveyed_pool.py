@@ -7,8 +7,8 @@ from types import SimpleNamespace
 
 from stator_core.engine.placement.types import NodeState
 from stator_core.model.keys.key_format import HASH_SPACE
-from stator_node.engine.cluster.reports import ReportedReplica
-from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.cluster_client.reports import ReportedReplica
+from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.transport.links import Address
 from stator_node.features.monitoring.pool_overview import PoolOverview
 from stator_node.memory import ManualClock

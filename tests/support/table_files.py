@@ -2,8 +2,8 @@
 
 from collections.abc import Sequence
 
-from stator_node.engine.storage.range_walks import SLICE_ENTRIES, Step, Steps
-from stator_node.engine.storage.staging import Place, TableFile
+from stator_node.engine.storage.staged_files.staging import Place, TableFile
+from stator_node.engine.storage.worker.range_walks import SLICE_ENTRIES, Step, Steps
 from stator_node.interfaces import Family
 
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import asyncio
 
-from stator_node.engine.cluster.traced_call import call_of
-from stator_node.engine.storage_node.traced_requests import put_before
+from stator_node.engine.cluster_client.traced_call import call_of
+from stator_node.engine.storage_node.requests.traced_requests import put_before
 from support.traces import MemoryTracer
 
 SYNC_SECONDS = 0.01  # A leader's own sync may end after the answer.

@@ -14,7 +14,7 @@ from stator_core.clock import stamp_at
 from stator_core.features.triggers import outcomes
 from stator_core.features.triggers.trigger import Settings, Target, Trigger
 from stator_core.model.tables.table import TableTrigger
-from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.features.triggers import api, wiring
 from stator_node.pending import wait
 from stator_node.roles.control import ClusterData, ControlRole, LocalData
@@ -119,7 +119,7 @@ class Triggering:
     async def start(self):
         it = self.process
         if isinstance(it, Node):
-            life, data = it.life, LocalData(it.commit, it.replica, it.streams, None, None, None)
+            life, data = it.life, LocalData(it.commit, it.executor, it.streams, None, None, None)
         else:
             life, data = it.tables, ClusterData(it.view, it.partition_calls, it.supervisor, set)
         parts = it.store, it.catalog, life, data, it.clock, self.function

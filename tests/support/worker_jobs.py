@@ -6,7 +6,7 @@ from contextlib import contextmanager
 from functools import partial
 
 from stator_core.model.formats import log_format
-from stator_node.engine.storage.range_walks import RangeJob, Step
+from stator_node.engine.storage.worker.range_walks import RangeJob, Step
 
 APPLIED = log_format.record_key(1, b"A")
 
@@ -55,12 +55,12 @@ def walker_in(path, key_source=None, allowed_bytes=1 << 30):
     import asyncio
 
     from stator_node.engine.storage.folder import DataFolder
-    from stator_node.engine.storage.folder_staging import FolderStaging
     from stator_node.engine.storage.memory_budget import MemoryBudget
-    from stator_node.engine.storage.overwritten import WatchedItemStore
     from stator_node.engine.storage.queued_store import QueuedStore
     from stator_node.engine.storage.rocksdb import RocksItemStore
-    from stator_node.engine.storage.worker_walks import WorkerWalker
+    from stator_node.engine.storage.staged_files.folder_staging import FolderStaging
+    from stator_node.engine.storage.worker.overwritten import WatchedItemStore
+    from stator_node.engine.storage.worker.worker_walks import WorkerWalker
     from stator_node.features.encryption.opening import Encryption
 
     with DataFolder(path, create=True, now=0) as folder:

@@ -24,7 +24,7 @@ from stator_node.cli.backups.listing import full_listing
 from stator_node.cli.settings import ClusterSettings
 from stator_node.cli.usage.listing import hot_listing
 from stator_node.clock import SystemClock
-from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.transport.frame_format import Hello, Status
 from stator_node.engine.transport.links import Address, Answer, Links
 from stator_node.engine.transport.tls_files import TlsRefused, for_connecting

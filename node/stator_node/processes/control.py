@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from stator_core.features.capacity.strict.rules import EASY, STRICT
 from stator_node.engine.operations.streams import StreamOperation
-from stator_node.engine.system.leadership import Leadership
+from stator_node.engine.system_partition.leadership import Leadership
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle, TableWork
 from stator_node.engine.usage.delivery import PUSH_DELTAS
@@ -21,7 +21,7 @@ from stator_node.roles.settings import LocalSettings, SupervisorSettings
 
 if TYPE_CHECKING:
     from stator_core.engine.placement.types import Configuration
-    from stator_node.engine.cluster.view import ClusterView
+    from stator_node.engine.cluster_client.view import ClusterView
     from stator_node.engine.transport.server import FrameServer
 
 
@@ -72,8 +72,8 @@ def cluster_control(
     clock: Clock,
 ) -> ClusterControl:
     """`clock` is that of tables, which tests may move. Raises as `control_role`, and TlsRefused."""
-    from stator_node.engine.cluster.operation_codes import OperationCode
-    from stator_node.engine.cluster.partition_call import PartitionCalls
+    from stator_node.engine.cluster_client.operation_codes import OperationCode
+    from stator_node.engine.cluster_client.partition_call import PartitionCalls
     from stator_node.engine.supervisor.pool_problems import of_ended_nodes
     from stator_node.engine.supervisor.requests import SupervisorRequests
     from stator_node.engine.supervisor.supervisor import Supervisor

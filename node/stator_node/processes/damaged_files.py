@@ -21,7 +21,7 @@ import orjson
 from stator_core.model.formats.item_format import Damaged
 from stator_core.problems import Cause, Problem
 from stator_node.clock import SystemClock
-from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.storage.folder import (
     COPY_VERSION,
     DataFolder,
@@ -137,7 +137,7 @@ def node_id_in(folder: Path) -> str | None:
 
 async def tell_peers(settings: NodeSettings, problem: Problem) -> None:
     """Leave a note with some nodes, so that the supervisor knows why this one is silent."""
-    from stator_node.engine.cluster.problem_notes import NOTE, of_ended_node
+    from stator_node.engine.cluster_client.problem_notes import NOTE, of_ended_node
     from stator_node.engine.transport.links import Links
     from stator_node.engine.transport.seeds import Seeds
     from stator_node.engine.transport.tls_files import for_connecting

@@ -12,14 +12,14 @@ from collections.abc import Mapping
 from functools import partial
 
 from stator_node.clock import SystemClock
-from stator_node.engine.cluster.agreed_clock import AgreedClock
-from stator_node.engine.cluster.partition_call import PartitionCalls
-from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.cluster_client.agreed_clock import AgreedClock
+from stator_node.engine.cluster_client.partition_call import PartitionCalls
+from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.operations.streams import StreamOperation, StreamOperations
 from stator_node.engine.routing.remote_tables import RemoteTables
 from stator_node.engine.routing.router import ClusterRouter
 from stator_node.engine.routing.streams import ClusterStreams
-from stator_node.engine.tables.reading import TableReading
+from stator_node.engine.tables.describing import TableReading
 from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.link_cuts import LinkCuts
 from stator_node.engine.transport.links import Links

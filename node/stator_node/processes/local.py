@@ -16,7 +16,7 @@ from stator_core.engine.scheduling import Clients
 from stator_core.model.formats.item_format import Damaged
 from stator_node.clock import SystemClock
 from stator_node.engine.commit.group_commit import GroupCommit
-from stator_node.engine.commit.replica import Replica
+from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.disk_reads.waiting import ThreadedReads
 from stator_node.engine.local import clock_behind, sync_watch
 from stator_node.engine.local.expiries import LocalExpiries
@@ -25,14 +25,14 @@ from stator_node.engine.local.streams import LocalStreams
 from stator_node.engine.local.table_work import LocalTableWork
 from stator_node.engine.operations.streams import StreamOperation, StreamOperations
 from stator_node.engine.storage.folder import DataFolder, FolderRefused
-from stator_node.engine.storage.folder_staging import FolderStaging
 from stator_node.engine.storage.memory_budget import MemoryBudget, allowance
-from stator_node.engine.storage.range_walks import Walker
 from stator_node.engine.storage.rocks_misses import RocksMisses
 from stator_node.engine.storage.rocksdb import RocksItemStore
 from stator_node.engine.storage.space_watch import SpaceWatch
+from stator_node.engine.storage.staged_files.folder_staging import FolderStaging
 from stator_node.engine.storage.volume import Volume
-from stator_node.engine.storage.worker_walks import WorkerWalker
+from stator_node.engine.storage.worker.range_walks import Walker
+from stator_node.engine.storage.worker.worker_walks import WorkerWalker
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.statistics import TableCounter
 from stator_node.engine.transactions import memo_sweep
@@ -116,13 +116,13 @@ def local_control(
     streams, counter = LocalStreams(catalog, commit, of_tables), TableCounter(store, clock, walker)
     meters = Meters(clock, enforces=settings.enforce_capacity)
     scheduler_of(loop).clients = Clients(meters.consumed)
-    replica = Replica(commit, loop, of_tables, commit.stamps, counter.writes, meters=meters)
+    executor = ItemExecutor(commit, loop, of_tables, commit.stamps, counter.writes, meters=meters)
     volume = Volume(settings.folder, settings.disk_reserve)
-    data = LocalData(commit, replica, streams, meters, settings.folder, volume, walker)
-    work = LocalTableWork(catalog, replica, counter)
+    data = LocalData(commit, executor, streams, meters, settings.folder, volume, walker)
+    work = LocalTableWork(catalog, executor, counter)
     role = control_role(settings, features, store, catalog, work, data, of_tables)
     role.operations |= role.life.answered_when_done(role.operations.copy())
-    expiries = LocalExpiries(catalog, replica, of_tables, round_seconds=settings.ttl_round_seconds)
+    expiries = LocalExpiries(catalog, executor, of_tables, round_seconds=settings.ttl_round_seconds)
     if isinstance(of_tables, MovableClock):
         of_tables.on_moved = expiries.wake
     role.run(expiries.run)
@@ -137,8 +137,8 @@ def local_control(
 def _router(
     control: ControlRole, data: LocalData, operations: Mapping[str, StreamOperation]
 ) -> Executor:
-    streams = StreamOperations(data.streams, control.clock, data.replica)
-    return Router(control.catalog, data.replica, control.life, streams, operations)
+    streams = StreamOperations(data.streams, control.clock, data.executor)
+    return Router(control.catalog, data.executor, control.life, streams, operations)
 
 
 async def _flush(commit: GroupCommit, store: DiskStore) -> None:

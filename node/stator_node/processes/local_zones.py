@@ -23,10 +23,10 @@ from stator_core.engine.placement.types import Configuration, NodeState
 from stator_core.model.formats.item_format import Damaged
 from stator_core.model.formats.log_format import LogDamaged
 from stator_node.clock import SystemClock
-from stator_node.engine.cluster.agreed_clock import AgreedClock
-from stator_node.engine.cluster.clock import ClusterClock
-from stator_node.engine.cluster.partition_call import PartitionCalls
-from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.cluster_client.agreed_clock import AgreedClock
+from stator_node.engine.cluster_client.clock import ClusterClock
+from stator_node.engine.cluster_client.partition_call import PartitionCalls
+from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.operations.streams import StreamOperation, StreamOperations
 from stator_node.engine.routing.own_tables import waiting_for_store
 from stator_node.engine.routing.router import ClusterRouter
@@ -40,8 +40,8 @@ from stator_node.engine.supervisor.election import Election, Surroundings
 from stator_node.engine.supervisor.membership import Membership
 from stator_node.engine.supervisor.old_record import RecordRefused
 from stator_node.engine.supervisor.pool_problems import pool_problems
-from stator_node.engine.system.epochs import SupervisorLinks
-from stator_node.engine.system.leadership import Leadership
+from stator_node.engine.system_partition.epochs import SupervisorLinks
+from stator_node.engine.system_partition.leadership import Leadership
 from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import Address
 from stator_node.engine.transport.server import FrameServer

@@ -20,7 +20,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from stator_core.problems import Cause, Problem
-from stator_node.engine.cluster.problem_notes import Note, of_ended_node
+from stator_node.engine.cluster_client.problem_notes import Note, of_ended_node
 from stator_node.engine.transport.links import Address
 from stator_node.engine.transport.tls_files import TlsFiles
 from stator_node.processes import damaged_files

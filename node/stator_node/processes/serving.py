@@ -91,7 +91,7 @@ async def serve_locally(
     )
     health = process.new_health(settings.telemetry, control.problems)
     if control.view is not None:
-        from stator_node.engine.cluster import metrics
+        from stator_node.engine.cluster_client import metrics
 
         health.metrics.of_others = partial(metrics.fetch, control.view)
     async with AsyncExitStack() as stack:

@@ -22,26 +22,26 @@ from stator_core.engine.hanging_disk import LATE_SECONDS
 from stator_core.problems import Cause, Problem
 from stator_core.raft.settings import Settings
 from stator_node.clock import SystemClock
-from stator_node.engine.cluster import metrics
-from stator_node.engine.cluster.agreed_clock import AgreedClock
-from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.cluster.view import RESOURCES
+from stator_node.engine.cluster_client import metrics
+from stator_node.engine.cluster_client.agreed_clock import AgreedClock
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.cluster_client.view import RESOURCES
 from stator_node.engine.disk_reads.misses import Misses
 from stator_node.engine.disk_reads.waiting import ThreadedReads
 from stator_node.engine.object_store.bucket import Store
 from stator_node.engine.object_store.store import open_store
 from stator_node.engine.storage import node_identity
 from stator_node.engine.storage.folder import DataFolder, FolderRefused
-from stator_node.engine.storage.folder_staging import FolderStaging
 from stator_node.engine.storage.memory_budget import MemoryBudget, node_budget
 from stator_node.engine.storage.node_identity import NodeIdentity
-from stator_node.engine.storage.overwritten import WatchedItemStore
 from stator_node.engine.storage.queued_store import QueuedStore
 from stator_node.engine.storage.rocks_misses import RocksMisses
 from stator_node.engine.storage.rocksdb import RocksItemStore
 from stator_node.engine.storage.space_watch import SpaceWatch
+from stator_node.engine.storage.staged_files.folder_staging import FolderStaging
 from stator_node.engine.storage.volume import Volume
-from stator_node.engine.storage.worker_walks import WorkerWalker
+from stator_node.engine.storage.worker.overwritten import WatchedItemStore
+from stator_node.engine.storage.worker.worker_walks import WorkerWalker
 from stator_node.engine.storage_node.fence import Fence
 from stator_node.engine.storage_node.metrics import storage_families
 from stator_node.engine.storage_node.node import Node, build
@@ -169,7 +169,7 @@ async def _serve_folder(
             walker=workers.walker,
         )
         workers.serve(node)
-        node.host.moving.limit.bytes_per_second = settings.move_bytes_per_second
+        node.host.snapshot_resources.limit.bytes_per_second = settings.move_bytes_per_second
         keep_time(node, agreed)
         node.requests.reported[RESOURCES] = ResourceUse(folder.path, clock).report
         rocks.failures.on_damage = _damage_watch(node, folder.path).met
@@ -217,7 +217,7 @@ class _Workers:
         self._mover.idle_seconds = MOVER_IDLE_SECONDS
 
     def serve(self, node: Node) -> None:
-        node.host.moving.walker = self._mover
+        node.host.snapshot_resources.walker = self._mover
         self.walker.written = self._mover.written = partial(_synced, node)
 
     def close(self) -> None:

@@ -22,9 +22,9 @@ from stator_core.exposition import Family, one
 from stator_core.model.formats.item_format import Damaged
 from stator_core.model.formats.log_format import LogDamaged
 from stator_node.clock import SystemClock
-from stator_node.engine.cluster.agreed_clock import AgreedClock
-from stator_node.engine.cluster.partition_call import PartitionCalls
-from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.cluster_client.agreed_clock import AgreedClock
+from stator_node.engine.cluster_client.partition_call import PartitionCalls
+from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.storage.control_store import ControlStore
 from stator_node.engine.storage.folder import DataFolder, FolderRefused
 from stator_node.engine.storage.pool_key import PoolKey, PoolKeyRefused
@@ -32,8 +32,8 @@ from stator_node.engine.supervisor.disk_watch import DiskWatch, FileProbe
 from stator_node.engine.supervisor.election import Election, Surroundings
 from stator_node.engine.supervisor.fitness import Fitness
 from stator_node.engine.supervisor.old_record import RecordRefused
-from stator_node.engine.system.epochs import SupervisorLinks
-from stator_node.engine.system.leadership import Leadership
+from stator_node.engine.system_partition.epochs import SupervisorLinks
+from stator_node.engine.system_partition.leadership import Leadership
 from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.link_cuts import LinkCuts
 from stator_node.engine.transport.seeds import Seeds

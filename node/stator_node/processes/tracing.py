@@ -16,7 +16,7 @@ from stator_node.roles.role import CannotStart
 from stator_node.telemetry.settings import Collector, TelemetrySettings
 
 if TYPE_CHECKING:
-    from stator_node.engine.cluster.partition_call import PartitionCalls
+    from stator_node.engine.cluster_client.partition_call import PartitionCalls
     from stator_node.engine.commit.group_commit import GroupCommit
     from stator_node.engine.storage_node.node import Node
     from stator_node.telemetry.span_export import SpanExport
@@ -59,7 +59,7 @@ class Tracing:
     def serve(self, node: Node) -> None:
         """Trace what a storage pod does for traced requests."""
         if self._tracer is not None:
-            from stator_node.engine.storage_node.traced_requests import put_before
+            from stator_node.engine.storage_node.requests.traced_requests import put_before
 
             put_before(node, self._tracer)
 
@@ -73,7 +73,7 @@ def trace_partition_calls(
 ) -> PartitionCalls:
     """Have their tries traced."""
     if settings.traces is not None:
-        from stator_node.engine.cluster.traced_call import call_of
+        from stator_node.engine.cluster_client.traced_call import call_of
 
         partition_calls.make = call_of
     return partition_calls

@@ -38,10 +38,10 @@ from stator_node.engine.storage import log_files, log_holes, table_files
 from stator_node.engine.storage.folder import DataFolder, FolderRefused
 from stator_node.engine.storage.rocksdb import COLUMNS, RocksItemStore
 from stator_node.engine.tables.catalog import TABLE_PREFIX, read_descriptors
-from stator_node.features.backups.archive.record import ArchiveRecord
+from stator_node.features.backups.archive.management.record import ArchiveRecord
 from stator_node.features.encryption.encrypted_folder import open_key_sets
 from stator_node.features.encryption.key_files import FolderKeyFiles
-from stator_node.features.encryption.key_source import KeySource
+from stator_node.features.encryption.key_sources.key_source import KeySource
 from stator_node.features.encryption.store import EncryptedStore
 from stator_node.interfaces import Family, ItemStore, StorageFailed
 from stator_node.processes import verify_copies, verify_replicas

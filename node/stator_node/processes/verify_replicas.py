@@ -9,12 +9,12 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 
 from stator_core.engine.partitions.state import PartitionState
-from stator_core.engine.system.records import SYSTEM_PARTITION
+from stator_core.engine.system_partition.records import SYSTEM_PARTITION
 from stator_core.model.formats import item_format, log_format
 from stator_core.model.formats.log_format import LogDamaged
-from stator_node.engine.cluster.members import MEMBERS_KEY
+from stator_node.engine.cluster_client.members import MEMBERS_KEY
 from stator_node.engine.storage.log_store import LogStore, read_replica, stored_partitions
-from stator_node.engine.storage_node.epoch_requests import SUPERVISORS_KEY
+from stator_node.engine.storage_node.requests.epoch_requests import SUPERVISORS_KEY
 from stator_node.engine.supervisor.record import RECORD_KEY
 from stator_node.interfaces import ItemStore, StorageFailed
 

@@ -9,13 +9,13 @@ from typing import TYPE_CHECKING, Any
 
 from stator_core.features.access.authorization.lookups import Resource
 from stator_node.engine.commit.group_commit import GroupCommit
-from stator_node.engine.commit.replica import Replica
+from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.local.streams import LocalStreams
 from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.storage.pool_key import PoolKey, PoolKeyRefused
-from stator_node.engine.storage.range_walks import Walker
 from stator_node.engine.storage.volume import Volume
-from stator_node.engine.system.leadership import Leadership
+from stator_node.engine.storage.worker.range_walks import Walker
+from stator_node.engine.system_partition.leadership import Leadership
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle
 from stator_node.engine.usage.deltas import Sinks, Sources
@@ -27,8 +27,8 @@ from stator_node.roles.role import CannotStart, Role, Work
 from stator_node.roles.settings import LocalSettings, SupervisorSettings
 
 if TYPE_CHECKING:
-    from stator_node.engine.cluster.partition_call import PartitionCalls
-    from stator_node.engine.cluster.view import ClusterView
+    from stator_node.engine.cluster_client.partition_call import PartitionCalls
+    from stator_node.engine.cluster_client.view import ClusterView
     from stator_node.engine.supervisor.supervisor import Supervisor
 
 
@@ -37,7 +37,7 @@ class LocalData:
     """The items are in this process."""
 
     commit: GroupCommit
-    replica: Replica
+    executor: ItemExecutor
     streams: LocalStreams
     meters: Meters
     folder: Path

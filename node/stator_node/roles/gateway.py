@@ -18,7 +18,7 @@ from stator_node.roles.settings import GatewaySettings, LocalSettings
 
 if TYPE_CHECKING:
     from stator_node.api.http.request import ExtraEndpoint
-    from stator_node.engine.cluster.partition_call import PartitionCalls
+    from stator_node.engine.cluster_client.partition_call import PartitionCalls
     from stator_node.engine.routing.remote_tables import RemoteTables
 
 # In the order in which a request passes them. A stage that no feature adds costs nothing.

@@ -16,7 +16,7 @@ from stator_operator.certificates.x509 import Unreadable, names_of
 from stator_operator.kubernetes.conditions import Condition, with_cause
 from stator_operator.kubernetes.kinds import Object
 from stator_operator.pools.observe import Children
-from stator_operator.pools.ownership import is_foreign
+from stator_operator.pools.planning.ownership import is_foreign
 from stator_operator.pools.pod_reading import obstacle_of, refusal_of
 from stator_operator.pools.reading import is_current
 from stator_operator.resources.cache import Cache

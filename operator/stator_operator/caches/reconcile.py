@@ -19,9 +19,9 @@ from stator_operator.kubernetes.kinds import Object
 from stator_operator.kubernetes.status_writing import StatusWriter
 from stator_operator.kubernetes.work_queue import Key
 from stator_operator.objects.cache_children import cache_deployment, other_children
-from stator_operator.pools.actions import Apply
 from stator_operator.pools.apply import Writer
 from stator_operator.pools.observe import Children, Observer
+from stator_operator.pools.planning.actions import Apply
 from stator_operator.pools.supervisor_client import SupervisorAway, SupervisorRefused
 from stator_operator.resources.cache import Cache, cache_of
 from stator_operator.resources.storage_pool import PodSettings, Pool

@@ -1,8 +1,8 @@
 """The StatefulSet of a pool's storage pods in one zone.
 
 In: a `Pool`, a zone and how many pods. Out: the object. Invariants: its pods stand in that zone and
-nowhere else, as their volumes do; a new template restarts nothing by itself: `pools/plan.py` says
-which pod goes next, when the data allows it.
+nowhere else, as their volumes do; a new template restarts nothing by itself: `planning/plan.py`
+says which pod goes next, when the data allows it.
 """
 
 from __future__ import annotations

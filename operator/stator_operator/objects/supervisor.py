@@ -2,7 +2,7 @@
 
 In: a `Pool`. Out: the objects. Two pods stand in different zones, and one of them leads. What they
 must remember is on the storage pods, so their folders are scratch copies. The StatefulSet is for a
-record that has not moved there yet (`pools/supervisors.py`).
+record that has not moved there yet (`planning/supervisors.py`).
 """
 
 from __future__ import annotations

@@ -29,7 +29,9 @@ from stator_operator.kubernetes.work_queue import Key
 from stator_operator.metrics import Metrics
 from stator_operator.objects.cert_manager import CERTIFICATE_VERSION
 from stator_operator.objects.gateway_autoscaler import AUTOSCALER
-from stator_operator.pools.actions import (
+from stator_operator.pools.node_writing import request_node_change
+from stator_operator.pools.observe import Children
+from stator_operator.pools.planning.actions import (
     Action,
     Apply,
     DeleteAutoscaler,
@@ -49,8 +51,6 @@ from stator_operator.pools.actions import (
     RestartPod,
     Waiting,
 )
-from stator_operator.pools.node_writing import request_node_change
-from stator_operator.pools.observe import Children
 from stator_operator.pools.secrets import Create
 from stator_operator.pools.supervisor_client import SupervisorAddress, Supervisors
 

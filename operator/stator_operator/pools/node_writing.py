@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from http import HTTPStatus
 
-from stator_operator.pools.actions import (
+from stator_operator.pools.planning.actions import (
     DrainNode,
     GiveUpNode,
     KeepNode,

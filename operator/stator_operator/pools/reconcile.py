@@ -18,24 +18,24 @@ from stator_operator.kubernetes.kinds import Object
 from stator_operator.kubernetes.status_writing import StatusWriter
 from stator_operator.kubernetes.work_queue import Key
 from stator_operator.objects.gateway_autoscaler import AUTOSCALER
-from stator_operator.pools.actions import Apply, Draft, Plan, Reason, Waiting
 from stator_operator.pools.apply import Writer, role_lacks_rule
-from stator_operator.pools.auto_scaling import Memory, Scaled, scale
 from stator_operator.pools.health import HEALTHY
 from stator_operator.pools.observation import ObservedPool
 from stator_operator.pools.observe import Observer, PoolObservation
-from stator_operator.pools.ownership import separate
-from stator_operator.pools.plan import plan
+from stator_operator.pools.planning.actions import Apply, Draft, Plan, Reason, Waiting
+from stator_operator.pools.planning.auto_scaling import Memory, Scaled, scale
+from stator_operator.pools.planning.ownership import separate
+from stator_operator.pools.planning.plan import plan
+from stator_operator.pools.planning.scaling_record import ScalingRecord, record_of
+from stator_operator.pools.planning.zones import NODES_UNREADABLE, chosen_zones
 from stator_operator.pools.reading import (
     found_cluster_id,
     lacking_of,
     observed_pool,
     with_new_templates,
 )
-from stator_operator.pools.scaling_record import ScalingRecord, record_of
 from stator_operator.pools.secrets import Create, SecretsPlan, certificate_end, plan_secrets
 from stator_operator.pools.status import pool_status
-from stator_operator.pools.zones import NODES_UNREADABLE, chosen_zones
 from stator_operator.resources.storage_pool import PodSettings, Pool, pool_of
 
 # While something is under way, what the supervisor knows is asked for this often.

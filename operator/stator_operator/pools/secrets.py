@@ -35,8 +35,8 @@ from stator_operator.objects.secrets import (
     pool_key_secret,
     tls_secret,
 )
-from stator_operator.pools.actions import Apply, NotePoolKey, Reason, Waiting
 from stator_operator.pools.observation import ObservedClaim
+from stator_operator.pools.planning.actions import Apply, NotePoolKey, Reason, Waiting
 from stator_operator.resources.certificate_plan import (
     AddAuthority,
     ForgetAuthorities,

@@ -11,7 +11,16 @@ from typing import Any
 
 from stator_operator import naming
 from stator_operator.kubernetes.conditions import Condition, merged
-from stator_operator.pools.actions import (
+from stator_operator.pools.encryption import encryption_conditions
+from stator_operator.pools.health import health_conditions
+from stator_operator.pools.observation import (
+    Departure,
+    ObservedArchive,
+    ObservedPod,
+    ObservedPool,
+    ObservedSupervisors,
+)
+from stator_operator.pools.planning.actions import (
     ASKED_FOR,
     PASSING,
     DeleteClaim,
@@ -24,19 +33,10 @@ from stator_operator.pools.actions import (
     RestartPod,
     Waiting,
 )
-from stator_operator.pools.auto_scaling import Scaled
-from stator_operator.pools.encryption import encryption_conditions
-from stator_operator.pools.gateways import gateway_conditions
-from stator_operator.pools.health import health_conditions
-from stator_operator.pools.observation import (
-    Departure,
-    ObservedArchive,
-    ObservedPod,
-    ObservedPool,
-    ObservedSupervisors,
-)
-from stator_operator.pools.scaling_record import record_status
-from stator_operator.pools.sets import size_given
+from stator_operator.pools.planning.auto_scaling import Scaled
+from stator_operator.pools.planning.gateways import gateway_conditions
+from stator_operator.pools.planning.scaling_record import record_status
+from stator_operator.pools.planning.sets import size_given
 from stator_operator.resources.quantity import amount
 from stator_operator.resources.storage_pool import Archive, Pool
 

@@ -1,7 +1,7 @@
 """Parses a StoragePool object into the typed `Pool` that planners take.
 
 In: the object as the API server gives it, which its schema has checked, and the operator's own
-settings. Out: `Pool`. Read by the builders in `objects/` and by `pools/plan.py`.
+settings. Out: `Pool`. Read by the builders in `objects/` and by `planning/plan.py`.
 """
 
 from __future__ import annotations

@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from stator_operator import naming
-from stator_operator.pools.actions import Apply, Waiting
+from stator_operator.pools.planning.actions import Apply, Waiting
 from stator_operator.resources.custom_resource import API_VERSION
 from stator_operator.tables.object import FINALIZER, SupervisorEntry, TableObject
 

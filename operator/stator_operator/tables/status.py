@@ -12,7 +12,7 @@ from typing import Any
 from stator_operator import naming
 from stator_operator.kubernetes.conditions import Condition, merged
 from stator_operator.partitions.statistics import shown_statistics
-from stator_operator.pools.actions import Waiting
+from stator_operator.pools.planning.actions import Waiting
 from stator_operator.tables.object import SupervisorEntry
 from stator_operator.tables.plan import ObservedTable
 

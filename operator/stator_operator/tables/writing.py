@@ -13,8 +13,8 @@ from stator_operator import naming
 from stator_operator.kubernetes.errors import Refused, WebhookFails
 from stator_operator.kubernetes.kinds import Object
 from stator_operator.kubernetes.work_queue import Key
-from stator_operator.pools.actions import Apply, Waiting
 from stator_operator.pools.apply import Writer, write_refused
+from stator_operator.pools.planning.actions import Apply, Waiting
 from stator_operator.pools.supervisor_client import (
     SupervisorAway,
     SupervisorRefused,

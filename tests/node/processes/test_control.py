@@ -10,8 +10,8 @@ import pytest
 from stator_core.engine.placement.types import Configuration
 from stator_node.cli.commands import parse
 from stator_node.clock import SystemClock
-from stator_node.engine.cluster.view import ClusterView
-from stator_node.engine.system.leadership import Leadership
+from stator_node.engine.cluster_client.view import ClusterView
+from stator_node.engine.system_partition.leadership import Leadership
 from stator_node.engine.tables.lifecycle import OPERATIONS
 from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import Links

@@ -6,7 +6,7 @@ import io
 import pytest
 
 from stator_core.model.formats import item_format
-from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.storage.log_store import LogStore
 from stator_node.interfaces import FAMILIES
 from stator_node.memory import MemoryItemStore

@@ -9,7 +9,7 @@ from dataclasses import replace
 import pytest
 
 from stator_core.model.formats.log_format import entry_key, record_key
-from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.storage.log_store import read_replica, replica_operation
 from stator_node.processes.verify import run
 from support import virtual_hosts

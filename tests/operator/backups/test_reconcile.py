@@ -12,7 +12,7 @@ from stator_node.engine.object_store.bucket import KeyMissing, StoreFailed
 from stator_node.engine.storage.pool_key import PoolKey
 from stator_node.features.access.accounts.account_store import AccountStore
 from stator_node.features.access.accounts.archived_account import archived_account
-from stator_node.features.backups.archive.pool_records import ControlRecords
+from stator_node.features.backups.archive.writing.pool_records import ControlRecords
 from stator_operator.backups.outcome import condition_of
 from stator_operator.backups.reconcile import concerned
 from stator_operator.kubernetes.work_queue import Key

@@ -8,7 +8,7 @@ from typing import Any
 
 import stator_operator
 from stator_operator.kubernetes.event_reasons import EVENTS, Announcement, changes
-from stator_operator.pools.actions import Reason
+from stator_operator.pools.planning.actions import Reason
 
 FOLDER = Path(stator_operator.__file__).parent
 LATER = "2026-11-20T12:00:00Z"

@@ -6,7 +6,7 @@ from stator_core.features.cache.rules import CacheRules
 from stator_node.cli.commands import parse
 from stator_operator.objects.cache_children import cache_deployment, other_children
 from stator_operator.objects.gateway_deployment import gateway_deployment
-from stator_operator.pools.plan import common_children
+from stator_operator.pools.planning.plan import common_children
 from stator_operator.resources.cache import cache_of
 
 

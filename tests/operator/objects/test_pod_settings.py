@@ -18,7 +18,7 @@ from stator_operator.objects.gateway_deployment import gateway_deployment
 from stator_operator.objects.pod import CA_BUNDLE_PATH, TRUST_VARIABLES
 from stator_operator.objects.stateful_set import stateful_set
 from stator_operator.objects.supervisor import supervisor_deployment
-from stator_operator.pools.plan import common_children
+from stator_operator.pools.planning.plan import common_children
 from support.blackbox import ROOT
 from support.certificates import Authority
 

@@ -33,7 +33,7 @@ from stator_operator.objects.supervisor import (
     supervisor_service,
     supervisor_set,
 )
-from stator_operator.pools.plan import common_children
+from stator_operator.pools.planning.plan import common_children
 from stator_operator.resources.storage_pool import PodSettings, Pool
 
 POOL = a_pool()

@@ -17,7 +17,9 @@ from stator_operator.kubernetes.work_queue import Key
 from stator_operator.metrics import Metrics
 from stator_operator.objects.cert_manager import CERTIFICATE_VERSION
 from stator_operator.objects.services import gateway_service
-from stator_operator.pools.actions import (
+from stator_operator.pools.apply import Outcome, Writer
+from stator_operator.pools.observation import Departure
+from stator_operator.pools.planning.actions import (
     PASSING,
     Action,
     Apply,
@@ -27,8 +29,6 @@ from stator_operator.pools.actions import (
     OrphanSet,
     RestartPod,
 )
-from stator_operator.pools.apply import Outcome, Writer
-from stator_operator.pools.observation import Departure
 from stator_operator.pools.secrets import Create
 from support import virtual_hosts
 

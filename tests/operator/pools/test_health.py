@@ -7,8 +7,8 @@ import pytest
 from sample_pool import a_pool, observed, with_node, with_pod
 from stator_core.problems import Cause, PartProblem
 from stator_operator.kubernetes.event_reasons import changes
-from stator_operator.pools.actions import DeleteClaim
-from stator_operator.pools.plan import plan
+from stator_operator.pools.planning.actions import DeleteClaim
+from stator_operator.pools.planning.plan import plan
 from stator_operator.pools.status import pool_status
 
 POOL = a_pool()

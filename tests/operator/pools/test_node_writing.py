@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from stator_operator.pools.actions import DrainNode, GiveUpNode, KeepNode, NodeAction
 from stator_operator.pools.node_writing import request_node_change
+from stator_operator.pools.planning.actions import DrainNode, GiveUpNode, KeepNode, NodeAction
 from stator_operator.pools.supervisor_client import (
     SupervisorAddress,
     SupervisorAway,

@@ -12,7 +12,7 @@ import pytest
 from sample_pool import BODY, SETTINGS, a_pool
 from stator_node.api.access_key_forms import parse_file
 from stator_operator.certificates.x509 import bundle_parts
-from stator_operator.pools.actions import Apply
+from stator_operator.pools.planning.actions import Apply
 from stator_operator.pools.secrets import (
     ROTATE_ANNOTATION,
     Create,

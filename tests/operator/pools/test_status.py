@@ -10,7 +10,7 @@ import pytest
 from sample_backups import ARCHIVE
 from sample_pool import a_pool, observed, outdated, with_claim, with_node, with_pod
 from stator_operator.pools.observation import Departure, ObservedArchive, ObservedPool
-from stator_operator.pools.plan import plan
+from stator_operator.pools.planning.plan import plan
 from stator_operator.pools.pod_reading import obstacle_of
 from stator_operator.pools.status import pool_status
 from stator_operator.resources.storage_pool import Pool

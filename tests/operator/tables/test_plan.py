@@ -15,7 +15,7 @@ from sample_table import (
     table_body,
     with_metadata,
 )
-from stator_operator.pools.actions import Apply
+from stator_operator.pools.planning.actions import Apply
 from stator_operator.tables.object import FINALIZER
 from stator_operator.tables.plan import (
     DeletePool,

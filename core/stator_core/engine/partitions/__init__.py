@@ -12,8 +12,8 @@ partition has all earlier writes to it. `merge.py` has the argument for merges. 
 - From proposing SPLIT until applying it, the leader proposes no writes. Those that it has evaluated
   meanwhile are refused (`WRITE_BARRIERS`, `replicas/proposing.py`).
 - Nor does it use its lease in that time, since its followers may apply the entry first and let the
-  child serve (`replicas/hosted.py`).
-- Afterwards it refuses keys outside its range (`operations/fence.py`). So an outdated map of
+  child serve (`replicas/hosted_replica.py`).
+- Afterwards it refuses keys outside its range (`operations/key_guard.py`). So an outdated map of
   partitions (`map.py`) costs a gateway one more hop, and no wrong answer.
 
 What would break it: a write in the parent's log after SPLIT, for a key of the child. Two logs would

@@ -4,7 +4,7 @@ The promise: if `reach` returns a stamp, the archive has every change up to it, 
 about. So a restore to that moment lacks no write. It holds because:
 
 - Each segment states its `Cover`s: the hashes and stamps of which it has all changes. The
-  archiver's cursor passes only what segments have (`archive/archiver.py`).
+  archiver's cursor passes only what segments have (`writing/archiver.py`).
 - After a split or merge, covers follow the feed that has the changes, not the current range
   (`archive_spans.py`). So a reader needs no family tree of partitions.
 - `reach` follows each part of the hashes only through covers that join up, and returns the least

@@ -2,7 +2,8 @@
 
 In: a request that has been parsed and checked against its table, and a `View` of the partition.
 Out: an `Evaluation`, with the exact bytes to write and the exact answer. Only the leader evaluates
-(`commit/replica.py`), and it answers once the write is durable. Followers just store the bytes.
+(`commit/item_executor.py`), and it answers once the write is durable. Followers just store the
+bytes.
 
 Invariants: evaluating changes nothing, and may be repeated. An item and what is written beside it
 form one Evaluation, so they are stored together or not at all.

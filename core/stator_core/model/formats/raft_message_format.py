@@ -1,8 +1,8 @@
 """The bytes of a Raft message between two replicas of a partition, version 1.
 
 In: a message of `raft.messages`. Out: bytes for a RAFT frame, and back. Called by
-`replicas/host.py`. Golden bytes in tests/core/model/formats/test_raft_message_format.py pin the
-layout: pods of two versions speak to each other during every upgrade. DO NOT CHANGE IT, make a
+`replicas/replica_host.py`. Golden bytes in tests/core/model/formats/test_raft_message_format.py pin
+the layout: pods of two versions speak to each other during every upgrade. DO NOT CHANGE IT, make a
 version 2.
 
     version u8 | type u8 | sender u32 | receiver u32 | term u64 | fields of the type

@@ -1,8 +1,8 @@
 """Evaluates writes and makes them durable, by one sync or by a Raft quorum.
 
-`replica.py` evaluates the requests of `operations/`, and stages the resulting bytes in a *group*.
-One process syncs a group as one batch (`group_commit.py`). A cluster replicates it as one log entry
-(`raft_commit.py`). See docs/design/storage.md.
+`item_executor.py` evaluates the requests of `operations/`, and stages the resulting bytes in a
+*group*. One process syncs a group as one batch (`group_commit.py`). A cluster replicates it as one
+log entry (`raft_commit.py`). See docs/design/storage.md.
 
 The promise: no answer reveals a write that a crash or an election could still take back.
 

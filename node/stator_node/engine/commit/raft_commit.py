@@ -1,8 +1,8 @@
 """Commits writes through Raft: groups them into log entries and answers once they are applied.
 
-`replica.py` stages writes here as it does in `group_commit.py`. `replicas/proposing.py` takes the
-groups, and `replicas/applying.py` reports their entries. Writes that arrive while the disk is busy
-share one entry. Callers must check `is_full` before they stage, or memory has no bound.
+`item_executor.py` stages writes here as it does in `group_commit.py`. `replicas/proposing.py` takes
+the groups, and `replicas/applying.py` reports their entries. Writes that arrive while the disk is
+busy share one entry. Callers must check `is_full` before they stage, or memory has no bound.
 
 Invariants: a write is evaluated against the applied state and all groups in flight, in the order of
 their proposal. Success is answered only after the group is applied. A group that cannot be proposed

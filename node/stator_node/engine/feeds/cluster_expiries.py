@@ -22,8 +22,8 @@ from stator_core.model.formats.entry_format import EntryKind
 from stator_core.model.formats.item_format import Damaged
 from stator_core.model.keys.key_format import hash_of, identifier_of
 from stator_core.model.tables.table import Table
+from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.commit.raft_commit import NotLeading
-from stator_node.engine.commit.replica import Replica
 from stator_node.engine.feeds.expiry_filling import fill_slice
 from stator_node.engine.feeds.expiry_sweep import (
     ROUND_SECONDS,
@@ -35,8 +35,8 @@ from stator_node.engine.feeds.expiry_sweep import (
 )
 from stator_node.engine.feeds.index_feeder import IndexFeeder
 from stator_node.engine.feeds.sources import settle
-from stator_node.engine.replicas.host import PartitionHost
-from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.replicas.hosted_replica import HostedReplica
+from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.engine.tables.catalog import SERVING
 from stator_node.interfaces import Clock, StorageDamaged
 
@@ -50,21 +50,21 @@ class ClusterExpiries(Expiries):
 
     def __init__(
         self,
-        host: PartitionHost,
+        host: ReplicaHost,
         feeder: IndexFeeder,
         writes: dict[int, int],
         clock: Clock,
         *,
         round_seconds: float = ROUND_SECONDS,
     ) -> None:
-        """`writes` counts writes by table identifier, as for `replica.Replica`."""
+        """`writes` counts writes by table identifier, as for `ItemExecutor`."""
         super().__init__(clock, round_seconds)
         self._host = host
         self._feeder = feeder
         self._writes = writes
         self._counts: dict[int, SweepCounts] = {}
 
-    def report(self, hosted: HostedPartition) -> dict[str, Any] | None:
+    def report(self, hosted: HostedReplica) -> dict[str, Any] | None:
         """Return the sweep's figures for a replica's report, or None if it is not swept here."""
         counts = self._counts.get(hosted.partition_id)
         state = hosted.state
@@ -102,14 +102,14 @@ class ClusterSweptPartition:
 
     def __init__(
         self,
-        hosted: HostedPartition,
-        host: PartitionHost,
+        hosted: HostedReplica,
+        host: ReplicaHost,
         feeder: IndexFeeder,
         writes: dict[int, int],
     ) -> None:
         self.hosted = hosted
         self.partition_id = hosted.partition_id
-        self.replica = Replica(
+        self.executor = ItemExecutor(
             hosted.commit,
             host.loop,
             host.clock,

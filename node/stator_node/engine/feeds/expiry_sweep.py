@@ -33,7 +33,7 @@ from stator_core.model.formats.item_format import Damaged
 from stator_core.model.keys import keys
 from stator_core.model.tables.table import Table
 from stator_core.requests.items.delete_item import DeleteItem
-from stator_node.engine.commit.replica import Replica
+from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.disk_reads import background
 from stator_node.engine.disk_reads.misses import PointRead
 from stator_node.interfaces import Clock, Operation, StorageDamaged
@@ -70,7 +70,7 @@ class SweptPartition(Protocol):
     """A partition as the sweep needs it."""
 
     partition_id: int
-    replica: Replica
+    executor: ItemExecutor
 
     def table(self) -> Table | None:
         """Return the table, or None unless it is served, expires and is written here."""
@@ -166,7 +166,7 @@ class SweepPass:
 
     async def _load(self, table: Table, count: int) -> bool:
         """Load the next entries, and then their items. Return whether that had to wait."""
-        store = self._place.replica.store
+        store = self._place.executor.store
         start, end = expiry.due_bounds(self._place.partition_id, self._clock.now())
         start = max(start, self._position)
 
@@ -185,7 +185,7 @@ class SweepPass:
             return True
         now = self._clock.now()
         start, end = expiry.due_bounds(self._place.partition_id, now)
-        commit = self._place.replica.commit
+        commit = self._place.executor.commit
         owed = self._sizes.next(table) - added  # for what was written during a load
         size = batch.entries_left + added
         found = commit.store.cursor("expiries", max(start, self._position), end).take(size)
@@ -208,7 +208,7 @@ class SweepPass:
 
         Moves the position past the entries that it has looked at.
         """
-        place, replica = self._place, self._place.replica
+        place, executor = self._place, self._place.executor
         stale: list[Operation] = []
         for key, entry in found:
             if batch.item_bytes >= SLICE_BYTES_MAX:
@@ -219,10 +219,10 @@ class SweepPass:
             except expiry.ExpiryDamaged as error:
                 logger.error("%s; its item decides", error)
             second, item_key = expiry.read_key(key)
-            if item_key in replica.commit.open.locks:
+            if item_key in executor.commit.open.locks:
                 continue  # A transaction has locked it, so leave it for the next round.
             # Includes writes in flight, which may have changed the item's expiry.
-            stored = replica.commit.item(item_key) if place.holds(item_key) else None
+            stored = executor.commit.item(item_key) if place.holds(item_key) else None
             try:
                 payload = b"{}" if stored is None else item_format.payload_of(item_key, stored)
             except Damaged as error:
@@ -235,7 +235,7 @@ class SweepPass:
                 stale.append(("expiries", key, None))
             elif expiry.is_due(second, now):
                 request = DeleteItem(table.name, keys.key_of(table, item))
-                batch.deletes.append(replica.write(table, request, by_service=True))
+                batch.deletes.append(executor.write(table, request, by_service=True))
         return stale
 
 

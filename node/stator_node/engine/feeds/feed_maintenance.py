@@ -20,7 +20,7 @@ from stator_core.engine.scheduling import WorkClass
 from stator_core.model.formats.entry_format import EntryKind
 from stator_core.raft.refusals import Refusal
 from stator_node.engine.feeds.feed_reading import first_stamp
-from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.interfaces import Clock, ItemStore, StorageFailed
 from stator_node.scheduler import running_scheduler
 
@@ -33,7 +33,7 @@ ARCHIVE_LATE_MILLISECONDS = 3_000
 class FeedMaintenance:
     """Rolls and trims all feeds of one pod."""
 
-    def __init__(self, partitions: Mapping[int, HostedPartition], clock: Clock) -> None:
+    def __init__(self, partitions: Mapping[int, HostedReplica], clock: Clock) -> None:
         self._partitions = partitions
         self._clock = clock
         self._proposed: dict[int, tuple[int, int]] = {}  # by partition: term, index
@@ -52,7 +52,7 @@ class FeedMaintenance:
                 except (Refusal, StorageFailed) as error:
                     logger.warning("partition %d keeps its feed: %s", hosted.partition_id, error)
 
-    def look(self, hosted: HostedPartition) -> None:
+    def look(self, hosted: HostedReplica) -> None:
         """Propose what is due for one partition. Raises Refusal, StorageFailed."""
         state = hosted.state
         if state is None or state.is_of_index or not hosted.may_propose:
@@ -68,7 +68,7 @@ class FeedMaintenance:
         if feed_retention.is_trim_due(state.shards, state.trimmed, until, oldest):
             self._propose(hosted, EntryKind.TRIM, partition_changes.trim_body(until))
 
-    def _oldest(self, hosted: HostedPartition) -> int | None:
+    def _oldest(self, hosted: HostedReplica) -> int | None:
         """Return the oldest record's stamp. An empty feed is read again only after an apply."""
         applied = hosted.log.applied
         if self._empty_at.get(hosted.partition_id) == applied:
@@ -77,12 +77,12 @@ class FeedMaintenance:
             self._empty_at[hosted.partition_id] = applied
         return found
 
-    def _propose(self, hosted: HostedPartition, kind: EntryKind, body: bytes) -> None:
+    def _propose(self, hosted: HostedReplica, kind: EntryKind, body: bytes) -> None:
         index = hosted.propose_change(kind, body)
         self._proposed[hosted.partition_id] = hosted.raft.term, index
 
 
-def oldest_change(hosted: HostedPartition) -> int | None:
+def oldest_change(hosted: HostedReplica) -> int | None:
     """Return the stamp of a feed's oldest record, or None if it is empty."""
     assert hosted.state is not None
     return first_stamp(hosted.commit.store, hosted.partition_id, hosted.state.trimmed - 1)
@@ -97,7 +97,7 @@ def has_delivered(store: ItemStore, state: PartitionState) -> bool:
     return first_stamp(store, state.descriptor.partition_id, delivered) is None
 
 
-def is_archive_late(hosted: HostedPartition, now_milliseconds: int) -> bool:
+def is_archive_late(hosted: HostedReplica, now_milliseconds: int) -> bool:
     """Return whether a change has waited unusually long for the archive."""
     until = stamp_at(now_milliseconds - ARCHIVE_LATE_MILLISECONDS)
     if hosted.state is None or hosted.state.archived is None:

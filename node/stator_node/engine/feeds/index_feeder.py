@@ -36,9 +36,9 @@ from stator_core.model.feeds.index_entries import LAG_SECONDS_MAX, IndexEntry
 from stator_core.model.formats import change_format
 from stator_core.model.keys.key_format import hash_of
 from stator_core.model.tables.table import Index, Table
-from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.cluster.partition_call import PartitionCalls, Scattered
-from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.cluster_client.partition_call import PartitionCalls, Scattered
+from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.feeds.consumer import BatchConsumer, Consumers, NotTaken
 from stator_node.engine.feeds.fill_turns import FillTurns
@@ -47,8 +47,8 @@ from stator_node.engine.feeds.local_index_filling import LocalIndexFilling
 from stator_node.engine.feeds.portions import Changes, FeedReader, Items, Limit
 from stator_node.engine.feeds.sources import HostedSource
 from stator_node.engine.ingestion.file_sinks import ClusterFileSink
-from stator_node.engine.replicas.host import PartitionHost
-from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.replicas.hosted_replica import HostedReplica
+from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.interfaces import Clock
 from stator_node.pending import wait
 
@@ -81,7 +81,7 @@ class IndexFeeder:
 
     def __init__(
         self,
-        host: PartitionHost,
+        host: ReplicaHost,
         view: ClusterView,
         partition_calls: PartitionCalls,
         clock: Clock,
@@ -99,7 +99,7 @@ class IndexFeeder:
         self.fill_turns = FillTurns()
         self.file_sink = ClusterFileSink(partition_calls)  # `node.py` sets one that copies less.
 
-    def wake(self, hosted: HostedPartition) -> None:
+    def wake(self, hosted: HostedReplica) -> None:
         """Wake or start a partition's feeds, after a change, an election or a new description."""
         state = hosted.state
         if state is None or not state.followers or not hosted.may_propose or state.is_of_index:
@@ -140,7 +140,7 @@ class IndexFeeder:
     def rounds(
         self, reader: FeedReader, deliver: Callable[[list[IndexEntry]], Awaitable[None]]
     ) -> IndexRounds:
-        return IndexRounds(reader, self._host.moving, self.file_sink, deliver)
+        return IndexRounds(reader, self._host.snapshot_resources, self.file_sink, deliver)
 
     async def deliver(self, identifier: int, entries: list[IndexEntry], sent_at: int) -> bool:
         """Send entries to the partitions of an index, and return whether all were stored."""

@@ -11,7 +11,7 @@ from stator_core.engine.ingestion import index_files
 from stator_core.engine.ingestion.item_batches import SizedItem
 from stator_core.model.tables.table import from_json
 from stator_node.engine.ingestion.spilled_items import bucketed
-from stator_node.engine.storage.range_walks import Step, Steps
+from stator_node.engine.storage.worker.range_walks import Step, Steps
 from stator_node.interfaces import ItemStore
 
 STEP_ITEMS: Final = 32

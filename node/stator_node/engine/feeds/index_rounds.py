@@ -27,7 +27,7 @@ from stator_core.errors import DynamoDBError
 from stator_core.model.feeds.index_entries import IndexEntry
 from stator_core.model.keys.key_format import hash_of
 from stator_core.model.tables.table import Index, Table, to_json
-from stator_node.engine.cluster.partition_call import Scattered
+from stator_node.engine.cluster_client.partition_call import Scattered
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.feeds.consumer import NotTaken
 from stator_node.engine.feeds.index_reading import read_entries
@@ -36,8 +36,8 @@ from stator_node.engine.ingestion import file_sinks
 from stator_node.engine.ingestion.file_maker import FileMaker
 from stator_node.engine.ingestion.file_sinks import ClusterFileSink, Confirm
 from stator_node.engine.ingestion.spilled_items import SpilledItems
-from stator_node.engine.replicas.moving import Moving
-from stator_node.engine.storage.range_walks import ALWAYS_WORTH_A_WORKER
+from stator_node.engine.replicas.snapshot_resources import SnapshotResources
+from stator_node.engine.storage.worker.range_walks import ALWAYS_WORTH_A_WORKER
 from stator_node.scheduler import Batches
 
 logger = logging.getLogger(__name__)
@@ -67,12 +67,12 @@ class IndexRounds:
     def __init__(
         self,
         reader: FeedReader,
-        moving: Moving,
+        resources: SnapshotResources,
         sink: ClusterFileSink,
         deliver: Callable[[list[IndexEntry]], Awaitable[None]],
     ) -> None:
         self._reader, self._source = reader, reader.source
-        self._moving = moving
+        self._resources = resources
         self._sink = sink
         self._deliver = deliver
         self._now = asyncio.get_running_loop().time
@@ -95,8 +95,8 @@ class IndexRounds:
             index_files.is_worth_files(self._items, self._size, passed, left)
             and self._source.table().is_filling(index)
             and self._sink.seems_ready(index.identifier)
-            and self._moving.host.space is Space.AMPLE
-            and FileMaker(self._moving.walker, self._moving.clients).obstacle() is None
+            and self._resources.host.space is Space.AMPLE
+            and FileMaker(self._resources.walker, self._resources.clients).obstacle() is None
         )
 
     async def run(self, table: Table, index: Index, start: bytes, delivered: int) -> Filled | None:
@@ -116,7 +116,7 @@ class IndexRounds:
             return None
 
     async def _round(self, table: Table, index: Index, start: bytes, delivered: int) -> Filled:
-        source, walker = self._source, self._moving.walker
+        source, walker = self._source, self._resources.walker
         # The stamp is taken before any item is read, so the items show every change up to it.
         origin = Origin(*source.held(), self._reader.last_stamp(delivered))
         confirm = partial(self._confirm, index, source.range_epoch())
@@ -131,7 +131,7 @@ class IndexRounds:
                 until = self._now() + READ_SECONDS_MAX
                 while following and spilled.size < ROUND_BYTES and self._now() < until:
                     portion = partial(read, (following, end), PORTION_BYTES)
-                    how = since, ALWAYS_WORTH_A_WORKER, WorkClass.FEEDS, self._moving.clients
+                    how = since, ALWAYS_WORTH_A_WORKER, WorkClass.FEEDS, self._resources.clients
                     found = await walker.read(portion, *how)
                     self.count(start, found.items, found.size)
                     spilled.add_encoded(found.buckets)
@@ -157,7 +157,7 @@ class IndexRounds:
         origin: Origin,
         confirm: Confirm,
     ) -> None:
-        batches, has_sent = Batches(WorkClass.FEEDS, self._moving.clients), False
+        batches, has_sent = Batches(WorkClass.FEEDS, self._resources.clients), False
         while run := await spilled.take_run(file_sinks.RUN_BYTES):
             while run:
                 try:

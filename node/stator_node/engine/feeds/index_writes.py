@@ -18,8 +18,8 @@ from stator_core.model.tables.table import Table
 from stator_node.engine.commit.raft_commit import RaftCommit
 from stator_node.engine.commit.storage_errors import STORAGE_ERRORS, STORAGE_FAILED, for_client
 from stator_node.engine.disk_reads.waiting import DiskReads
-from stator_node.engine.operations.fence import Fence
 from stator_node.engine.operations.items import Answer
+from stator_node.engine.operations.key_guard import KeyGuard
 from stator_node.interfaces import Clock, Family, Operation
 from stator_node.pending import Pending
 
@@ -34,7 +34,7 @@ class IndexWrites:
     def __init__(
         self,
         table: Table,
-        fence: Fence,
+        guard: KeyGuard,
         commit: RaftCommit,
         clock: Clock,
         disk_reads: DiskReads,
@@ -44,7 +44,7 @@ class IndexWrites:
         self._on_entries = on_entries
         self._disk = disk_reads
         self._table = table
-        self._fence = fence
+        self._guard = guard
         self._commit = commit
         self._clock = clock
 
@@ -60,7 +60,7 @@ class IndexWrites:
         if self._disk.is_checking:
             self._disk.need([(family, each.key) for each in entries for family in READ_FAMILIES])
         for entry in entries:
-            self._fence.check(entry.key)
+            self._guard.check(entry.key)
         self._on_entries(entries)
         commit = self._commit
         in_flight = False

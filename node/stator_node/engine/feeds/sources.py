@@ -19,8 +19,8 @@ from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.pending import wait
 
 if TYPE_CHECKING:
-    from stator_node.engine.replicas.host import PartitionHost
-    from stator_node.engine.replicas.hosted import HostedPartition
+    from stator_node.engine.replicas.hosted_replica import HostedReplica
+    from stator_node.engine.replicas.replica_host import ReplicaHost
 
 
 class Source(Protocol):
@@ -86,7 +86,7 @@ class HostedSource:
     """
 
     def __init__(
-        self, host: PartitionHost, hosted: HostedPartition, *, outlasts_table: bool = False
+        self, host: ReplicaHost, hosted: HostedReplica, *, outlasts_table: bool = False
     ) -> None:
         self.partition_id = hosted.partition_id
         self.commit: Commit = hosted.commit

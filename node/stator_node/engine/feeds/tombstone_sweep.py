@@ -19,7 +19,7 @@ from stator_core.model.formats.item_format import Damaged
 from stator_node.engine.commit.group_commit import Group
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.commit.sliced_walk import Entries, SlicedWalk
-from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.interfaces import Clock, Operation, StorageFailed
 
 logger = logging.getLogger(__name__)
@@ -28,7 +28,7 @@ ROUND_SECONDS = 600.0
 SLICE_TOMBSTONES = 200  # from one wait for the disk to the next
 
 
-async def run(partitions: Mapping[int, HostedPartition], clock: Clock) -> None:
+async def run(partitions: Mapping[int, HostedReplica], clock: Clock) -> None:
     """Sweep all partitions every ROUND_SECONDS, until cancelled."""
     while True:
         await asyncio.sleep(ROUND_SECONDS)
@@ -39,7 +39,7 @@ async def run(partitions: Mapping[int, HostedPartition], clock: Clock) -> None:
                 logger.warning("partition %d keeps tombstones: %s", hosted.partition_id, error)
 
 
-async def sweep(hosted: HostedPartition, clock: Clock) -> int:
+async def sweep(hosted: HostedReplica, clock: Clock) -> int:
     """Sweep a partition if it is an index's and led here. Return how many tombstones went.
 
     Raises Damaged, StorageFailed, DynamoDBError, NotLeading.

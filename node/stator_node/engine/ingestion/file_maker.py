@@ -12,8 +12,8 @@ from stator_core.engine.ingestion import sorted_runs
 from stator_core.engine.ingestion.sorted_runs import Segments
 from stator_core.engine.scheduling import Clients, WorkClass
 from stator_core.model.formats.item_format import HEADER_BYTES
-from stator_node.engine.storage.range_walks import ALWAYS_WORTH_A_WORKER, Step, Steps, Walker
-from stator_node.engine.storage.staging import MemoryStaging, Place, TableFile
+from stator_node.engine.storage.staged_files.staging import MemoryStaging, Place, TableFile
+from stator_node.engine.storage.worker.range_walks import ALWAYS_WORTH_A_WORKER, Step, Steps, Walker
 
 STEP_ITEMS: Final = 64
 

@@ -23,9 +23,9 @@ from stator_core.errors import DynamoDBError
 from stator_core.model.formats.object_format import NotRestorable
 from stator_node.engine.ingestion.file_maker import FileMaker
 from stator_node.engine.replicas.file_transport import OfferedFile, TransferFailed
-from stator_node.engine.replicas.host import PartitionHost
-from stator_node.engine.storage.kept_files import KeptFiles
-from stator_node.engine.storage.staging import Place
+from stator_node.engine.replicas.replica_host import ReplicaHost
+from stator_node.engine.storage.staged_files.kept_files import KeptFiles
+from stator_node.engine.storage.staged_files.staging import Place
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.server import Request
 from stator_node.interfaces import StorageFailed
@@ -57,15 +57,18 @@ class FileReceiver:
 
     def __init__(
         self,
-        host: PartitionHost,
+        host: ReplicaHost,
         kept: KeptFiles,
         room_bytes: Callable[[], int],
         on_kept: Callable[[], None],
     ) -> None:
         self._host = host
-        self._staging, self._transport = host.moving.walker.staging, host.moving.files
+        self._staging, self._transport = (
+            host.snapshot_resources.walker.staging,
+            host.snapshot_resources.files,
+        )
         self._kept = kept
-        self._files = FileMaker(host.moving.walker, host.moving.clients)
+        self._files = FileMaker(host.snapshot_resources.walker, host.snapshot_resources.clients)
         self._room_bytes = room_bytes
         self._on_kept = on_kept
         self._transfers: dict[Name, _Transfer] = {}

@@ -32,12 +32,12 @@ from stator_core.engine.partitions.state import place_key
 from stator_core.errors import ResourceNotFoundException
 from stator_core.model.keys.key_format import hash_of, identifier_of
 from stator_core.model.tables.table import Table
-from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.cluster.partition_call import PartitionCalls
-from stator_node.engine.commit.replica import Replica
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.cluster_client.partition_call import PartitionCalls
+from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.ingestion.file_maker import FileMaker
 from stator_node.engine.replicas.file_transport import TransferFailed, ask
-from stator_node.engine.storage.staging import Staging
+from stator_node.engine.storage.staged_files.staging import Staging
 from stator_node.engine.transport.links import Links
 from stator_node.pending import side_by_side, wait
 from stator_node.scheduler import Batches
@@ -87,13 +87,13 @@ class LocalFileSink:
 
     def __init__(
         self,
-        replica: Replica,
+        executor: ItemExecutor,
         staging: Staging,
         files: FileMaker,
         room_bytes: Callable[[], int],
         find: Callable[[str], Table | None],
     ) -> None:
-        self._replica = replica
+        self._executor = executor
         self._staging = staging
         self._files = files
         self._room_bytes = room_bytes
@@ -105,7 +105,7 @@ class LocalFileSink:
         while self._staging.is_behind():  # noqa: ASYNC110  # RocksDB tells nobody.
             await asyncio.sleep(LOOK_SECONDS)
         check_disk_space(self._room_bytes())
-        commit, stamp = self._replica.commit, self._replica.write_view().stamp()
+        commit, stamp = self._executor.commit, self._executor.write_view().stamp()
         # Any group stores a mark above that stamp, so that stamps keep growing after a restart.
         await wait(commit.answer_after(commit.stage_together(()), b""))
         place = await self._staging.new_place(table.identifier)
@@ -119,7 +119,7 @@ class LocalFileSink:
                 raise ResourceNotFoundException("The table is not being filled")
         finally:
             self._staging.clear(place)
-        writes = self._replica.writes
+        writes = self._executor.writes
         writes[table.identifier] = writes.get(table.identifier, 0) + items
         return Written(run[-1].end, items, size)
 

@@ -33,17 +33,17 @@ from stator_core.errors import ResourceNotFoundException
 from stator_core.model.feeds.index_entries import IndexEntry
 from stator_core.model.formats.entry_format import EntryKind
 from stator_core.raft.refusals import Refusal
-from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.commit.committed import Batch
+from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.commit.raft_commit import OutcomeUnknown
-from stator_node.engine.commit.replica import Replica
 from stator_node.engine.ingestion.file_sinks import INGESTED
-from stator_node.engine.operations.fence import Fence
 from stator_node.engine.operations.items import Answer
-from stator_node.engine.replicas.host import PartitionHost
-from stator_node.engine.replicas.hosted import HostedPartition
-from stator_node.engine.storage.kept_files import KeptFiles, ingest_kept
-from stator_node.engine.storage.staging import Staging, TableFile
+from stator_node.engine.operations.key_guard import KeyGuard
+from stator_node.engine.replicas.hosted_replica import HostedReplica
+from stator_node.engine.replicas.replica_host import ReplicaHost
+from stator_node.engine.storage.staged_files.kept_files import KeptFiles, ingest_kept
+from stator_node.engine.storage.staged_files.staging import Staging, TableFile
 from stator_node.interfaces import Clock, StorageDamaged, StorageFailed
 from stator_node.pending import Pending, Tasks, rest
 
@@ -57,19 +57,19 @@ LOOK_SECONDS: Final = 1.0  # between two searches for needless files, while ther
 class IngestEntries:
     """One node's handling of INGEST entries, for all its replicas."""
 
-    def __init__(self, host: PartitionHost, staging: Staging, kept: KeptFiles) -> None:
+    def __init__(self, host: ReplicaHost, staging: Staging, kept: KeptFiles) -> None:
         self._host = host
         self._staging = staging
         self._kept = kept
         self._proposed: dict[Name, Pending[bytes]] = {}
-        self._ingesting: set[tuple[HostedPartition, Name]] = set()
+        self._ingesting: set[tuple[HostedReplica, Name]] = set()
         self._ingested: Name | None = None  # only while its entry is applied
         self._last: dict[int, Ingest] = {}  # by partition: the newest that was applied
         self._tasks = Tasks()
         self.news = asyncio.Event()  # There is a new file, or one may be needless.
 
     def requests_of(
-        self, hosted: HostedPartition, replica: Replica, fence: Fence
+        self, hosted: HostedReplica, executor: ItemExecutor, guard: KeyGuard
     ) -> dict[int, Callable[[bytes], Answer]]:
         """Return the handlers of the requests that this replica answers while it leads."""
         now, description_epoch = self._host.clock.monotonic, 0
@@ -88,9 +88,9 @@ class IngestEntries:
 
         def give(body: bytes) -> Answer:
             held, (place, *of_index) = state(), (int(each, 16) for each in body.split())
-            fence.check_held(place_key(held.descriptor.table_identifier, place))
+            guard.check_held(place_key(held.descriptor.table_identifier, place))
             origin = Origin(*of_index) if held.is_of_index else None
-            stamp = replica.write_view().stamp() if origin is None else origin.stamp
+            stamp = executor.write_view().stamp() if origin is None else origin.stamp
             return hosted.tickets.give(held.descriptor, stamp, now(), origin).to_json()
 
         def take_back(body: bytes) -> Answer:
@@ -100,7 +100,7 @@ class IngestEntries:
 
         return {OperationCode.RUN_TICKET: give, OperationCode.RUN_INGEST: take_back}
 
-    def _propose(self, hosted: HostedPartition, name: Name, entry: Ingest) -> Answer:
+    def _propose(self, hosted: HostedReplica, name: Name, entry: Ingest) -> Answer:
         try:
             hosted.propose_change(EntryKind.INGEST, entry.to_json())
         except Refusal:
@@ -113,7 +113,7 @@ class IngestEntries:
         if (answer := self._proposed.pop(name, None)) is not None:
             answer.fail(OutcomeUnknown())
 
-    def apply(self, hosted: HostedPartition, _stamp: int, body: bytes, batch: Batch) -> bool:
+    def apply(self, hosted: HostedReplica, _stamp: int, body: bytes, batch: Batch) -> bool:
         """Apply an entry, as a `context.Applier`. Return False until its file is ingested."""
         assert hosted.state is not None
         entry = Ingest.from_json(body)
@@ -133,7 +133,7 @@ class IngestEntries:
         if (answer := self._proposed.pop(name, None)) is not None:
             answer.resolve(outcome)
 
-    async def _ingest(self, hosted: HostedPartition, name: Name) -> None:
+    async def _ingest(self, hosted: HostedReplica, name: Name) -> None:
         """Ingest an entry's file, and resume applying. The earlier entries must be stored."""
         host, applied, raft, said = self._host, hosted.log.applied, hosted.raft, ""
 
@@ -200,7 +200,7 @@ class IngestEntries:
             logger.warning("a needless table file stays for now: %s", error)
 
 
-def note_entries(hosted: HostedPartition, clock: Clock, entries: Sequence[IndexEntry]) -> None:
+def note_entries(hosted: HostedReplica, clock: Clock, entries: Sequence[IndexEntry]) -> None:
     """Note entries that reach an index's leader, so that no file replaces them by older ones."""
     state = hosted.state
     if hosted.tickets.are_open(clock.monotonic()) and state and (index := state.index):

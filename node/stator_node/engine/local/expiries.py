@@ -18,7 +18,7 @@ from stator_core.model.formats.item_format import Damaged
 from stator_core.model.keys import keys
 from stator_core.model.keys.key_format import IDENTIFIER_BYTES, identifier_of
 from stator_core.model.tables.table import Table
-from stator_node.engine.commit.replica import Replica
+from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.commit.storage_errors import name_of
 from stator_node.engine.feeds.expiry_filling import fill_slice
 from stator_node.engine.feeds.expiry_sweep import (
@@ -58,7 +58,7 @@ class LocalExpiries(Expiries):
     def __init__(
         self,
         catalog: Catalog,
-        replica: Replica,
+        executor: ItemExecutor,
         clock: Clock,
         *,
         round_seconds: float = ROUND_SECONDS,
@@ -66,15 +66,15 @@ class LocalExpiries(Expiries):
         """Raises StorageFailed."""
         super().__init__(clock, round_seconds)
         self._catalog = catalog
-        self._replica = replica
+        self._executor = executor
         self.counts: dict[int, SweepCounts] = {}  # by table identifier
-        self._marks = Marks(replica.commit.store)
+        self._marks = Marks(executor.commit.store)
 
     def _fills(self) -> Sequence[Pass]:
         tables = tuple(self._catalog.tables.values())
         self._marks.forget_others({table.identifier for table in tables})
         return [
-            FillPass(self._catalog, self._replica, self._marks, table)
+            FillPass(self._catalog, self._executor, self._marks, table)
             for table in tables
             if table.status in SERVING and self._marks.of(table) != setting_of(table)
         ]
@@ -83,10 +83,10 @@ class LocalExpiries(Expiries):
         tables = tuple(self._catalog.tables.values())
         for identifier in self.counts.keys() - {table.identifier for table in tables}:
             del self.counts[identifier]
-        sizes = SliceSizes(self._replica.writes)
+        sizes = SliceSizes(self._executor.writes)
         return [
             SweepPass(
-                LocalSweptPartition(self._catalog, self._replica, table),
+                LocalSweptPartition(self._catalog, self._executor, table),
                 self._clock,
                 self.counts.setdefault(table.identifier, SweepCounts()),
                 sizes,
@@ -128,9 +128,9 @@ class Marks:
 class LocalSweptPartition:
     """A table of one process, as an `expiry_sweep.SweptPartition`."""
 
-    def __init__(self, catalog: Catalog, replica: Replica, table: Table) -> None:
+    def __init__(self, catalog: Catalog, executor: ItemExecutor, table: Table) -> None:
         self.partition_id = table.identifier
-        self.replica = replica
+        self.executor = executor
         self._catalog = catalog
         self._name = table.name
 
@@ -153,11 +153,13 @@ class LocalSweptPartition:
 class FillPass:
     """Empties one table's index by expiry, and fills it again if time to live is on."""
 
-    def __init__(self, catalog: Catalog, replica: Replica, marks: Marks, table: Table) -> None:
+    def __init__(
+        self, catalog: Catalog, executor: ItemExecutor, marks: Marks, table: Table
+    ) -> None:
         self._catalog = catalog
-        self._commit = replica.commit
+        self._commit = executor.commit
         self._marks = marks
-        self._place = LocalSweptPartition(catalog, replica, table)
+        self._place = LocalSweptPartition(catalog, executor, table)
         self._name = table.name
         self._setting = setting_of(table)
         self._range: tuple[bytes, bytes] | None = None  # what is still to be walked

@@ -14,7 +14,7 @@ from typing import Any
 
 from stator_core.errors import UnknownOperationException
 from stator_core.requests.references.members import STATEMENTS
-from stator_node.engine.commit.replica import Replica
+from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.commit.storage_errors import STORAGE_ERRORS, for_client
 from stator_node.engine.disk_reads.misses import NotInMemory
 from stator_node.engine.operations.items import Answer, ItemOperations
@@ -34,15 +34,15 @@ class Router:
     def __init__(
         self,
         catalog: Catalog,
-        replica: Replica,
+        executor: ItemExecutor,
         tables: TableLifecycle,
         streams: StreamOperations,
         backups: Mapping[str, StreamOperation] | None = None,
     ) -> None:
-        self._items = ItemOperations(catalog.serving, replica).by_name()
+        self._items = ItemOperations(catalog.serving, executor).by_name()
         self._serving = catalog.serving
-        self._replica = replica
-        self._engine = engine = OneProcess(replica)
+        self._executor = executor
+        self._engine = engine = OneProcess(executor)
         self._others: dict[str, StreamOperation] = {
             **tables.operations(),
             **streams.operations(),
@@ -56,13 +56,13 @@ class Router:
         self, operation: str, body: dict[str, Any], caller: Caller, is_watched: bool = False
     ) -> Answer:
         """Answer one operation. Raises, or fails with, DynamoDBError."""
-        if self._replica.disk_reads.is_watching and not is_watched:
+        if self._executor.disk_reads.is_watching and not is_watched:
             return self._execute_watched(operation, body, caller)
         handler = self._items.get(operation)
         if handler is not None:
             if caller.invocation and operation in SINGLE_WRITES:
                 write = Repeatable(operation, body, call_of(caller), self._serving)
-                return write.write(self._replica)
+                return write.write(self._executor)
             return handler(body)
         other = self._others.get(operation)
         if other is None:
@@ -81,7 +81,7 @@ class Router:
 
     def _execute_watched(self, operation: str, body: dict[str, Any], caller: Caller) -> Answer:
         """Execute an operation; if it would wait for the disk, load its data and try again."""
-        disk = self._replica.disk_reads
+        disk = self._executor.disk_reads
         disk.begin()
         try:
             # Parsing makes numbers canonical in place, and a second try needs them as they came.

@@ -24,7 +24,7 @@ from stator_core.model.keys.key_format import IDENTIFIER_BYTES
 from stator_core.model.tables import status as table_status
 from stator_core.model.tables.description import TableStatistics
 from stator_core.model.tables.table import Index, Table
-from stator_node.engine.commit.replica import Replica
+from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.commit.sliced_walk import Entries, SlicedWalk
 from stator_node.engine.commit.storage_errors import name_of
 from stator_node.engine.commit.sync_pace import STALL_SECONDS_MAX
@@ -38,9 +38,9 @@ logger = logging.getLogger(__name__)
 class LocalTableWork:
     """The `TableWork` of `stator local`."""
 
-    def __init__(self, catalog: Catalog, replica: Replica, counter: TableCounter) -> None:
+    def __init__(self, catalog: Catalog, executor: ItemExecutor, counter: TableCounter) -> None:
         self._catalog = catalog
-        self._replica = replica
+        self._executor = executor
         self._counter = counter
 
     def statistics(self, table: Table) -> TableStatistics:
@@ -52,7 +52,7 @@ class LocalTableWork:
 
     def storage_failed(self, error: StorageFailed) -> None:
         """Pass the failure to the commit, which handles the recovery."""
-        self._replica.commit.storage_failed(error)
+        self._executor.commit.storage_failed(error)
 
     async def activate(self, table: Table) -> None:
         self._catalog.save(table_status.table_active(table))
@@ -60,27 +60,27 @@ class LocalTableWork:
     async def delete(self, table: Table) -> None:
         """Delete the items of a table and of its indexes, then the table."""
         self._catalog.withdraw(table.name)
-        await self._replica.commit.drain()
+        await self._executor.commit.drain()
         for identifier in (table.identifier, *(index.identifier for index in table.global_indexes)):
             self._delete_identifier(identifier)
-        store = self._replica.store
+        store = self._executor.store
         store.delete_range("expiries", *expiry.partition_bounds(table.identifier))
         self._counter.forget(table)
         self._catalog.remove(table.name)
 
     async def remove_index(self, table: Table, index: Index) -> None:
-        await self._replica.commit.drain()
+        await self._executor.commit.drain()
         self._delete_identifier(index.identifier)
         self._catalog.save(table_status.index_removed(self._catalog.tables[table.name], index.name))
 
     def _delete_identifier(self, identifier: int) -> None:
         start = identifier.to_bytes(IDENTIFIER_BYTES, "big")
         end = (identifier + 1).to_bytes(IDENTIFIER_BYTES, "big")
-        self._replica.store.delete_range("items", start, end)
-        self._replica.store.delete_range("indexes", start, end)
+        self._executor.store.delete_range("items", start, end)
+        self._executor.store.delete_range("indexes", start, end)
         for kind in (TOMBSTONE, REGION_LOG):
-            if self._replica.store.cursor("transactions", kind + start, kind + end).take(1):
-                self._replica.store.delete_range("transactions", kind + start, kind + end)
+            if self._executor.store.cursor("transactions", kind + start, kind + end).take(1):
+                self._executor.store.delete_range("transactions", kind + start, kind + end)
 
     async def fill_index(self, table: Table, index: Index) -> None:
         """Backfill: walk the table in slices, and write each item's entry.
@@ -91,7 +91,7 @@ class LocalTableWork:
         name = table.name
         # Writes evaluated before the descriptor named the index know nothing of it: they must be
         # in the store before it is read.
-        await self._replica.commit.drain()
+        await self._executor.commit.drain()
         if self._is_deleting(name, index.name):
             return
         table = self._catalog.tables[name]
@@ -101,14 +101,14 @@ class LocalTableWork:
             return None if self._is_deleting(name, index.name) else (start, end)
 
         for start, end in keys.scan_bounds(table, None, 0, 1):
-            walk, bounds = SlicedWalk(self._replica.store, "items"), partial(wanted, start, end)
+            walk, bounds = SlicedWalk(self._executor.store, "items"), partial(wanted, start, end)
             while not walk.is_over:
                 if await walk.next_slice(WorkClass.FEEDS, bounds) is None:
                     return
-                is_disk_full = self._replica.commit.space
+                is_disk_full = self._executor.commit.space
                 if is_disk_full or not self._put_entries(name, index, walk.entries(start, end)):
                     await asyncio.sleep(STALL_SECONDS_MAX)
-        await self._replica.commit.drain()
+        await self._executor.commit.drain()
         if not self._is_deleting(name, index.name):
             self._catalog.save(table_status.index_active(self._catalog.tables[name], index.name))
 
@@ -118,7 +118,7 @@ class LocalTableWork:
 
     def _put_entries(self, name: str, index: Index, items: Entries) -> bool:
         """Write these items' entries. Return False if the store is stalled and took only some."""
-        table, store = self._catalog.tables[name], self._replica.store
+        table, store = self._catalog.tables[name], self._executor.store
         for key, stored in items:
             # Use the stored item: a write in flight carries its own change of the entry, and its
             # batch comes after this one.

@@ -1,7 +1,7 @@
 """Item operations: from a JSON body to the answer, in DynamoDB's order of checks.
 
 Each operation parses its body (`stator_core.requests`), looks up its table, checks the request
-against it, and hands it to `commit/replica.py`. Of several mistakes, the first one is raised.
+against it, and hands it to `commit/item_executor.py`. Of several mistakes, the first one is raised.
 `disk.need` and the fence come before any change, because both may have the request handled again.
 """
 
@@ -37,14 +37,14 @@ from stator_core.requests.items.batch_get_item import BatchGetAnswer, BatchGetIt
 from stator_core.requests.items.batch_write_item import BatchWriteAnswer, BatchWriteItem
 from stator_core.requests.ranges import query, scan
 from stator_core.requests.ranges.read import RangeRead
-from stator_node.engine.commit.replica import Charge, Replica
+from stator_node.engine.commit.item_executor import Charge, ItemExecutor
 from stator_node.engine.commit.storage_errors import STORAGE_ERRORS, for_client
 from stator_node.engine.disk_reads.misses import Walk
 from stator_node.engine.operations.batch_totals import merge_metrics
 from stator_node.pending import Pending, after
 
 if TYPE_CHECKING:
-    from stator_node.engine.operations.fence import Fence
+    from stator_node.engine.operations.key_guard import KeyGuard
 
 Answer = bytes | Pending[bytes]
 ItemOperation = Callable[[dict[str, Any]], Answer]
@@ -69,15 +69,15 @@ class ItemOperations:
     """The operations on items of one replica."""
 
     def __init__(
-        self, serving: Callable[[str], Table], replica: Replica, fence: Fence | None = None
+        self, serving: Callable[[str], Table], executor: ItemExecutor, guard: KeyGuard | None = None
     ) -> None:
         """`serving` finds the table of a name or ARN, or raises ResourceNotFoundException.
 
-        `fence` is None where one replica holds everything.
+        `guard` is None where one replica holds everything.
         """
         self._serving = serving
-        self._replica = replica
-        self._fence = fence
+        self._executor = executor
+        self._guard = guard
 
     def by_name(self) -> dict[str, ItemOperation]:
         """The operations by DynamoDB's names."""
@@ -104,41 +104,41 @@ class ItemOperations:
     def _write(self, request: WriteRequest) -> Answer:
         table = self._serving(request.table_name)
         request.check(table)
-        if (disk := self._replica.disk_reads).is_checking:
-            disk.need(self._replica.reads_of(table, request))
-        if self._fence is not None:
-            self._fence.check(keys.item_key(table, request.key_item()))
-        return self._replica.write(table, request)
+        if (disk := self._executor.disk_reads).is_checking:
+            disk.need(self._executor.reads_of(table, request))
+        if self._guard is not None:
+            self._guard.check(keys.item_key(table, request.key_item()))
+        return self._executor.write(table, request)
 
     def _get_item(self, body: dict[str, Any]) -> Answer:
         request = get_item.parse(body)
         table = self._serving(request.table_name)
         request.check(table)
-        if (disk := self._replica.disk_reads).is_checking:
+        if (disk := self._executor.disk_reads).is_checking:
             disk.need([("items", keys.item_key(table, request.key))])
-        if self._fence is not None:
-            self._fence.check(keys.item_key(table, request.key))
+        if self._guard is not None:
+            self._guard.check(keys.item_key(table, request.key))
         if table.strong and request.consistent_read:
-            return self._caught_up([table], partial(self._replica.get, table, request))
-        return self._replica.get(table, request)
+            return self._caught_up([table], partial(self._executor.get, table, request))
+        return self._executor.get(table, request)
 
     def _caught_up(self, tables: list[Table], read: Callable[[], Answer]) -> Answer:
         """Run `read` once these strong tables have applied their cross-Region logs.
 
         A storage node has caught up before it gets here, since it must confirm its lead afterwards.
         """
-        if not tables or self._fence is not None:
+        if not tables or self._guard is not None:
             return read()
         rest = partial(self._caught_up, tables[1:], read)
-        return after(self._replica.strong_items.catch_up(tables[0]), rest)
+        return after(self._executor.strong_items.catch_up(tables[0]), rest)
 
     def _query(self, body: dict[str, Any]) -> Answer:
         request = query.parse(body)
         read = request.bind(self._serving(request.table_name))
-        if self._replica.disk_reads.is_checking:
+        if self._executor.disk_reads.is_checking:
             self._need_page(read)
-        if self._fence is not None:
-            self._fence.check_query(read)
+        if self._guard is not None:
+            self._guard.check_query(read)
         if type(body) is Translated and type(left := body.get(PAGE_BYTES)) is int:
             read.page_bytes_max = min(read.page_bytes_max, left)
         prefix = read.ranges[0][0][:PREFIX_BYTES] if read.ranges else b""
@@ -149,13 +149,13 @@ class ItemOperations:
         request = scan.parse(body)
         read = request.bind(self._serving(request.table_name))
         is_own, is_statement, goes_on = type(body) is OwnScan, type(body) is Translated, False
-        if self._fence is not None:
+        if self._guard is not None:
             is_statement = body.get(IS_STATEMENT, False)
             is_own, start = body.get(IS_OWN, False), int(body[START_PLACE], 16)
             goes_on = any(low < place_key(identifier_of(low), start) for low, _ in read.ranges)
-            read = self._fence.clip(read, start, int(body[END_PLACE], 16))
+            read = self._guard.clip(read, start, int(body[END_PLACE], 16))
             read.page_bytes_max = min(read.page_bytes_max, body.get(PAGE_BYTES, PAGE_BYTES_MAX))
-        if self._replica.disk_reads.is_checking:
+        if self._executor.disk_reads.is_checking:
             self._need_page(read)
         if is_own:
             return self._page(read, lambda _units, _items: None)
@@ -163,8 +163,8 @@ class ItemOperations:
         return self._page(read, self._admitted(read, operation, b"", goes_on=goes_on))
 
     def _need_page(self, read: RangeRead) -> None:
-        fetched = partial(self._replica.fetched_by, read) if read.fetch_base else None
-        self._replica.disk_reads.need((), _walks(read), fetched)
+        fetched = partial(self._executor.fetched_by, read) if read.fetch_base else None
+        self._executor.disk_reads.need((), _walks(read), fetched)
 
     def _admitted(
         self, read: RangeRead, operation: str, prefix: bytes, *, goes_on: bool = False
@@ -173,7 +173,7 @@ class ItemOperations:
 
         A page that `goes_on` from another partition was admitted there, and must be able to end.
         """
-        meters = self._replica.meters
+        meters = self._executor.meters
         meter = meters.of(read.table)
         budget = meter.reads_of(read.index)
         if prefix and meter.watcher is not None:
@@ -189,8 +189,8 @@ class ItemOperations:
 
     def _page(self, read: RangeRead, charge: Charge) -> Answer:
         if read.table.strong and read.consistent_read:
-            return self._caught_up([read.table], partial(self._replica.read_page, read, charge))
-        return self._replica.read_page(read, charge)
+            return self._caught_up([read.table], partial(self._executor.read_page, read, charge))
+        return self._executor.read_page(read, charge)
 
     def _batch_get_item(self, body: dict[str, Any]) -> Answer:
         request = batch_get_item.parse(body)
@@ -201,15 +201,15 @@ class ItemOperations:
             [keys.item_key(table, key) for key in wanted.keys]
             for wanted, table in zip(request.tables, tables, strict=True)
         ]
-        if (disk := self._replica.disk_reads).is_checking:
+        if (disk := self._executor.disk_reads).is_checking:
             disk.need([("items", key) for wanted in stored_keys for key in wanted])
-        if self._fence is not None:
-            self._fence.check_all([key for wanted in stored_keys for key in wanted])
+        if self._guard is not None:
+            self._guard.check_all([key for wanted in stored_keys for key in wanted])
         prefixes = [key[:PREFIX_BYTES] for wanted in stored_keys for key in wanted]
         answer = partial(self._answer_batch_get, request, tables, stored_keys)
         asked = zip(request.tables, tables, strict=True)
         strong = [table for wanted, table in asked if table.strong and wanted.consistent_read]
-        return self._caught_up(strong, partial(self._replica.read_durable, prefixes, answer))
+        return self._caught_up(strong, partial(self._executor.read_durable, prefixes, answer))
 
     def _answer_batch_get(
         self, request: BatchGetItem, tables: list[Table], stored_keys: list[list[bytes]]
@@ -229,13 +229,13 @@ class ItemOperations:
         # The bytes returned for each partition key, if they are limited.
         given = Counter[bytes]() if request.is_by_partition else None
         for table_number, wanted in enumerate(stored_keys):
-            meter = self._replica.meters.of(tables[table_number])
+            meter = self._executor.meters.of(tables[table_number])
             is_consistent = request.tables[table_number].consistent_read
             for key_number, key in enumerate(wanted):
                 if answer.full:
                     answer.leave(table_number, key_number)
                     continue
-                stored = self._replica.store.get(key)
+                stored = self._executor.store.get(key)
                 payload, size = (None, 0) if stored is None else read(key, stored)
                 if given and given[key[:PREFIX_BYTES]] + size > BATCH_GET_PARTITION_BYTES_MAX:
                     answer.leave(table_number, key_number)
@@ -263,10 +263,10 @@ class ItemOperations:
             for wanted, table in zip(request.tables, tables, strict=True)
             for write in wanted.writes
         ]
-        if (disk := self._replica.disk_reads).is_checking:
-            disk.need([read for each in writes for read in self._replica.reads_of(*each)])
-        if self._fence is not None:
-            self._fence.check_all([keys.item_key(of, write.key_item()) for of, write in writes])
+        if (disk := self._executor.disk_reads).is_checking:
+            disk.need([read for each in writes for read in self._executor.reads_of(*each)])
+        if self._guard is not None:
+            self._guard.check_all([keys.item_key(of, write.key_item()) for of, write in writes])
         answer: Pending[bytes] = Pending()
 
         def written(done: Pending[list[bytes]]) -> None:
@@ -275,7 +275,7 @@ class ItemOperations:
             else:
                 answer.resolve(_batch_write_answer(request, tables, done.result()))
 
-        self._replica.write_all(writes).listen(written)
+        self._executor.write_all(writes).listen(written)
         return answer
 
 

@@ -30,8 +30,8 @@ from stator_core.requests.members.return_values import NONE
 from stator_node.engine.commit.raft_commit import RaftCommit
 from stator_node.engine.commit.storage_errors import STORAGE_ERRORS, STORAGE_FAILED, for_client
 from stator_node.engine.disk_reads.waiting import DiskReads
-from stator_node.engine.operations.fence import Fence
 from stator_node.engine.operations.items import Answer, ItemOperation
+from stator_node.engine.operations.key_guard import KeyGuard
 from stator_node.engine.usage.meters import Meters
 from stator_node.interfaces import Clock
 
@@ -60,7 +60,7 @@ class PlainOperations:
     def __init__(
         self,
         table: Callable[[], Table],
-        fence: Fence,
+        guard: KeyGuard,
         commit: RaftCommit,
         view: View,
         stamps: HybridClock,
@@ -75,7 +75,7 @@ class PlainOperations:
         `writes` counts writes by table identifier; `usual_put` takes a JSON body.
         """
         self._table = table
-        self._fence = fence
+        self._guard = guard
         self._commit = commit
         self._view = view
         self._stamps = stamps
@@ -97,7 +97,7 @@ class PlainOperations:
         if self._disk.is_checking:
             enforces = self._meter_of(table).enforces
             self._disk.need(point_reads(table, None, key, needs_item=enforces))
-        self._fence.check(key)
+        self._guard.check(key)
         commit = self._commit
         if commit.failed is not None:
             raise InternalServerError(STORAGE_FAILED)
@@ -124,13 +124,13 @@ class PlainOperations:
         table = self._table_of(key)
         if self._disk.is_checking:
             self._disk.need([("items", key)])
-        self._fence.check(key)
+        self._guard.check(key)
         commit = self._commit
         if commit.reads_failed:
             raise InternalServerError(STORAGE_FAILED)
         try:
             stored = commit.store.get(key)
-            self._meter_of(table).read(key, stored, not self._fence.is_eventual)
+            self._meter_of(table).read(key, stored, not self._guard.is_eventual)
             if stored is None:
                 return NOTHING
             return b'{"Item":' + item_format.payload_of(key, stored) + b"}"

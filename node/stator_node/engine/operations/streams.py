@@ -37,7 +37,7 @@ from stator_core.requests.streams import (
 )
 from stator_core.requests.streams.get_records import FeedPage, RecordsAnswer
 from stator_core.requests.streams.get_shard_iterator import Position, latest_position
-from stator_node.engine.commit.replica import Replica
+from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.disk_reads.misses import Walk
 from stator_node.engine.operations.items import USUAL_ITEM_BYTES, Answer
 from stator_node.interfaces import Caller, Clock
@@ -77,8 +77,10 @@ def records_walk(shard: Shard, position: int, limit: int) -> Walk:
 class StreamOperations:
     """The stream operations over one source. `replica` is given if the feeds are local."""
 
-    def __init__(self, source: StreamSource, clock: Clock, replica: Replica | None = None) -> None:
-        self._replica = replica
+    def __init__(
+        self, source: StreamSource, clock: Clock, executor: ItemExecutor | None = None
+    ) -> None:
+        self._executor = executor
         self._source = source
         self._clock = clock
         self._readers = ShardReaders()
@@ -139,7 +141,7 @@ class StreamOperations:
         except ResourceNotFoundException:  # It was there when the iterator was given.
             raise TrimmedDataAccessException(stream.TRIMMED) from None
         position = iterator.from_horizon(self._horizon())
-        if self._replica is not None and (disk := self._replica.disk_reads).is_checking:
+        if self._executor is not None and (disk := self._executor.disk_reads).is_checking:
             disk.need(walks=[records_walk(shard, position, request.limit)])
         self._readers.note(shard.shard_id, iterator.reader, milliseconds_of(iterator.reader), now)
 

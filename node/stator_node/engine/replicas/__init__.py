@@ -1,12 +1,12 @@
 """The replicas of one pod: drives their Raft groups, and keeps their logs and state.
 
-`host.py` runs all replicas, and `hosted.py` drives one. `reading.py` explains strong reads, and
-`lifecycle.py` splits and merges. See docs/design/replication.md.
+`replica_host.py` runs all replicas, and `hosted_replica.py` drives one. `confirmed_reads.py`
+explains strong reads, and `lifecycle.py` splits and merges. See docs/design/replication.md.
 
 The promise: an answered write survives any crashes, and the loss of a minority of disks. The core's
 Raft decides what to do, and this package keeps the order that its proof needs:
 
-1. Votes and acknowledgements leave only after the sync of what they vouch for (`hosted.py`,
+1. Votes and acknowledgements leave only after the sync of what they vouch for (`hosted_replica.py`,
    `sync_loop.py`; Ongaro's thesis, 3.8).
 2. A leader sends entries while its own disk writes them, and counts itself towards the quorum only
    after its sync (thesis, 10.2.1).

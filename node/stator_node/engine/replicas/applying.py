@@ -1,9 +1,9 @@
 """Applies committed entries to one replica's items and state, and compacts its log.
 
-Writes are stored as they are. An entry of a registered kind (`PartitionHost.register`) is applied
+Writes are stored as they are. An entry of a registered kind (`ReplicaHost.register`) is applied
 by its own package. Any other changes the partition itself, as the core's `partitions/changes.py`
-decides. Entries that are all writes wait for the end of the pod's turn, when `host.py` stores those
-of all partitions in one batch, between `gather` and `stored`.
+decides. Entries that are all writes wait for the end of the pod's turn, when `replica_host.py`
+stores those of all partitions in one batch, between `gather` and `stored`.
 
 Invariant: the stored state and the applied index change in the same batch.
 """
@@ -74,7 +74,7 @@ class Applying(Generic[Hosted]):
         self, hosted: Hosted, replica_context: ReplicaContext[Hosted], proposing: WriteBarrier
     ) -> None:
         self._hosted = hosted
-        self._around = replica_context
+        self._context = replica_context
         self._proposing = proposing
         self.committed = Committed()
         self.has_only_writes = False  # `committed` holds only writes, left to the turn's end
@@ -87,7 +87,7 @@ class Applying(Generic[Hosted]):
 
         Raft cannot ensure that: a rebuilding replica is silent, so Raft takes it for unreachable.
         """
-        self._kept[replica_id] = since, self._around.now() + seconds * 1000
+        self._kept[replica_id] = since, self._context.now() + seconds * 1000
 
     def taken_over(self) -> None:
         """Note that a snapshot has replaced the applied state."""
@@ -108,7 +108,7 @@ class Applying(Generic[Hosted]):
             may_wait = may_wait and entry.kind is NORMAL and entry.data[:2] == BEGINNING_OF_WRITES
         self.has_only_writes = may_wait
         if may_wait:
-            self._around.apply_soon(self._hosted)
+            self._context.apply_soon(self._hosted)
         else:
             self.apply()
 
@@ -122,11 +122,11 @@ class Applying(Generic[Hosted]):
         committed = self.committed
         while committed and (batch := self.gather()) is not None:
             # No sync is needed, because the log has the entries.
-            self._around.store.write(batch.operations, sync=False)
+            self._context.store.write(batch.operations, sync=False)
             self.stored(batch)
             committed.held_since = None
         if committed and committed.held_since is None:
-            committed.held_since = self._around.now()
+            committed.held_since = self._context.now()
 
     def gather(self) -> Batch | None:
         """Collect the writes of committed entries, with the new applied index, in a batch.
@@ -147,10 +147,10 @@ class Applying(Generic[Hosted]):
                 continue
             kind, stamp = read_header(entry.data)
             # So that this replica's stamps exceed all earlier ones if it comes to lead.
-            self._around.stamps.observe(stamp)
+            self._context.stamps.observe(stamp)
             if kind is WRITES:
                 self._apply_writes(entry, batch)
-            elif (applier := self._around.appliers.get(kind)) is not None:
+            elif (applier := self._context.appliers.get(kind)) is not None:
                 if not applier(hosted, stamp, change_body(entry.data), batch):
                     break
             elif not self._apply_change(kind, stamp, change_body(entry.data), batch):
@@ -191,14 +191,14 @@ class Applying(Generic[Hosted]):
         assert hosted.state is not None
         changed = partition_changes.apply_change(hosted.state, kind, stamp, body)
         if changed.absorbed is not None:
-            if not self._around.lives.absorb(changed.absorbed, batch.operations):
+            if not self._context.lifecycle.absorb(changed.absorbed, batch.operations):
                 return False
             batch.absorbed = changed.absorbed
         if partition_changes.empties_expiries(hosted.state, changed.state):
             batch.operations = self._without_expiries(batch.operations)
         hosted.state = changed.state
         if changed.child is not None:
-            born = self._around.lives.child_born(changed.child, batch.operations, stamp)
+            born = self._context.lifecycle.child_born(changed.child, batch.operations, stamp)
             (batch.children if born else batch.strangers).append(changed.child)
         return True
 
@@ -209,7 +209,7 @@ class Applying(Generic[Hosted]):
         last = hosted.log.applied
         if hosted.state is not before:
             self._note_change_of_state(before)
-        hosted.raft.applied(self._around.now(), last)
+        hosted.raft.applied(self._context.now(), last)
         if hosted.on_stored:
             for tell in tuple(hosted.on_stored.values()):
                 tell(batch.operations)
@@ -219,17 +219,17 @@ class Applying(Generic[Hosted]):
         if 0 < self._proposing.wall <= last:
             self._proposing.pass_barrier()
         for child in batch.children:
-            self._around.lives.child_stored(child)
+            self._context.lifecycle.child_stored(child)
         for child in batch.strangers:
-            self._around.lives.child_refused(child)
+            self._context.lifecycle.child_refused(child)
         if batch.absorbed is not None:
-            self._around.lives.absorbed(batch.absorbed)
+            self._context.lifecycle.absorbed(batch.absorbed)
         if batch.is_changed:
-            self._around.changed(hosted)
+            self._context.changed(hosted)
         if (hosted.state.followers or hosted.state.table.strong) and hosted.raft.leads:
-            self._around.followed(hosted)
+            self._context.followed(hosted)
         is_filled = hosted.state.table.is_being_filled
-        every = FILLING_ENTRIES_KEPT if is_filled else self._around.settings.compact_every
+        every = FILLING_ENTRIES_KEPT if is_filled else self._context.settings.compact_every
         if last - self._compacted_at >= every:
             self._compact(last, is_being_filled=is_filled)
         if batch.when_stored is not None:
@@ -245,11 +245,11 @@ class Applying(Generic[Hosted]):
         if anew:
             assert hosted.state is not None
             try:
-                known.take_up(self._around.store, *hosted.state.item_bounds())
+                known.take_up(self._context.store, *hosted.state.item_bounds())
             except StorageDamaged as error:
                 raise ReplicaDamaged(f"its locks cannot be read: {error}") from None
         if known.locks or known.decisions:
-            self._around.has_open(hosted)
+            self._context.has_open(hosted)
 
     def _note_change_of_state(self, before: PartitionState) -> None:
         hosted = self._hosted
@@ -258,9 +258,9 @@ class Applying(Generic[Hosted]):
         forgotten_before = before.forgotten_ranges()
         for each in hosted.state.forgotten_ranges():
             if each not in forgotten_before:
-                self._around.store.delete_range(*each)
+                self._context.store.delete_range(*each)
         if hosted.state.descriptor.range_epoch != before.descriptor.range_epoch:
-            hosted.range_since = self._around.now()
+            hosted.range_since = self._context.now()
         if hosted.state.frozen_for is not None and before.frozen_for is None:
             self.settle_freeze()
 
@@ -272,14 +272,14 @@ class Applying(Generic[Hosted]):
         def durable() -> None:
             self._durably_frozen_for = frozen_for
 
-        self._around.sync.append((), durable)
+        self._context.sync.append((), durable)
 
     def forget(self) -> None:
         """Delete what a crash has left of the ranges that applied entries trimmed or deleted."""
         assert self._hosted.state is not None
         for family, start, end in self._hosted.state.forgotten_ranges():
-            if self._around.store.cursor(family, start, end).take(1):
-                self._around.store.delete_range(family, start, end)
+            if self._context.store.cursor(family, start, end).take(1):
+                self._context.store.delete_range(family, start, end)
 
     def _without_expiries(self, operations: list[Operation]) -> list[Operation]:
         """Delete the index by expiry, and return `operations` without their writes to it.
@@ -287,7 +287,7 @@ class Applying(Generic[Hosted]):
         The deletion precedes the batch. After a crash between the two, the log repeats the entry.
         """
         start, end = expiry.partition_bounds(self._hosted.partition_id)
-        self._around.store.delete_range("expiries", start, end)
+        self._context.store.delete_range("expiries", start, end)
         return [each for each in operations if each[0] != "expiries"]
 
     def shorten_log(self) -> None:
@@ -299,17 +299,17 @@ class Applying(Generic[Hosted]):
         """Delete old entries that no reachable peer and no snapshot under way needs."""
         hosted = self._hosted
         self._compacted_at = applied
-        to = applied - self._around.settings.log_entries_kept
+        to = applied - self._context.settings.log_entries_kept
         if is_being_filled:
             to = max(to, hosted.raft.applied_and_replicated() - FILLING_ENTRIES_KEPT)
         to = min(
             hosted.raft.compaction_limit(), to, hosted.log.first_index() + FORGOTTEN_ENTRIES_MAX
         )
         if self._kept:
-            now, before = self._around.now(), hosted.log.first_index() - 1
+            now, before = self._context.now(), hosted.log.first_index() - 1
             kept = self._kept.items()
             self._kept = {peer: it for peer, it in kept if it[0] >= before and it[1] > now}
             to = min([to, *(since for since, _ in self._kept.values())])
         if to >= hosted.log.first_index():
             hosted.raft.compact(to)
-            self._around.store.write(hosted.log.compact(to), sync=False)
+            self._context.store.write(hosted.log.compact(to), sync=False)

@@ -1,4 +1,4 @@
-"""What a hosted replica needs from its pod, as Protocols that `host.PartitionHost` implements.
+"""What a hosted replica needs from its pod, as Protocols that `host.ReplicaHost` implements.
 
 The replica's type is a parameter, because the pod only gets it handed back.
 """
@@ -65,7 +65,7 @@ class ReplicaContext(Protocol[Hosted_contra]):
     is_unfit: bool  # whether the pod should lead only what no other can
 
     @property
-    def lives(self) -> Lineage:
+    def lifecycle(self) -> Lineage:
         """Creates and ends the pod's replicas."""
 
     @property

@@ -20,8 +20,8 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 import orjson
 from xxhash import xxh3_64_digest
 
-from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.storage.staging import Place
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.storage.staged_files.staging import Place
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.links import Links
 from stator_node.interfaces import StorageFailed

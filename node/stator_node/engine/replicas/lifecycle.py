@@ -4,10 +4,10 @@ The promise: no key is ever served by two partitions, or lost between them. No i
 all replicas of a pod share one store.
 
 A split is one entry of the parent's log. From its proposal on, the leader proposes no writes
-(`proposing.py`) and does not use its lease (`hosted.py`). Each replica stores the parent's smaller
-range and the child's first records in one batch (`applying.py`), so all children start alike. A
-write behind the split in the parent's log would break that: it could overwrite the child's newer
-one.
+(`proposing.py`) and does not use its lease (`hosted_replica.py`). Each replica stores the parent's
+smaller range and the child's first records in one batch (`applying.py`), so all children start
+alike. A write behind the split in the parent's log would break that: it could overwrite the child's
+newer one.
 
 A merge spans two logs. The right partition freezes first, and then serves only eventual reads. The
 left commits MERGE once that is durable on all nodes, and each node applies it only after its own
@@ -34,7 +34,7 @@ from stator_core.raft.messages import (
     Configuration,
 )
 from stator_core.raft.refusals import ReplicaDamaged
-from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.owned_data import delete_owned
 from stator_node.engine.replicas.sync_loop import SyncLoop
 from stator_node.engine.storage.log_store import (
@@ -55,21 +55,21 @@ NEW_CAMPAIGN_SECONDS = 0.1  # until the peers have created their replicas
 
 
 class Host(Protocol):
-    """What this module needs of `host.PartitionHost`."""
+    """What this module needs of `host.ReplicaHost`."""
 
     node_id: str
     sync: SyncLoop
     store: ItemStore
     loop: asyncio.AbstractEventLoop
-    partitions: dict[int, HostedPartition]
+    partitions: dict[int, HostedReplica]
 
     def now(self) -> int: ...
 
-    def adopt(self, partition_id: int, record: ReplicaRecord) -> HostedPartition: ...
+    def adopt(self, partition_id: int, record: ReplicaRecord) -> HostedReplica: ...
 
     def drop(self, partition_id: int) -> None: ...
 
-    def campaign(self, hosted: HostedPartition) -> None: ...
+    def campaign(self, hosted: HostedReplica) -> None: ...
 
 
 class ReplicaLifecycle:
@@ -135,7 +135,7 @@ class ReplicaLifecycle:
         self._host.sync.append(first_records(partition_id, record), durable)
 
     def _fill_blank(
-        self, blank: HostedPartition, record: ReplicaRecord, done: Callable[[], None]
+        self, blank: HostedReplica, record: ReplicaRecord, done: Callable[[], None]
     ) -> None:
         partition_id = blank.partition_id
         if self._partitions.get(partition_id) is blank and is_blank(blank, record.replica_id):
@@ -163,7 +163,7 @@ class ReplicaLifecycle:
         # One that is being created will have a state. An empty one must not take its place.
         return partition_id not in self._coming
 
-    def begin_empty(self, partition_id: int, replica_id: int) -> HostedPartition:
+    def begin_empty(self, partition_id: int, replica_id: int) -> HostedReplica:
         """Create a replica without a state, which its peers count on.
 
         A request for a vote creates one too. If the parent's snapshot skipped the split, nothing
@@ -195,14 +195,14 @@ class ReplicaLifecycle:
 
         self._host.sync.append(operations, durable)
 
-    def _forget_replica(self, hosted: HostedPartition, tombstone: ReplicaRecord) -> None:
+    def _forget_replica(self, hosted: HostedReplica, tombstone: ReplicaRecord) -> None:
         """Stop running a replica, and keep late messages from creating it again."""
         partition_id = hosted.partition_id
         self._host.drop(partition_id)
         self._destroyed[partition_id] = tombstone.replica_id
         hosted.end()
 
-    def end(self, hosted: HostedPartition) -> None:
+    def end(self, hosted: HostedReplica) -> None:
         """End a replica that was merged away. Its tombstone must be written already."""
         record = ended_record(hosted.state)
         self._forget_replica(hosted, record)
@@ -210,7 +210,7 @@ class ReplicaLifecycle:
         self._clear_destroyed(hosted.partition_id, record)
         self._host.sync.append(hosted.log.wipe(), lambda: self.on_gone(hosted.partition_id))
 
-    def absorber_of(self, partition_id: int) -> HostedPartition | None:
+    def absorber_of(self, partition_id: int) -> HostedReplica | None:
         """Return the replica here that has absorbed this partition, if any."""
         return next(
             (
@@ -228,7 +228,7 @@ class ReplicaLifecycle:
             tombstone = replace(record, state=None)
             self._store.write([replica_operation(partition_id, tombstone)], sync=False)
 
-    def delete_data(self, state: PartitionState, of: HostedPartition | None) -> None:
+    def delete_data(self, state: PartitionState, of: HostedReplica | None) -> None:
         """Delete what a replica held, except for what replicas other than `of` own by now."""
         others = [
             hosted.state
@@ -285,6 +285,6 @@ class ReplicaLifecycle:
         self.end(self._partitions[right.descriptor.partition_id])
 
 
-def is_blank(hosted: HostedPartition, replica_id: int) -> bool:
+def is_blank(hosted: HostedReplica, replica_id: int) -> bool:
     """Return whether this is that very replica, and it has no state yet, only term and vote."""
     return hosted.replica_id == replica_id and hosted.state is None and not hosted.rebuilding

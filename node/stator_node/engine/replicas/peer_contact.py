@@ -13,8 +13,8 @@ import math
 
 from stator_core.raft.quorum import joint_reached
 from stator_core.raft.state import LONG_AGO
-from stator_node.engine.replicas.host import PartitionHost
-from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.replicas.hosted_replica import HostedReplica
+from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.engine.transport.contacts import Contacts
 
 logger = logging.getLogger(__name__)
@@ -23,12 +23,12 @@ logger = logging.getLogger(__name__)
 class PeerContact:
     """One for each storage node."""
 
-    def __init__(self, host: PartitionHost, contacts: Contacts) -> None:
+    def __init__(self, host: ReplicaHost, contacts: Contacts) -> None:
         self._host = host
         self.contacts = contacts
         contacts.on_lost, contacts.on_made = self._lost, self._made
 
-    def age_of(self, hosted: HostedPartition) -> int:
+    def age_of(self, hosted: HostedReplica) -> int:
         """Return how many milliseconds ago a replica was last sure to have all committed writes.
 
         This also advances `hosted.current_at`, which spares the next reads this call.
@@ -41,7 +41,7 @@ class PeerContact:
             self._host.keep_time(hosted)
         return now - hosted.current_at
 
-    def _note_currency(self, hosted: HostedPartition, now: int) -> None:
+    def _note_currency(self, hosted: HostedReplica, now: int) -> None:
         raft = hosted.raft
         if raft.lease_valid(now):
             sure_at = now
@@ -58,7 +58,7 @@ class PeerContact:
             sure_at = min(raft.current_at(now), self._contact_at(hosted, raft.leader, now))
         hosted.current_at = max(hosted.current_at, sure_at)
 
-    def _contact_at(self, hosted: HostedPartition, replica_id: int, now: int) -> int:
+    def _contact_at(self, hosted: HostedReplica, replica_id: int, now: int) -> int:
         if replica_id == hosted.replica_id:
             return now
         seconds = self.contacts.confirmed_at(hosted.node_of(replica_id) or "")
@@ -92,11 +92,11 @@ class PeerContact:
             elif raft.leader == replica_id and is_new:
                 self._doubt(hosted)
 
-    def _doubt(self, hosted: HostedPartition) -> None:
+    def _doubt(self, hosted: HostedReplica) -> None:
         self._note_currency(hosted, self._host.now())  # Keep what was certain until now.
         hosted.raft.doubt()
 
-    def _replicas_on(self, node_id: str) -> list[tuple[HostedPartition, int]]:
+    def _replicas_on(self, node_id: str) -> list[tuple[HostedReplica, int]]:
         """The partitions that have a replica on that node too, with that replica's id."""
         return [
             (hosted, member.replica_id)

@@ -56,7 +56,7 @@ class Proposing(Generic[Hosted]):
 
     def __init__(self, hosted: Hosted, replica_context: ReplicaContext[Hosted]) -> None:
         self._hosted = hosted
-        self._around = replica_context
+        self._context = replica_context
         self.term_start = 0  # index of the leader's first entry of its own term, or 0
         self.wall = 0  # index of a split or a freeze that this leader has proposed and not applied
         self._state_all_known: PartitionState | None = None  # Raft knows all of its replicas
@@ -83,11 +83,11 @@ class Proposing(Generic[Hosted]):
             # Writes evaluated so far have older timestamps, so they must precede the cut.
             self.propose_writes(all_of_it=True)
         index = hosted.raft.propose(
-            self._around.now(), encode_change(kind, self._timestamp(), body)
+            self._context.now(), encode_change(kind, self._timestamp(), body)
         )
         if kind in WRITE_BARRIERS:
             self.wall = index
-        self._around.process_soon(hosted)
+        self._context.process_soon(hosted)
         return index
 
     def propose_writes(self, *, all_of_it: bool = False) -> None:
@@ -98,14 +98,14 @@ class Proposing(Generic[Hosted]):
             if hosted.writing >= PROPOSED_MAX and not all_of_it:
                 return
             if not hosted.may_write:
-                commit.lead_no_more(self._around.now(), hosted.raft.term)
+                commit.lead_no_more(self._context.now(), hosted.raft.term)
                 return
             group = commit.take()
             if group is None:
                 return
             try:
                 index = hosted.raft.propose(
-                    self._around.now(), encode_writes(self._timestamp(), stored_writes(group))
+                    self._context.now(), encode_writes(self._timestamp(), stored_writes(group))
                 )
             except Refusal:
                 commit.refuse(group)
@@ -117,7 +117,7 @@ class Proposing(Generic[Hosted]):
 
     def _timestamp(self) -> int:
         """Return the next entry's timestamp. All earlier entries were applied or stamped here."""
-        timestamp = self._around.stamps.next(self._around.now_milliseconds())
+        timestamp = self._context.stamps.next(self._context.now_milliseconds())
         assert timestamp > self._hosted.log.newest_timestamp
         return timestamp
 
@@ -131,6 +131,6 @@ class Proposing(Generic[Hosted]):
             if member.replica_id not in known:
                 change = MembershipChange((Change(ChangeKind.ADD_LEARNER, member.replica_id),))
                 with contextlib.suppress(Refusal):  # Another change is under way. Retry later.
-                    hosted.raft.propose_change(self._around.now(), change)
+                    hosted.raft.propose_change(self._context.now(), change)
                 return
         self._state_all_known = hosted.state

@@ -26,12 +26,11 @@ from stator_core.engine.partitions.received import Received, Replay, overlap, re
 from stator_core.engine.partitions.state import OwnedRange
 from stator_core.engine.scheduling import WorkClass
 from stator_core.model.formats.entry_format import decode_writes, read_header
-from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.disk_reads import background
 from stator_node.engine.replicas.arrival import Arrival
 from stator_node.engine.replicas.file_transport import TransferFailed, ask
-from stator_node.engine.replicas.hosted import HostedPartition
-from stator_node.engine.replicas.moving import Moving
+from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.owned_data import delete_owned
 from stator_node.engine.replicas.snapshot_parts import (
     IS_BUSY,
@@ -43,9 +42,10 @@ from stator_node.engine.replicas.snapshot_parts import (
     decode_entries,
     without_checksum,
 )
-from stator_node.engine.storage.entry_files import table_file_of
-from stator_node.engine.storage.range_walks import ALWAYS_WORTH_A_WORKER
-from stator_node.engine.storage.staging import Place, TableFile
+from stator_node.engine.replicas.snapshot_resources import SnapshotResources
+from stator_node.engine.storage.staged_files.entry_files import table_file_of
+from stator_node.engine.storage.staged_files.staging import Place, TableFile
+from stator_node.engine.storage.worker.range_walks import ALWAYS_WORTH_A_WORKER
 from stator_node.interfaces import Operation, StorageDamaged, StorageFailed
 from stator_node.scheduler import running_scheduler
 
@@ -68,10 +68,10 @@ class _Over(Exception):
 class SnapshotFetch:
     """One try. The replica must be rebuilding and have `received`. Only its ranges are written."""
 
-    def __init__(self, moving: Moving, hosted: HostedPartition, offer: Offer) -> None:
+    def __init__(self, resources: SnapshotResources, hosted: HostedReplica, offer: Offer) -> None:
         assert hosted.received is not None
         assert hosted.state is not None
-        self._moving, self._host, self._hosted = moving, moving.host, hosted
+        self._resources, self._host, self._hosted = resources, resources.host, hosted
         self._received, self._owner = hosted.received, hosted.state
         self.offer = offer  # the newest
         self._names = map(str, itertools.count(1))
@@ -80,7 +80,7 @@ class SnapshotFetch:
 
     async def run(self) -> None:
         """Fetch the snapshot. If that fails, the replica asks its leader again."""
-        staging, partition_id = self._moving.walker.staging, self._hosted.partition_id
+        staging, partition_id = self._resources.walker.staging, self._hosted.partition_id
         keeping, place = self._host.loop.create_task(self._have_logs_kept()), None
         try:
             self._check()
@@ -129,7 +129,9 @@ class SnapshotFetch:
 
     def _peers(self) -> list[str]:
         members = (each.node_id for each in self.offer.state.descriptor.replicas)
-        return [it for it in members if it != self._host.node_id and self._moving.knows_files(it)]
+        return [
+            it for it in members if it != self._host.node_id and self._resources.knows_files(it)
+        ]
 
     async def _to_the_end(self, place: Place) -> bool:
         """Fetch files, replay the log and resume. Return False if ranges must be fetched again."""
@@ -152,11 +154,11 @@ class SnapshotFetch:
         return True
 
     async def _take_file(self, place: Place) -> None:
-        received, staging, name = self._received, self._moving.walker.staging, next(self._names)
+        received, staging, name = self._received, self._resources.walker.staging, next(self._names)
         while staging.is_behind():  # Files that lie over an old state have to be compacted.
             self._check_disk()
             await asyncio.sleep(COMPACTION_SECONDS)
-        asked = self._hosted.replica_id, received.since, received.rest, self._moving.file_bytes()
+        asked = self._hosted.replica_id, received.since, received.rest, self._resources.file_bytes()
         wanted = FileWanted(*asked, staging.is_sealed, place.seal_name)
         read = lambda content: FileReady.from_json(orjson.loads(content), name)
         ready = await self._ask(OperationCode.SNAPSHOT_FILE, wanted.to_json(), read)
@@ -173,7 +175,7 @@ class SnapshotFetch:
         self._record(received.with_file(ready.rest, ready.newest, ready.entry_bytes))
 
     async def _table_file(self, place: Place, ready: FileReady, file: TableFile) -> TableFile:
-        moving, staging = self._moving, self._moving.walker.staging
+        resources, staging = self._resources, self._resources.walker.staging
         if not ready.key and ready.seal_name != place.seal_name:
             raise TransferFailed("it offers a table file that is not sealed as this folder's are")
 
@@ -183,15 +185,15 @@ class SnapshotFetch:
 
         fetched = self._source, ready.offered, place, file.name
         try:
-            await moving.files.fetch(*fetched, is_kept=not ready.key, on_bytes=arrived)
+            await resources.files.fetch(*fetched, is_kept=not ready.key, on_bytes=arrived)
         except TransferFailed:
             staging.remove(place, file.name)
             raise
         if not ready.key:
             return file
         portion = partial(table_file_of, place, file, ready.key, next(self._names))
-        made = await moving.walker.compute(
-            portion, ALWAYS_WORTH_A_WORKER, WorkClass.REPAIR, moving.clients
+        made = await resources.walker.compute(
+            portion, ALWAYS_WORTH_A_WORKER, WorkClass.REPAIR, resources.clients
         )
         staging.remove(place, file.name)
         return made
@@ -200,7 +202,7 @@ class SnapshotFetch:
         index = self._received.since
         asked = {"since": index, "until": until}
         entries = await self._ask(OperationCode.SNAPSHOT_LOG, asked, decode_entries)
-        await self._moving.limit.take(sum(map(len, entries)))
+        await self._resources.limit.take(sum(map(len, entries)))
         await running_scheduler().next_slice(WorkClass.REPAIR)
         owned, replay = self._owner.owned_ranges(), Replay.PASS
         writes: list[Operation] = []
@@ -225,7 +227,7 @@ class SnapshotFetch:
     def _take_over(self, end: End) -> None:
         hosted = self._hosted
         delete_owned(self._host.store, self._owner, [end.state])  # what a split has given away
-        hosted.received, hosted.whole_since = None, self._moving.walker.mark()
+        hosted.received, hosted.whole_since = None, self._resources.walker.mark()
         hosted.take_over(end.state, end.snapshot, end.timestamp)
 
     async def _empty(self, ranges: Iterable[OwnedRange]) -> None:

@@ -25,7 +25,7 @@ from stator_core.engine.partitions.state import OwnedRange, PartitionState
 from stator_core.model.formats import log_format
 from stator_core.raft.messages import SnapshotMetadata
 from stator_node.engine.replicas.file_transport import OfferedFile
-from stator_node.engine.storage.staging import TableFile
+from stator_node.engine.storage.staged_files.staging import TableFile
 
 Members = dict[str, Any]
 

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 import orjson
 
-from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.transport.links import Links
 
 REQUEST_MILLISECONDS = 1_000
@@ -24,7 +24,7 @@ class SnapshotRequests:
         self._peer_nodes = peer_nodes
         self._ask_at: dict[int, int] = {}  # partition: when to ask for its state again
 
-    def ask(self, hosted: HostedPartition, now: int) -> None:
+    def ask(self, hosted: HostedReplica, now: int) -> None:
         """Ask the peers if a request is due. `now` is in milliseconds."""
         partition_id = hosted.partition_id
         if now < self._ask_at.get(partition_id, 0):

@@ -26,8 +26,7 @@ from stator_core.model.formats.log_format import entry_key
 from stator_core.raft.messages import NORMAL
 from stator_node.engine.disk_reads import background
 from stator_node.engine.replicas.file_transport import CHUNK_SECONDS_MAX, TransferFailed
-from stator_node.engine.replicas.hosted import HostedPartition
-from stator_node.engine.replicas.moving import Moving
+from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.snapshot_parts import (
     IS_BUSY,
     LOG_IS_GONE,
@@ -37,15 +36,16 @@ from stator_node.engine.replicas.snapshot_parts import (
     encode_entries,
     with_checksum,
 )
-from stator_node.engine.storage.entry_files import KEY_BYTES, EntryFileWriter
-from stator_node.engine.storage.range_walks import (
+from stator_node.engine.replicas.snapshot_resources import SnapshotResources
+from stator_node.engine.storage.staged_files.entry_files import KEY_BYTES, EntryFileWriter
+from stator_node.engine.storage.staged_files.staging import Place, TableFile, TableWriter
+from stator_node.engine.storage.worker.range_walks import (
     ALWAYS_WORTH_A_WORKER,
     Entries,
     Step,
     Steps,
     applied_index,
 )
-from stator_node.engine.storage.staging import Place, TableFile, TableWriter
 from stator_node.engine.transport.server import Request
 from stator_node.interfaces import ItemStore, KeyRange, StorageFailed
 from stator_node.scheduler import running_scheduler
@@ -132,23 +132,23 @@ class _Reader:
 class SnapshotSource:
     """The handlers raise KeyError, TypeError or ValueError for a malformed request."""
 
-    def __init__(self, moving: Moving) -> None:
-        self._moving, self._host = moving, moving.host
+    def __init__(self, resources: SnapshotResources) -> None:
+        self._resources, self._host = resources, resources.host
         self._readers: dict[tuple[int, int], _Reader] = {}  # by partition and replica
         self._names = map(str, itertools.count(1))
 
     def file_asked(self, request: Request) -> None:
         wanted = FileWanted.from_json(orjson.loads(request.body))
-        self._moving.files.answer_later(request, self._file(request.partition_id, wanted))
+        self._resources.files.answer_later(request, self._file(request.partition_id, wanted))
 
     def end_asked(self, request: Request) -> None:
         at_least = int(orjson.loads(request.body)["at_least"])
-        self._moving.files.answer_later(request, self._end(request.partition_id, at_least))
+        self._resources.files.answer_later(request, self._end(request.partition_id, at_least))
 
     def log_asked(self, request: Request) -> None:
         members = orjson.loads(request.body)
         entries = self._log(request.partition_id, int(members["since"]), int(members["until"]))
-        self._moving.files.answer_later(request, entries)
+        self._resources.files.answer_later(request, entries)
 
     def forget(self, partition_id: int, replica_id: int) -> None:
         """Delete the files of a peer that fetches no more."""
@@ -179,36 +179,34 @@ class SnapshotSource:
             self.forget(*key)
             ready = making.result()
         else:
-            offered = self._moving.files.offer(
+            offered = self._resources.files.offer(
                 reader.place.result(), ready.file.name, ready.file.size_bytes
             )
             reader.given = ready = replace(ready, token=offered.token)
             self._make(reader, hosted, replace(wanted, rest=ready.rest))
         return with_checksum(orjson.dumps(ready.to_json()))
 
-    def _new_reader(self, hosted: HostedPartition, wanted: FileWanted) -> _Reader:
+    def _new_reader(self, hosted: HostedReplica, wanted: FileWanted) -> _Reader:
         if len(self._readers) >= READERS_MAX:
             raise TransferFailed(IS_BUSY)
         assert hosted.state is not None
-        place = self._moving.walker.staging.new_place(hosted.state.descriptor.table_identifier)
+        place = self._resources.walker.staging.new_place(hosted.state.descriptor.table_identifier)
         key = hosted.partition_id, wanted.replica_id
         reader = self._readers[key] = _Reader(self._host.loop.create_task(place))
         self._make(reader, hosted, wanted)
         self._host.loop.call_later(LOOK_SECONDS, self._look, key, reader)
         return reader
 
-    def _make(self, reader: _Reader, hosted: HostedPartition, wanted: FileWanted) -> None:
+    def _make(self, reader: _Reader, hosted: HostedReplica, wanted: FileWanted) -> None:
         reader.wanted, reader.has_asked = wanted, True
         reader.making = self._host.loop.create_task(self._made(reader, hosted, wanted))
 
-    async def _made(
-        self, reader: _Reader, hosted: HostedPartition, wanted: FileWanted
-    ) -> FileReady:
-        moving, walker, is_same = self._moving, self._moving.walker, self._same(hosted)
+    async def _made(self, reader: _Reader, hosted: HostedReplica, wanted: FileWanted) -> FileReady:
+        resources, walker, is_same = self._resources, self._resources.walker, self._same(hosted)
         place = await asyncio.shield(reader.place)
         if self._host.space is Space.EXHAUSTED:
             raise TransferFailed("its disk is full")
-        bytes_max = min(wanted.bytes_max, moving.file_bytes())
+        bytes_max = min(wanted.bytes_max, resources.file_bytes())
         wanted = replace(wanted, rest=_owned(hosted, wanted.rest), bytes_max=bytes_max)
         if not wanted.rest:
             is_same()
@@ -217,7 +215,7 @@ class SnapshotSource:
         # Try the worker's open view first. Only if that is older than `since`, open a new one.
         for mark in (hosted.whole_since, walker.mark()):
             ready = await walker.read(
-                portion, mark, ALWAYS_WORTH_A_WORKER, WorkClass.REPAIR, moving.clients
+                portion, mark, ALWAYS_WORTH_A_WORKER, WorkClass.REPAIR, resources.clients
             )
             is_same()
             if ready is not None:
@@ -245,10 +243,10 @@ class SnapshotSource:
         if not (entries := self._host.guard(hosted, read)):
             raise TransferFailed("its log cannot be read")
         content = encode_entries([each.data if each.kind is NORMAL else b"" for each in entries])
-        await self._moving.limit.take(len(content))
+        await self._resources.limit.take(len(content))
         return with_checksum(content)
 
-    async def _whole(self, partition_id: int, index: int) -> HostedPartition:
+    async def _whole(self, partition_id: int, index: int) -> HostedReplica:
         """Return the replica once it has applied `index`. Raises TransferFailed unless whole."""
         for _ in range(BEHIND_LOOKS):
             hosted = self._host.partitions.get(partition_id)
@@ -259,7 +257,7 @@ class SnapshotSource:
             await asyncio.sleep(BEHIND_SECONDS)
         raise TransferFailed("its replica is behind")
 
-    def _same(self, hosted: HostedPartition) -> Callable[[], None]:
+    def _same(self, hosted: HostedReplica) -> Callable[[], None]:
         """Return a check that raises TransferFailed once the replica is removed or rebuilt."""
         raft = hosted.raft
 
@@ -273,17 +271,17 @@ class SnapshotSource:
     def _withdraw(self, reader: _Reader) -> None:
         given, reader.given = reader.given, None
         if given is not None and given.file is not None:
-            self._moving.files.withdraw(given.offered)
-            self._moving.walker.staging.remove(reader.place.result(), given.file.name)
+            self._resources.files.withdraw(given.offered)
+            self._resources.walker.staging.remove(reader.place.result(), given.file.name)
 
     def _clear(self, place: asyncio.Task[Place]) -> None:
         with contextlib.suppress(StorageFailed, asyncio.CancelledError):
-            self._moving.walker.staging.clear(place.result())
+            self._resources.walker.staging.clear(place.result())
 
     def _look(self, key: tuple[int, int], reader: _Reader) -> None:
         if self._readers.get(key) is not reader:
             return
-        is_fetching = reader.given and self._moving.files.was_asked(reader.given.offered)
+        is_fetching = reader.given and self._resources.files.was_asked(reader.given.offered)
         if reader.has_asked or is_fetching or reader.wanted is None:
             reader.has_asked = False
             self._host.loop.call_later(LOOK_SECONDS, self._look, key, reader)
@@ -291,7 +289,7 @@ class SnapshotSource:
             self.forget(*key)
 
 
-def _owned(hosted: HostedPartition, ranges: Sequence[OwnedRange]) -> tuple[OwnedRange, ...]:
+def _owned(hosted: HostedReplica, ranges: Sequence[OwnedRange]) -> tuple[OwnedRange, ...]:
     """Return the parts of `ranges` that no split or deletion has taken away meanwhile."""
     assert hosted.state is not None
     return tuple(overlap(ranges, hosted.state.content_ranges()))

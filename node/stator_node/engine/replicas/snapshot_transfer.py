@@ -36,7 +36,7 @@ from stator_core.model.formats.entry_format import (
     read_header,
 )
 from stator_core.raft.messages import InstallSnapshot
-from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.commit.sliced_walk import one_by_one
 from stator_node.engine.disk_reads.background import ReadAhead
 from stator_node.engine.transport.byte_limit import ByteLimit

@@ -20,15 +20,15 @@ from stator_core.engine.full_disk import Space
 from stator_core.engine.partitions.received import Received
 from stator_core.engine.partitions.state import PartitionState
 from stator_core.raft.messages import InstallSnapshot
-from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.replicas.arrival import Arrival
 from stator_node.engine.replicas.file_transport import TransferFailed, ask
-from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.lifecycle import ReplicaLifecycle
-from stator_node.engine.replicas.moving import Moving
 from stator_node.engine.replicas.owned_data import share_data
 from stator_node.engine.replicas.snapshot_fetch import KEEP_AFTERWARDS_SECONDS, SnapshotFetch
 from stator_node.engine.replicas.snapshot_parts import Offer
+from stator_node.engine.replicas.snapshot_resources import SnapshotResources
 from stator_node.engine.replicas.snapshot_source import SnapshotSource
 from stator_node.engine.replicas.snapshot_transfer import (
     CHUNK_SECONDS_MAX,
@@ -50,34 +50,34 @@ RETRY_SECONDS = 1.0  # The receiver may be busy or gone; do not hurry it.
 class Snapshots:
     """The transfers of one pod."""
 
-    def __init__(self, moving: Moving, lives: ReplicaLifecycle) -> None:
-        self._moving, self._host = moving, moving.host
-        self._lifecycle = lives
+    def __init__(self, resources: SnapshotResources, lifecycle: ReplicaLifecycle) -> None:
+        self._resources, self._host = resources, resources.host
+        self._lifecycle = lifecycle
         self._senders: dict[tuple[int, int], asyncio.Task[None]] = {}
         self._fetches: dict[int, tuple[SnapshotFetch, asyncio.Task[None]]] = {}
-        self.source = SnapshotSource(moving)
+        self.source = SnapshotSource(resources)
 
     def stop(self) -> None:
         """Cancel all transfers."""
         for task in (*self._senders.values(), *(task for _, task in self._fetches.values())):
             task.cancel()
         self.source.stop()
-        self._moving.files.stop()
+        self._resources.files.stop()
 
     def send(
-        self, partition: HostedPartition, message: InstallSnapshot, *, has_files: bool = False
+        self, partition: HostedReplica, message: InstallSnapshot, *, has_files: bool = False
     ) -> None:
         """Send or offer a snapshot. `has_files`: the receiver has fetched some files already."""
-        host, moving = self._host, self._moving
+        host, resources = self._host, self._resources
         key = partition.partition_id, message.receiver
         node_id, state = partition.node_of(message.receiver), partition.state
         if node_id is None or state is None or key in self._senders:
             partition.raft.snapshot_finished(host.now(), message.receiver, delivered=False)
             return
-        size = moving.size_of(partition)
+        size = resources.size_of(partition)
         is_large = has_files or size >= host.settings.snapshot_files_from_bytes
         # Sending items to an unreachable node would drop the log that is kept for its files.
-        may_know_files = moving.knows_files(node_id) or not host.links.is_up(node_id)
+        may_know_files = resources.knows_files(node_id) or not host.links.is_up(node_id)
         # Files need room here too, and this move may be what frees the disk.
         if is_large and may_know_files and host.space is not Space.EXHAUSTED:
             indexes = message.snapshot.index, partition.log.first_index()
@@ -116,20 +116,20 @@ class Snapshots:
 
     def _by_items(
         self,
-        partition: HostedPartition,
+        partition: HostedReplica,
         node_id: str,
         state: PartitionState,
         message: InstallSnapshot,
     ) -> Coroutine[Any, Any, int | None]:
         """Open the cursors now, while the applied state matches the message. Return the sending."""
-        host, moving, index = self._host, self._moving, message.snapshot.index
+        host, resources, index = self._host, self._resources, message.snapshot.index
         chunk_bytes = host.settings.snapshot_chunk_bytes
         content = content_of(host.store, state, min(chunk_bytes, PIECE_BYTES))
         sent = partition.partition_id, state, partition.log.newest_timestamp, content, message
 
         async def send() -> int | None:
             partition.applying.keep_log(message.receiver, index, math.inf)
-            means = chunk_bytes, host.store, moving.limit, moving.size_of(partition)
+            means = chunk_bytes, host.store, resources.limit, resources.size_of(partition)
             try:
                 secret = host.secret_for_peer(state)
                 is_sent = await send_snapshot(host.links, node_id, *sent, *means, secret)
@@ -162,7 +162,7 @@ class Snapshots:
             # Checked late: the old state may have filled it.
             if self._host.space is Space.EXHAUSTED:
                 raise ChunkRefused("this node's disk is full")
-            fetch = SnapshotFetch(self._moving, hosted, offer)
+            fetch = SnapshotFetch(self._resources, hosted, offer)
             task = self._host.loop.create_task(fetch.run())
             self._fetches[partition_id] = fetch, task
             task.add_done_callback(lambda _: self._fetches.pop(partition_id))
@@ -187,12 +187,12 @@ class Snapshots:
             size = sum([len(key) + len(value or b"") for _, key, value in operations])
             hosted.arrival.add(self._host.now(), size)
         if chunk.message is not None:
-            hosted.next_chunk, hosted.whole_since = None, self._moving.walker.mark()
+            hosted.next_chunk, hosted.whole_since = None, self._resources.walker.mark()
             snapshot = chunk.message.snapshot
             self._host.guard(hosted, hosted.take_over, chunk.state, snapshot, chunk.timestamp)
         return True
 
-    def _receiver(self, partition_id: int, coming: PartitionState) -> HostedPartition:
+    def _receiver(self, partition_id: int, coming: PartitionState) -> HostedReplica:
         hosted = self._host.partitions.get(partition_id)
         if hosted is None:
             raise ChunkRefused("no replica of the partition is here")
@@ -202,7 +202,7 @@ class Snapshots:
             raise ChunkRefused("this replica has stopped at an entry that it cannot apply")
         return hosted
 
-    def _begin_receiving(self, hosted: HostedPartition, coming: PartitionState, until: int) -> None:
+    def _begin_receiving(self, hosted: HostedReplica, coming: PartitionState, until: int) -> None:
         """Prepare for a snapshot: durably mark the old state as lost, then delete its data.
 
         Partitions that the snapshot has absorbed end here too, because a replica of theirs that is
@@ -241,7 +241,7 @@ class Snapshots:
         if before is not None:
             self._lifecycle.delete_data(before, hosted)
 
-    def _is_awaited(self, right: HostedPartition, coming: HostedPartition) -> bool:
+    def _is_awaited(self, right: HostedReplica, coming: HostedReplica) -> bool:
         """Return whether a replica here, other than `coming`, is about to absorb a frozen one."""
         frozen_for = None if right.state is None else right.state.frozen_for
         left = None if frozen_for is None else self._host.partitions.get(frozen_for.partition_id)

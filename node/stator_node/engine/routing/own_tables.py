@@ -14,7 +14,7 @@ from typing import Any
 from stator_core.errors import ServiceUnavailable
 from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.routing.remote_tables import AGAIN_SECONDS, COMING_SECONDS_MAX
-from stator_node.engine.system.client import StoreAway
+from stator_node.engine.system_partition.client import StoreAway
 from stator_node.interfaces import Caller
 from stator_node.pending import Pending, Tasks, as_pending, wait
 

@@ -22,11 +22,11 @@ from stator_core.errors import (
     ServiceUnavailable,
 )
 from stator_core.services import IAM
-from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.cluster.partition_call import refused_error
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.cluster_client.partition_call import refused_error
 from stator_node.engine.operations.streams import StreamOperation
+from stator_node.engine.tables.describing import READS, TableReading
 from stator_node.engine.tables.lifecycle import OPERATIONS, SETTLING_SECONDS_AFTER
-from stator_node.engine.tables.reading import READS, TableReading
 from stator_node.engine.transport.frame_format import Hello, Status
 from stator_node.engine.transport.links import Address, Answer, Links
 from stator_node.interfaces import Caller

@@ -1,8 +1,8 @@
 """A gateway's router: sends a request to its partitions, and merges their answers.
 
 A request is parsed and checked against its table here, so that a mistake costs no call. Its body
-then goes to the partitions that hold its keys (`cluster/partition_call.py`). A batch or Scan goes
-out in parts, and a part that a split has divided is sent anew as smaller ones.
+then goes to the partitions that hold its keys (`cluster_client/partition_call.py`). A batch or Scan
+goes out in parts, and a part that a split has divided is sent anew as smaller ones.
 Invariant: an item operation needs only this process's view, and never the supervisor.
 """
 
@@ -37,9 +37,9 @@ from stator_core.requests.items import (
 )
 from stator_core.requests.ranges import query, scan
 from stator_core.requests.ranges.read import RangeRead
-from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.cluster.partition_call import NO_LEADER, PartitionCalls, Scattered
-from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.cluster_client.partition_call import NO_LEADER, PartitionCalls, Scattered
+from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.operations.plain import is_plain_get, is_plain_put, put_body
 from stator_node.engine.operations.statements import StatementOperations
 from stator_node.engine.operations.streams import StreamOperation

@@ -23,9 +23,9 @@ from stator_core.model.formats.change_format import ChangeDamaged
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.table import Table
 from stator_core.requests.streams.get_records import FeedPage
-from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.cluster.partition_call import PartitionCalls
-from stator_node.engine.cluster.view import ClusterView, FeedView
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.cluster_client.partition_call import PartitionCalls
+from stator_node.engine.cluster_client.view import ClusterView, FeedView
 from stator_node.engine.commit.storage_errors import DAMAGED
 from stator_node.engine.feeds.feed_reading import ChangesPage, read_answer, read_changes_body
 from stator_node.pending import Pending

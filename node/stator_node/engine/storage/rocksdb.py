@@ -1,10 +1,10 @@
 """The item store on RocksDB. `memory.MemoryItemStore` is its in-memory form.
 
 In: batches of puts and deletes from `group_commit.py`, point reads and range reads from
-`replica.py`. Out: bytes. One database per process, with the column families `COLUMNS`. A batch is
-atomic, also over families. `write(sync=False)` puts it in the log and in memory; `sync()` makes
-everything written so far durable, may run in a thread and lets other threads run meanwhile. While
-flushes are behind, `write` waits and holds the GIL; `offer` returns False instead.
+`item_executor.py`. Out: bytes. One database per process, with the column families `COLUMNS`. A
+batch is atomic, also over families. `write(sync=False)` puts it in the log and in memory; `sync()`
+makes everything written so far durable, may run in a thread and lets other threads run meanwhile.
+While flushes are behind, `write` waits and holds the GIL; `offer` returns False instead.
 Invariants: keys are raw bytes; no operation is retried here; after a failed write or sync RocksDB
 refuses writes until `reopen`; a database whose logs are damaged is not opened (`log_files.py`);
 whatever the disk or the system refuses is raised as StorageFailed.

@@ -16,11 +16,11 @@ import orjson
 
 from stator_core.engine.partitions import descriptor as partition_descriptor
 from stator_core.engine.partitions.catch_up import CatchUp, HeldReplica, LeaderReport
-from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.cluster.reports import replicas_in
-from stator_node.engine.cluster.view import REPORT_SECONDS_MAX, ClusterView
-from stator_node.engine.replicas.host import PartitionHost
-from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.cluster_client.reports import replicas_in
+from stator_node.engine.cluster_client.view import REPORT_SECONDS_MAX, ClusterView
+from stator_node.engine.replicas.hosted_replica import HostedReplica
+from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.engine.transport.frame_format import Status
 from stator_node.pending import wait
 
@@ -32,7 +32,7 @@ LOOK_SECONDS = 0.25
 class CatchingUp:
     """One pod's wait after its start."""
 
-    def __init__(self, host: PartitionHost, view: ClusterView) -> None:
+    def __init__(self, host: ReplicaHost, view: ClusterView) -> None:
         """`view`: the nodes that the pod knows."""
         self._host = host
         self._view = view
@@ -95,7 +95,7 @@ def leaders_of(report: dict[str, Any]) -> Iterator[LeaderReport]:
             logger.error("node %s reports what cannot be read: %r", report.get("node_id"), error)
 
 
-def _held_replica(hosted: HostedPartition) -> HeldReplica:
+def _held_replica(hosted: HostedReplica) -> HeldReplica:
     is_whole = hosted.state is not None and not hosted.rebuilding and not hosted.stopped
     return HeldReplica(
         hosted.partition_id,

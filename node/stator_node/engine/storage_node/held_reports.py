@@ -11,8 +11,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final, NamedTuple
 
-from stator_node.engine.cluster.view import HELD_SECONDS_MAX, POLL_SECONDS
-from stator_node.engine.replicas.host import PartitionHost
+from stator_node.engine.cluster_client.view import HELD_SECONDS_MAX, POLL_SECONDS
+from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.engine.storage_node.replica_reports import ReplicaReports, Version
 
 LOOK_SECONDS: Final = POLL_SECONDS / 2
@@ -27,7 +27,7 @@ class Held(NamedTuple):
 class HeldReports:
     """The requests that wait at one pod."""
 
-    def __init__(self, host: PartitionHost, reports: ReplicaReports) -> None:
+    def __init__(self, host: ReplicaHost, reports: ReplicaReports) -> None:
         self._host = host
         self._reports = reports
         self._held: list[Held] = []

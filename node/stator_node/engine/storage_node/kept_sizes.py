@@ -13,7 +13,7 @@ import logging
 from collections.abc import Container
 from typing import Final, NamedTuple
 
-from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.storage.records import Record, Records
 from stator_node.engine.tables.range_count import RangeSize
 from stator_node.interfaces import ItemStore, StorageFailed
@@ -44,7 +44,7 @@ class KeptSizes:
         except StorageFailed as error:
             logger.error("the sizes of partitions are counted anew, and not kept: %s", error)
 
-    def of(self, hosted: HostedPartition) -> Sizes | None:
+    def of(self, hosted: HostedReplica) -> Sizes | None:
         record = self._records.get(str(hosted.partition_id)) if self._records else None
         if record is None or record["of"] != _whose(hosted):
             return None
@@ -59,7 +59,7 @@ class KeptSizes:
             record["local"],
         )
 
-    def keep(self, hosted: HostedPartition, sizes: Sizes | None) -> None:
+    def keep(self, hosted: HostedReplica, sizes: Sizes | None) -> None:
         """Store the sizes if they have changed, or remove them for None. Raises StorageFailed."""
         name, record = str(hosted.partition_id), None if sizes is None else _record(hosted, sizes)
         if self._records is not None and self._records.get(name) != record:
@@ -71,13 +71,13 @@ class KeptSizes:
             records.save({name: None for name in records if int(name) not in partition_ids})
 
 
-def _whose(hosted: HostedPartition) -> Record:
+def _whose(hosted: HostedReplica) -> Record:
     assert hosted.state is not None
     start, end = hosted.state.item_bounds()
     return {"replica_id": hosted.replica_id, "start": start.hex(), "end": end.hex()}
 
 
-def _record(hosted: HostedPartition, sizes: Sizes) -> Record:
+def _record(hosted: HostedReplica, sizes: Sizes) -> Record:
     return {
         "of": _whose(hosted),
         "walked_index": sizes.walked_index,

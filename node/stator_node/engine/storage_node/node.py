@@ -17,10 +17,10 @@ from pathlib import Path
 from stator_core.engine.scheduling import Clients
 from stator_core.model.formats.entry_format import EntryKind
 from stator_core.raft.settings import Settings
-from stator_node.engine.cluster.members import ClusterMembers
-from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.cluster.partition_call import PartitionCalls
-from stator_node.engine.cluster.view import UNREACHED, ClusterView
+from stator_node.engine.cluster_client.members import ClusterMembers
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.cluster_client.partition_call import PartitionCalls
+from stator_node.engine.cluster_client.view import UNREACHED, ClusterView
 from stator_node.engine.commit.sync_thread import SyncThread
 from stator_node.engine.feeds import tombstone_sweep
 from stator_node.engine.feeds.cluster_expiries import ClusterExpiries
@@ -28,27 +28,27 @@ from stator_node.engine.feeds.expiry_sweep import ROUND_SECONDS
 from stator_node.engine.feeds.feed_maintenance import FeedMaintenance
 from stator_node.engine.feeds.index_feeder import IndexFeeder
 from stator_node.engine.ingestion.file_sinks import ClusterFileSink
-from stator_node.engine.replicas.host import PartitionHost
 from stator_node.engine.replicas.peer_contact import PeerContact
-from stator_node.engine.replicas.scrubbing import Scrubbing
+from stator_node.engine.replicas.replica_host import ReplicaHost
+from stator_node.engine.replicas.scrub_entries import Scrubbing
 from stator_node.engine.replicas.sync_loop import SyncLoop
-from stator_node.engine.storage.range_walks import Walker
-from stator_node.engine.storage_node import (
+from stator_node.engine.storage.worker.range_walks import Walker
+from stator_node.engine.storage_node import sync_watch
+from stator_node.engine.storage_node.catching_up import CatchingUp
+from stator_node.engine.storage_node.partition_load import PartitionLoads
+from stator_node.engine.storage_node.partition_spaces import PartitionSpaces
+from stator_node.engine.storage_node.peer_health import PeerHealth
+from stator_node.engine.storage_node.requests import (
     ingestion_requests,
     member_requests,
     range_requests,
     replica_requests,
-    sync_watch,
     system_requests,
     transaction_requests,
 )
-from stator_node.engine.storage_node.catching_up import CatchingUp
-from stator_node.engine.storage_node.item_requests import ItemRequests
-from stator_node.engine.storage_node.node_requests import NodeRequests
-from stator_node.engine.storage_node.partition_load import PartitionLoads
-from stator_node.engine.storage_node.partition_requests import PartitionRequests
-from stator_node.engine.storage_node.partition_spaces import PartitionSpaces
-from stator_node.engine.storage_node.peer_health import PeerHealth
+from stator_node.engine.storage_node.requests.item_requests import ItemRequests
+from stator_node.engine.storage_node.requests.node_requests import NodeRequests
+from stator_node.engine.storage_node.requests.partition_requests import PartitionRequests
 from stator_node.engine.storage_node.unfit_leader import UnfitLeader
 from stator_node.engine.transactions.lock_resolver import LockResolver
 from stator_node.engine.transport.contacts import Contacts
@@ -77,7 +77,7 @@ LAST_BYTES_SECONDS = 0.02  # for sockets to be written and closed before a disk 
 class Node:
     """The parts of a running pod."""
 
-    host: PartitionHost
+    host: ReplicaHost
     feeder: IndexFeeder
     server: FrameServer
     links: Links
@@ -174,11 +174,11 @@ def build(
         node.ended.set()
 
     sync = SyncLoop(store, loop, disk_failed, thread)
-    host = PartitionHost(store, sync, links, clock, loop, settings, chance.randrange)
+    host = ReplicaHost(store, sync, links, clock, loop, settings, chance.randrange)
     host.on_storage_failed = disk_failed
     walker = walker or Walker(store)
     loads = PartitionLoads(walker, clock, folder)
-    host.moving.walker, host.moving.size_of = walker, loads.size_bytes
+    host.snapshot_resources.walker, host.snapshot_resources.size_of = walker, loads.size_bytes
     host.register(EntryKind.SCRUB, Scrubbing(walker, loads, host.rebuild).apply)
     view = ClusterView(links, clock, hello.zone, host.problems)
     partition_calls = PartitionCalls(view, clock, chance.random)
@@ -217,7 +217,7 @@ def build(
 
 
 def _housekeeping(
-    host: PartitionHost, loads: PartitionLoads, expiries: ClusterExpiries
+    host: ReplicaHost, loads: PartitionLoads, expiries: ClusterExpiries
 ) -> list[asyncio.Task[None]]:
     partitions, clock, loop = host.partitions, host.clock, host.loop
     return [
@@ -229,7 +229,7 @@ def _housekeeping(
 
 
 def _watch_disks(
-    host: PartitionHost,
+    host: ReplicaHost,
     view: ClusterView,
     requests: NodeRequests,
     background: list[asyncio.Task[None]],
@@ -244,7 +244,7 @@ def _watch_disks(
 
 
 def _server(
-    host: PartitionHost,
+    host: ReplicaHost,
     requests: NodeRequests,
     contacts: Contacts,
     tls: TlsFiles | None,

@@ -23,8 +23,8 @@ from typing import Any
 
 from stator_core.engine.partitions.state import PartitionState
 from stator_core.engine.scheduling import WorkClass
-from stator_node.engine.replicas.hosted import HostedPartition
-from stator_node.engine.storage.range_walks import Walker
+from stator_node.engine.replicas.hosted_replica import HostedReplica
+from stator_node.engine.storage.worker.range_walks import Walker
 from stator_node.engine.storage_node.kept_sizes import KeptSizes, Sizes
 from stator_node.engine.tables.quiet_start import QuietStart
 from stator_node.engine.tables.range_count import (
@@ -114,7 +114,7 @@ class PartitionLoads:
         load.operations += 1
         load.hashes.append(place)
 
-    def sign(self, hosted: HostedPartition) -> tuple[Any, ...]:
+    def sign(self, hosted: HostedReplica) -> tuple[Any, ...]:
         """Return a cheap signature that changes when the partition's reported figures do."""
         load = self._present(hosted)
         return (
@@ -127,7 +127,7 @@ class PartitionLoads:
             load.local,
         )
 
-    def _present(self, hosted: HostedPartition) -> Load:
+    def _present(self, hosted: HostedReplica) -> Load:
         """Return a partition's load, and begin a new window if the last is over."""
         now = self._clock.monotonic()
         load = self._loads.get(hosted.partition_id)
@@ -146,7 +146,7 @@ class PartitionLoads:
             hosted.on_stored.pop("load", None)
         return load
 
-    def of(self, hosted: HostedPartition) -> dict[str, Any]:
+    def of(self, hosted: HostedReplica) -> dict[str, Any]:
         """Return the partition's figures for the report."""
         load = self._present(hosted)
         median, share = _median_and_hot_share(load.hashes)
@@ -162,11 +162,11 @@ class PartitionLoads:
             "hot_key_share": share,
         }
 
-    def size_bytes(self, hosted: HostedPartition) -> int:
+    def size_bytes(self, hosted: HostedReplica) -> int:
         """Return the estimated size of a partition's items."""
         return self._present(hosted).size_bytes
 
-    def is_spared(self, hosted: HostedPartition) -> bool:
+    def is_spared(self, hosted: HostedReplica) -> bool:
         """Whether a partition is not to be walked now, because this pod has just started."""
         if self._quiet.is_over or hosted.range_since is not None:
             return False
@@ -180,11 +180,11 @@ class PartitionLoads:
         disk = os.statvfs(self._folder)
         return disk.f_bavail * disk.f_frsize
 
-    async def run(self, partitions: dict[int, HostedPartition]) -> None:
+    async def run(self, partitions: dict[int, HostedReplica]) -> None:
         """Measure sizes, forever. A long walk keeps no partition from being sampled."""
         sampling = itertools.chain(FIRST_SAMPLES_SECONDS, itertools.repeat(SAMPLE_ROUND_SECONDS))
 
-        def largest_first() -> list[HostedPartition]:  # They may be waiting to be split.
+        def largest_first() -> list[HostedReplica]:  # They may be waiting to be split.
             return sorted(partitions.values(), key=self.size_bytes, reverse=True)
 
         await asyncio.gather(
@@ -194,10 +194,10 @@ class PartitionLoads:
 
     async def _rounds(
         self,
-        partitions: dict[int, HostedPartition],
-        in_order: Callable[[], Iterable[HostedPartition]],
+        partitions: dict[int, HostedReplica],
+        in_order: Callable[[], Iterable[HostedReplica]],
         pauses: Iterator[float],
-        measure: Callable[[HostedPartition, Load], Awaitable[None]],
+        measure: Callable[[HostedReplica, Load], Awaitable[None]],
     ) -> None:
         for seconds in pauses:
             await asyncio.sleep(seconds)
@@ -209,7 +209,7 @@ class PartitionLoads:
                     logger.error("partition %d cannot be counted: %s", hosted.partition_id, error)
             self._forget_all_but(partitions)
 
-    def _forget_all_but(self, partitions: dict[int, HostedPartition]) -> None:
+    def _forget_all_but(self, partitions: dict[int, HostedReplica]) -> None:
         gone = self._loads.keys() - partitions.keys()
         for partition_id in gone:
             del self._loads[partition_id]
@@ -221,7 +221,7 @@ class PartitionLoads:
             except StorageFailed as error:
                 logger.warning("the sizes of partitions that have left stay: %s", error)
 
-    def _take_up(self, hosted: HostedPartition, load: Load) -> None:
+    def _take_up(self, hosted: HostedReplica, load: Load) -> None:
         """Learn the size of a partition that was here at the start, with hardly any reading."""
         assert hosted.state is not None
         counted, *local = _ranges_of(hosted.state)
@@ -244,7 +244,7 @@ class PartitionLoads:
         if not sample.is_whole:
             load.is_spared = not (sample.tells_size and self._quiet.admits(sample.stored_bytes))
 
-    async def _sample_and_keep(self, hosted: HostedPartition, load: Load) -> None:
+    async def _sample_and_keep(self, hosted: HostedReplica, load: Load) -> None:
         assert hosted.state is not None
         if hosted.rebuilding:  # A walk that is under way may miss items.
             load.was_being_filled, load.sample_at = True, 0.0
@@ -253,7 +253,7 @@ class PartitionLoads:
         if not load.is_kept and self._clock.monotonic() >= load.keep_at:
             self._keep(hosted, load)
 
-    def _keep(self, hosted: HostedPartition, load: Load) -> None:
+    def _keep(self, hosted: HostedReplica, load: Load) -> None:
         """Store the sizes, unless the partition is still filling or a short sample covers it."""
         walk, figures, sizes = load.walk, load.figures, None
         load.is_kept, load.keep_at = True, self._clock.monotonic() + KEEP_SECONDS
@@ -265,7 +265,7 @@ class PartitionLoads:
             sizes = Sizes(*walked, load.size_bytes, load.byte_median, figures, load.local)
         self._kept.keep(hosted, sizes)
 
-    async def _sample(self, hosted: HostedPartition, load: Load) -> None:
+    async def _sample(self, hosted: HostedReplica, load: Load) -> None:
         """Update the estimates, if anything was applied since the last sample."""
         if load.counted is None:
             await running_scheduler().give_way(WorkClass.HOUSEKEEPING, SHORT_SAMPLE_ENTRIES)
@@ -297,7 +297,7 @@ class PartitionLoads:
         if is_routine:
             await asyncio.sleep(SAMPLE_REST_SECONDS)
 
-    async def _walk(self, hosted: HostedPartition, load: Load) -> None:
+    async def _walk(self, hosted: HostedReplica, load: Load) -> None:
         """Walk a partition's items to find their number, their bytes and their median hash.
 
         This is skipped if nothing has changed, and done seldom if it takes long.
@@ -351,7 +351,7 @@ class PartitionLoads:
         return is_walk_due(load.walk, load.sample, changes, now, is_busy=load.is_busy)
 
 
-def _is_being_filled(hosted: HostedPartition) -> bool:
+def _is_being_filled(hosted: HostedReplica) -> bool:
     return hosted.rebuilding or (hosted.state is not None and hosted.state.is_being_filled)
 
 

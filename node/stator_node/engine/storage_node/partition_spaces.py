@@ -8,9 +8,9 @@ system partition is small, and never pauses.
 from __future__ import annotations
 
 from stator_core.engine.full_disk import Space, space_of_majority
-from stator_core.engine.system.records import SYSTEM_PARTITION
-from stator_node.engine.replicas.host import PartitionHost
-from stator_node.engine.replicas.hosted import HostedPartition
+from stator_core.engine.system_partition.records import SYSTEM_PARTITION
+from stator_node.engine.replicas.hosted_replica import HostedReplica
+from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.engine.storage_node.peer_health import PeerHealth
 
 ASK_SECONDS = 1.0  # between the questions by which nodes tell each other of a full disk
@@ -22,7 +22,7 @@ FAR_BEHIND_SECONDS = 5.0
 class PartitionSpaces:
     """Driven by `storage/space_watch.py`. It costs nothing while no disk is full."""
 
-    def __init__(self, host: PartitionHost, peers: PeerHealth) -> None:
+    def __init__(self, host: ReplicaHost, peers: PeerHealth) -> None:
         self._host = host
         self._peers = peers
         self._was_any_full = False
@@ -53,7 +53,7 @@ class PartitionSpaces:
                     self._update_one(hosted)
         self._was_any_full = is_any_full
 
-    def _update_one(self, hosted: HostedPartition) -> None:
+    def _update_one(self, hosted: HostedReplica) -> None:
         own, voters = self._host.space, hosted.configuration.voters
         others = [
             self._peers.full.get(node_id, Space.AMPLE)

@@ -15,9 +15,9 @@ import orjson
 
 from stator_core import problems
 from stator_core.engine.full_disk import Space
-from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.cluster.view import ClusterView
-from stator_node.engine.replicas.host import PartitionHost
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.cluster_client.view import ClusterView
+from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.server import Request
 
@@ -36,7 +36,7 @@ class _Answer:
 class PeerHealth:
     """The latest answers of the peers."""
 
-    def __init__(self, host: PartitionHost, view: ClusterView) -> None:
+    def __init__(self, host: ReplicaHost, view: ClusterView) -> None:
         self._host = host
         self._view = view
         self._answers: dict[str, _Answer] = {}

@@ -1,10 +1,10 @@
 """Reports a pod's replicas, as deltas since the version that the caller knows.
 
-`cluster/view.py` reads them. A pod may have thousands of replicas. One whose *facts* (leader,
-range, members, table) have changed is described at once. Those of which only *figures* have changed
-take turns, so that reports cost the same however many are busy. A caller that knows no version gets
-all current figures. Invariant: a caller that keeps what it was sent, and drops what is no longer
-held, has the whole report as of the last answer.
+`cluster_client/view.py` reads them. A pod may have thousands of replicas. One whose *facts*
+(leader, range, members, table) have changed is described at once. Those of which only *figures*
+have changed take turns, so that reports cost the same however many are busy. A caller that knows no
+version gets all current figures. Invariant: a caller that keeps what it was sent, and drops what is
+no longer held, has the whole report as of the last answer.
 """
 
 from __future__ import annotations
@@ -18,15 +18,15 @@ import orjson
 
 from stator_core.engine.partitions import descriptor as partition_descriptor
 from stator_core.engine.partitions.state import PartitionState
-from stator_core.engine.system.records import SYSTEM_PARTITION
+from stator_core.engine.system_partition.records import SYSTEM_PARTITION
 from stator_core.model.feeds import stream_shards
 from stator_core.model.tables import table
 from stator_node.engine.feeds.cluster_expiries import ClusterExpiries
 from stator_node.engine.feeds.feed_maintenance import has_delivered, oldest_change
 from stator_node.engine.feeds.index_feeder import IndexFeeder
 from stator_node.engine.feeds.read_positions import ReadPositions
-from stator_node.engine.replicas.host import PartitionHost
-from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.replicas.hosted_replica import HostedReplica
+from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.engine.storage_node.partition_load import PartitionLoads
 
 Members = dict[str, Any]
@@ -59,7 +59,7 @@ class ReplicaReports:
 
     def __init__(
         self,
-        host: PartitionHost,
+        host: ReplicaHost,
         loads: PartitionLoads,
         positions: ReadPositions,
         feeder: IndexFeeder,
@@ -156,7 +156,7 @@ class ReplicaReports:
             return True
         return False
 
-    def _renew(self, hosted: HostedPartition, version: int) -> None:
+    def _renew(self, hosted: HostedReplica, version: int) -> None:
         assert hosted.state is not None
         said, of_state = self._said.get(hosted.partition_id), self._of_state(hosted.state)
         written = orjson.dumps(self._describe(hosted, of_state))
@@ -168,7 +168,7 @@ class ReplicaReports:
             version, self._facts(hosted), self._figures(hosted), written, hosted.state, of_state
         )
 
-    def _facts(self, hosted: HostedPartition) -> tuple[Any, ...] | None:
+    def _facts(self, hosted: HostedReplica) -> tuple[Any, ...] | None:
         """Return what must be reported at once if it changes. None, during a merge, means all."""
         raft, state = hosted.raft, hosted.state
         if state is None or state.frozen_for is not None:
@@ -184,7 +184,7 @@ class ReplicaReports:
             hosted.range_since,
         )
 
-    def _figures(self, hosted: HostedPartition) -> tuple[Any, ...] | None:
+    def _figures(self, hosted: HostedReplica) -> tuple[Any, ...] | None:
         """Return a signature of a quiet replica's figures, or None if the replica is awake."""
         raft, state = hosted.raft, hosted.state
         if not raft.quiesced or state is None or hosted.rebuilding:
@@ -213,7 +213,7 @@ class ReplicaReports:
             "absorbed": sorted(state.absorbed),
         }
 
-    def _describe(self, hosted: HostedPartition, of_state: Members) -> Members:
+    def _describe(self, hosted: HostedReplica, of_state: Members) -> Members:
         raft = hosted.raft
         members: Members = {
             **of_state,
@@ -239,7 +239,7 @@ class ReplicaReports:
             members |= self._led(hosted)
         return members
 
-    def _led(self, hosted: HostedPartition) -> Members:
+    def _led(self, hosted: HostedReplica) -> Members:
         """What only a leader knows."""
         state = hosted.state
         assert state is not None

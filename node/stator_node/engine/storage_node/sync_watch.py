@@ -7,11 +7,11 @@ import asyncio
 from stator_core.engine import hanging_disk
 from stator_core.problems import Cause
 from stator_node.engine.commit.sync_times import LOOK_SECONDS
-from stator_node.engine.replicas.host import PartitionHost
+from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.engine.storage_node.peer_health import PeerHealth
 
 
-async def run(host: PartitionHost, peers: PeerHealth) -> None:
+async def run(host: ReplicaHost, peers: PeerHealth) -> None:
     """Watch the node's syncs for as long as it runs."""
     times = host.sync.times
     while True:

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import asyncio
 
-from stator_node.engine.cluster.agreed_clock import AgreedClock
-from stator_node.engine.replicas.host import PartitionHost
+from stator_node.engine.cluster_client.agreed_clock import AgreedClock
+from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.engine.storage_node.node import Node
 
 
@@ -18,7 +18,7 @@ def keep_time(node: Node, clock: AgreedClock) -> None:
     node.background.append(asyncio.get_running_loop().create_task(_begin(node.host, clock)))
 
 
-async def _begin(host: PartitionHost, clock: AgreedClock) -> None:
+async def _begin(host: ReplicaHost, clock: AgreedClock) -> None:
     """Wait for the agreed time, then start the work of replicas that were elected before."""
     await clock.known.wait()
     host.knows_time = True

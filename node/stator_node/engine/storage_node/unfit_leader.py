@@ -12,10 +12,10 @@ import asyncio
 from dataclasses import dataclass
 
 from stator_core.engine.full_disk import Space
-from stator_core.engine.system.records import SYSTEM_PARTITION
+from stator_core.engine.system_partition.records import SYSTEM_PARTITION
 from stator_core.problems import Cause
-from stator_node.engine.replicas.host import PartitionHost
-from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.replicas.hosted_replica import HostedReplica
+from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.engine.storage_node.peer_health import PeerHealth
 
 LOOK_SECONDS = 0.05
@@ -36,7 +36,7 @@ class _Attempts:
 class UnfitLeader:
     """Runs as a task of the node, and sleeps while the node is well."""
 
-    def __init__(self, host: PartitionHost, peers: PeerHealth) -> None:
+    def __init__(self, host: ReplicaHost, peers: PeerHealth) -> None:
         self._host = host
         self._peers = peers
         self._attempts: dict[int, _Attempts] = {}  # by partition
@@ -56,7 +56,7 @@ class UnfitLeader:
             self._attempts.clear()
             await self._changed.wait()
 
-    def _must_go(self, hosted: HostedPartition) -> bool:
+    def _must_go(self, hosted: HostedReplica) -> bool:
         if not hosted.raft.leads:
             return False
         is_spared = (
@@ -64,7 +64,7 @@ class UnfitLeader:
         )
         return self._host.is_unfit or is_spared
 
-    def _hand_over(self, hosted: HostedPartition) -> None:
+    def _hand_over(self, hosted: HostedReplica) -> None:
         host, term = self._host, hosted.raft.term
         attempts = self._attempts.get(hosted.partition_id)
         if attempts is None or attempts.term != term:
@@ -78,7 +78,7 @@ class UnfitLeader:
             term, attempts.count + 1, host.now() + pause
         )
 
-    def _successors(self, hosted: HostedPartition) -> list[str]:
+    def _successors(self, hosted: HostedReplica) -> list[str]:
         """Return the nodes that could lead instead: none unless a majority can store a vote."""
         host, peers, raft = self._host, self._peers, hosted.raft
         voters = hosted.configuration.voters

@@ -30,8 +30,8 @@ from stator_core.engine.placement.types import (
     TransferLeader,
 )
 from stator_core.model.tables.table import Table
-from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.cluster.view import SUPERVISORS, ClusterView
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.cluster_client.view import SUPERVISORS, ClusterView
 from stator_node.engine.transport.frame_format import Status
 from stator_node.pending import wait
 

@@ -15,8 +15,8 @@ from stator_core.model.feeds.index_entries import LAG_SECONDS_MAX
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Index, Table
-from stator_node.engine.cluster.reports import identifiers_of
-from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.cluster_client.reports import identifiers_of
+from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.supervisor.actions import ClusterActions
 from stator_node.engine.tables.catalog import Catalog
 

@@ -2,7 +2,7 @@
 
 A claim names the epoch that the claimant saw, and the system partition's log accepts it only if
 that is still current. So each epoch has one supervisor. The lease only decides when to claim: a
-claim that comes too early costs a change of leader, never a record (see `system/`).
+claim that comes too early costs a change of leader, never a record (see `system_partition/`).
 
 If there is no system partition yet, this creates one (`first_replicas.py`) and moves a release's
 record into it. Until all nodes can hold the partition, it leads on the record in its folder.
@@ -20,23 +20,23 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Final
 
-from stator_core.engine.system import creation
-from stator_core.engine.system.head import LEASE_SECONDS, Head
-from stator_core.engine.system.records import SYSTEM_IDENTIFIER, Section
-from stator_node.engine.cluster.partition_call import PartitionCalls
-from stator_node.engine.cluster.view import SUPERVISORS, ClusterView
+from stator_core.engine.system_partition import creation
+from stator_core.engine.system_partition.head import LEASE_SECONDS, Head
+from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER, Section
+from stator_node.engine.cluster_client.partition_call import PartitionCalls
+from stator_node.engine.cluster_client.view import SUPERVISORS, ClusterView
 from stator_node.engine.storage.pool_key import PoolKey, PoolKeyRefused
 from stator_node.engine.supervisor import first_replicas, old_record
 from stator_node.engine.supervisor.actions import ClusterActions
 from stator_node.engine.supervisor.fitness import Fitness
 from stator_node.engine.supervisor.old_record import NotYet, RecordRefused
-from stator_node.engine.system import folder_copy
-from stator_node.engine.system.client import LeaseState, StoreAway, SystemClient
-from stator_node.engine.system.epochs import STEERED_SECONDS, SupervisorLinks
-from stator_node.engine.system.folder_copy import FolderCopy, FolderState
-from stator_node.engine.system.leadership import Leadership
-from stator_node.engine.system.replicated_leadership import ReplicatedLeadership
-from stator_node.engine.system.replicated_store import ReplicatedStore
+from stator_node.engine.system_partition import folder_copy
+from stator_node.engine.system_partition.client import LeaseState, StoreAway, SystemClient
+from stator_node.engine.system_partition.epochs import STEERED_SECONDS, SupervisorLinks
+from stator_node.engine.system_partition.folder_copy import FolderCopy, FolderState
+from stator_node.engine.system_partition.leadership import Leadership
+from stator_node.engine.system_partition.replicated_leadership import ReplicatedLeadership
+from stator_node.engine.system_partition.replicated_store import ReplicatedStore
 from stator_node.interfaces import ItemStore, StorageDamaged, StorageFailed
 
 logger = logging.getLogger(__name__)
@@ -83,7 +83,7 @@ class Election:
         self._chance = calls.chance
         self._client = SystemClient(calls)
         self._pool_key = pool_key
-        self._around = around
+        self._context = around
         self._name = self._view.links.hello.sender_id
         self._began = self._rests_until = self._awaited_until = 0.0
         self._created_at = -ELECTING_SECONDS
@@ -106,14 +106,14 @@ class Election:
             try:
                 if (leadership := await self._look()) is not None:
                     leadership.start()
-                    if leadership.epoch and (fitness := self._around.fitness) is not None:
+                    if leadership.epoch and (fitness := self._context.fitness) is not None:
                         leadership.run(fitness.lead(leadership, self._client))
                     return leadership
             except PoolKeyRefused as error:
-                if self._around.is_alone:
+                if self._context.is_alone:
                     raise
                 self._has_key = False
-                self._around.on_standby(False)
+                self._context.on_standby(False)
                 self._say(str(error), at_once=True)
             except StorageDamaged:
                 raise  # Retrying cannot help. The process ends, and names the file.
@@ -134,11 +134,11 @@ class Election:
                 await self._create(is_new=None)
             await ClusterActions(view).tell_addresses()
             raise NotYet(f"the system partition has no leader; {self._silent()}")
-        lease, fitness = await self._look_at_lease(), self._around.fitness
+        lease, fitness = await self._look_at_lease(), self._context.fitness
         head = lease.head
         if head.is_whole:
             await self._check_key()
-        around, before, self._renewals = self._around, self._renewals, lease.renewals
+        around, before, self._renewals = self._context, self._renewals, lease.renewals
         at_once = (
             around.is_alone or head.supervisor == self._name or around.is_dead(head.supervisor)
         )
@@ -167,7 +167,7 @@ class Election:
             raise
 
     async def _look_at_lease(self) -> LeaseState:
-        if (fitness := self._around.fitness) is None:
+        if (fitness := self._context.fitness) is None:
             return await self._client.lease()
         own = fitness.candidate(self._view, has_key=self._has_key)
         lease = await self._client.lease(candidate=own)
@@ -192,21 +192,23 @@ class Election:
             await copy.move_in()
             if has_record:
                 logger.info("the record has moved: the folder is only a copy from now on")
-        self._around.before_move()
+        self._context.before_move()
         await copy.load()
         store = ReplicatedStore(self._folder, self._client, copy.head, self._pool_key)
-        if self._around.fitness is not None:
-            store.on_copy_failed = self._around.fitness.disk.write_failed
+        if self._context.fitness is not None:
+            store.on_copy_failed = self._context.fitness.disk.write_failed
         assert isinstance(self._view.links, SupervisorLinks)
         self._view.links.lead(store)
         for node_id in self._view.nodes.keys() - {node.node_id for node in self._view.fresh()}:
             self._view.leave(node_id)  # The record says whether it is still a member.
         logger.log(
-            logging.DEBUG if self._around.is_alone else logging.INFO,
+            logging.DEBUG if self._context.is_alone else logging.INFO,
             "this supervisor leads, with epoch %d",
             head.epoch,
         )
-        return ReplicatedLeadership(store, copy, self._client, has_rivals=not self._around.is_alone)
+        return ReplicatedLeadership(
+            store, copy, self._client, has_rivals=not self._context.is_alone
+        )
 
     # Before the system partition is whole.
 
@@ -215,7 +217,7 @@ class Election:
         view, state = self._view, folder_copy.state_of(self._folder)
         is_heard = len(view.fresh()) == len(view.nodes) > 0
         if state is not FolderState.OWN:
-            if is_heard and not self._around.unanswered() and self._waited() > ORPHANED_SECONDS:
+            if is_heard and not self._context.unanswered() and self._waited() > ORPHANED_SECONDS:
                 raise RecordRefused(old_record.ORPHANED)
             raise NotYet(f"no node that answers knows of the system partition; {self._silent()}")
         if not old_record.is_there(self._folder):
@@ -225,8 +227,8 @@ class Election:
                 self._folder,
                 view,
                 self._waited(),
-                self._around.lost_seconds,
-                self._around.unanswered(),
+                self._context.lost_seconds,
+                self._context.unanswered(),
             )
         old_record.check(self._folder, view)
         if self._can_move():
@@ -234,7 +236,7 @@ class Election:
             return None
         is_early = not is_heard and self._waited() < PATIENCE_SECONDS
         # Several may have begun with empty folders. Only the system partition can pick one.
-        must_move = self._around.is_alone or (self._began_empty and not self._meets_release())
+        must_move = self._context.is_alone or (self._began_empty and not self._meets_release())
         if is_early or must_move or not view.fresh():
             raise NotYet(self._silent())
         logger.info("the record stays in the folder until all nodes answer and can hold it")
@@ -245,7 +247,7 @@ class Election:
         reports = (node.report.get(SUPERVISORS, {}) for node in self._view.fresh())
         is_steered, now = any(each.get("is_steered") for each in reports), self._clock.monotonic()
         if is_steered and self._waited() > STEERED_SECONDS:  # So it is not just our predecessor.
-            self._awaited_until = now + self._around.lost_seconds
+            self._awaited_until = now + self._context.lost_seconds
         if is_steered or now < self._awaited_until:
             raise NotYet("another supervisor has the record in its folder, and is waited for")
 
@@ -255,7 +257,7 @@ class Election:
 
     def _can_move(self) -> bool:
         """Return whether all members can hold the system partition. A silent one may be too old."""
-        able, is_alone = first_replicas.reported(self._view), self._around.is_alone
+        able, is_alone = first_replicas.reported(self._view), self._context.is_alone
         awaited = set() if is_alone or self._began_empty else old_record.members(self._folder)
         is_enough = able.keys() >= awaited and creation.is_quorum(len(able), self._nodes())
         return is_enough and not self._meets_release()
@@ -275,7 +277,7 @@ class Election:
             raise RecordRefused(old_record.ORPHANED)
         agreed = creation.latest(first_replicas.reported(self._view).values())
         if not old_record.is_there(self._folder) and (agreed is None or not agreed.is_new):
-            left = self._around.lost_seconds - self._waited()
+            left = self._context.lost_seconds - self._waited()
             if left > 0:
                 raise NotYet(
                     "another supervisor has begun to move its record in, and is waited for"
@@ -284,17 +286,17 @@ class Election:
                 self._folder,
                 self._view,
                 -left,
-                self._around.lost_seconds,
-                self._around.unanswered(),
+                self._context.lost_seconds,
+                self._context.unanswered(),
             )
         old_record.check(self._folder, self._view)
-        self._around.before_move()
+        self._context.before_move()
         folder_copy.mark(self._folder, FolderState.MOVING)
 
     def _nodes(self) -> int:
         """Count the nodes. An address where nobody answers may be that of a known one."""
         view = self._view
-        return max(len(view.nodes), len(view.fresh()) + self._around.unanswered())
+        return max(len(view.nodes), len(view.fresh()) + self._context.unanswered())
 
     def _waited(self) -> float:
         return self._clock.monotonic() - self._began

@@ -1,7 +1,7 @@
 """Has the nodes agree by Paxos on the system partition's first replicas, and creates them.
 
-This is the proposer, and `stator_core.engine.system.creation` has the rules. Any supervisor may
-repeat it at any time, because a node creates its replica only once.
+This is the proposer, and `stator_core.engine.system_partition.creation` has the rules. Any
+supervisor may repeat it at any time, because a node creates its replica only once.
 """
 
 from __future__ import annotations
@@ -12,11 +12,11 @@ from typing import Final
 import orjson
 
 from stator_core.engine.partitions import state as partition_state
-from stator_core.engine.system import creation, records
-from stator_core.engine.system.creation import Acceptor, Ballot, Proposal
-from stator_core.engine.system.records import SYSTEM_PARTITION
-from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.cluster.view import SUPERVISORS, ClusterView
+from stator_core.engine.system_partition import creation, records
+from stator_core.engine.system_partition.creation import Acceptor, Ballot, Proposal
+from stator_core.engine.system_partition.records import SYSTEM_PARTITION
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.cluster_client.view import SUPERVISORS, ClusterView
 from stator_node.engine.supervisor.actions import ClusterActions
 from stator_node.engine.transport.frame_format import Status
 from stator_node.pending import wait

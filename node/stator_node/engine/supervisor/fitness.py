@@ -1,7 +1,8 @@
 """Tells how well this supervisor can lead, and makes it resign when another could do better.
 
-The core's `system/candidates.py` has the rules. A standby does not listen, so only a leader can
-learn that gateways do not reach it. It remembers that until they reach another supervisor.
+The core's `system_partition/candidates.py` has the rules. A standby does not listen, so only a
+leader can learn that gateways do not reach it. It remembers that until they reach another
+supervisor.
 """
 
 from __future__ import annotations
@@ -10,19 +11,19 @@ import asyncio
 import contextlib
 from typing import Final
 
-from stator_core.engine.system.candidates import (
+from stator_core.engine.system_partition.candidates import (
     LOOK_SECONDS,
     RETRY_SECONDS,
     Candidate,
     Pool,
     Resigning,
 )
-from stator_core.engine.system.records import SYSTEM_IDENTIFIER
+from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER
 from stator_core.problems import Cause
-from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.supervisor.disk_watch import DiskWatch
-from stator_node.engine.system.client import LeaseState, StoreAway, SystemClient
-from stator_node.engine.system.leadership import Leadership
+from stator_node.engine.system_partition.client import LeaseState, StoreAway, SystemClient
+from stator_node.engine.system_partition.leadership import Leadership
 from stator_node.interfaces import Clock
 from stator_node.problems import Problems
 

@@ -10,11 +10,11 @@ import logging
 from typing import Any
 
 from stator_core.engine.partitions import merge_steps
-from stator_core.engine.system.records import SYSTEM_IDENTIFIER
-from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.cluster.reports import identifiers_of
-from stator_node.engine.cluster.view import ClusterView
-from stator_node.engine.replicas.scrub import outvoted
+from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.cluster_client.reports import identifiers_of
+from stator_node.engine.cluster_client.view import ClusterView
+from stator_node.engine.replicas.scrub_comparison import outvoted
 from stator_node.engine.supervisor.actions import ClusterActions
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.interfaces import Clock

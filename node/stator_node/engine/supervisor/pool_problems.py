@@ -10,8 +10,8 @@ from collections.abc import Collection
 
 from stator_core.exposition import Family
 from stator_core.problems import PartProblem, family_of
-from stator_node.engine.cluster.problem_notes import NOTES, of_process
-from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.cluster_client.problem_notes import NOTES, of_process
+from stator_node.engine.cluster_client.view import ClusterView
 
 
 def pool_problems(view: ClusterView, given_up: Collection[str] = ()) -> list[PartProblem]:

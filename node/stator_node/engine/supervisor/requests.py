@@ -22,17 +22,17 @@ from stator_core.engine.placement.types import (
     SplitPartition,
     TransferLeader,
 )
-from stator_core.engine.system.records import SYSTEM_PARTITION
+from stator_core.engine.system_partition.records import SYSTEM_PARTITION
 from stator_core.errors import DynamoDBError, InternalServerError
-from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.cluster.partition_call import refusal
-from stator_node.engine.cluster.view import ClusterView, NodeView
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.cluster_client.partition_call import refusal
+from stator_node.engine.cluster_client.view import ClusterView, NodeView
 from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.supervisor import status as cluster_status
 from stator_node.engine.supervisor.pool_problems import pool_problems
 from stator_node.engine.supervisor.supervisor import Supervisor
-from stator_node.engine.system.client import StoreAway
-from stator_node.engine.system.leadership import Unconfirmed
+from stator_node.engine.system_partition.client import StoreAway
+from stator_node.engine.system_partition.leadership import Unconfirmed
 from stator_node.engine.transport.frame_format import Hello, Status
 from stator_node.engine.transport.server import Request
 from stator_node.interfaces import Caller, Clock, StorageFailed

@@ -6,10 +6,10 @@ from collections.abc import Container, Iterator, Mapping
 
 from stator_core.engine.partitions.descriptor import PartitionDescriptor
 from stator_core.engine.placement.types import TableSpecification
-from stator_core.engine.system.records import SYSTEM_IDENTIFIER, SYSTEM_NAME
+from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER, SYSTEM_NAME
 from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Index, Table
-from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.supervisor.record import SupervisorRecord
 from stator_node.engine.tables.catalog import Catalog
 

@@ -15,11 +15,11 @@ from stator_core.engine.partitions import descriptor as partition_descriptor
 from stator_core.engine.partitions.descriptor import HashRange, PartitionDescriptor, Role
 from stator_core.engine.partitions.state import index_consumer
 from stator_core.engine.placement.types import NodeState, Receiving
-from stator_core.engine.system.records import SYSTEM_IDENTIFIER, SYSTEM_PARTITION
+from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER, SYSTEM_PARTITION
 from stator_core.model.keys import key_format
 from stator_core.model.tables.status import DELETED, DELETED_MARK
-from stator_node.engine.cluster.reports import ReportedReplica
-from stator_node.engine.cluster.view import RESOURCES, ClusterView, NodeView
+from stator_node.engine.cluster_client.reports import ReportedReplica
+from stator_node.engine.cluster_client.view import RESOURCES, ClusterView, NodeView
 from stator_node.printing import host_and_port
 
 Report = dict[str, Any]

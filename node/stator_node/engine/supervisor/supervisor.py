@@ -1,8 +1,8 @@
 """The supervisor's loop: observes the cluster, runs the planner, and carries out its actions.
 
-A round gives the nodes' reports (`cluster/view.py`) and the recorded tables (`specification.py`) to
-the planner, and sends its actions (`actions.py`). It also runs `membership.py`, `descriptions.py`
-and `maintenance.py`.
+A round gives the nodes' reports (`cluster_client/view.py`) and the recorded tables
+(`specification.py`) to the planner, and sends its actions (`actions.py`). It also runs
+`membership.py`, `descriptions.py` and `maintenance.py`.
 
 Invariants: one plan runs at a time, and none while the control store is away. New partitions and
 their ids are in the control store before any node hears of them. So the supervisor may die between
@@ -40,9 +40,9 @@ from stator_core.engine.placement.types import (
 )
 from stator_core.model.tables import status as table_status
 from stator_core.model.tables.table import Table
-from stator_node.engine.cluster.action_text import describe_action
-from stator_node.engine.cluster.partition_call import PartitionCalls
-from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.cluster_client.action_text import describe_action
+from stator_node.engine.cluster_client.partition_call import PartitionCalls
+from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.supervisor import record as supervisor_record
 from stator_node.engine.supervisor.actions import ClusterActions
 from stator_node.engine.supervisor.descriptions import Descriptions
@@ -52,8 +52,8 @@ from stator_node.engine.supervisor.membership import Membership
 from stator_node.engine.supervisor.record import SupervisorRecord
 from stator_node.engine.supervisor.specification import made_before, specified_tables
 from stator_node.engine.supervisor.warming import Warming
-from stator_node.engine.system.client import StoreAway
-from stator_node.engine.system.leadership import Leadership
+from stator_node.engine.system_partition.client import StoreAway
+from stator_node.engine.system_partition.leadership import Leadership
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.transactions import deleted_tables
 from stator_node.interfaces import Clock

@@ -14,8 +14,8 @@ from collections.abc import Callable
 from stator_core.model.tables import status as table_status
 from stator_core.model.tables.description import TableStatistics
 from stator_core.model.tables.table import Index, Table
-from stator_node.engine.cluster.reports import identifiers_of
-from stator_node.engine.cluster.view import POLL_SECONDS, ClusterView
+from stator_node.engine.cluster_client.reports import identifiers_of
+from stator_node.engine.cluster_client.view import POLL_SECONDS, ClusterView
 from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.interfaces import StorageFailed

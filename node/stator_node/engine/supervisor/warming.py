@@ -12,7 +12,7 @@ from stator_core.engine.placement.readiness import is_too_wide, partitions_neede
 from stator_core.engine.placement.types import Configuration
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.table import Index, Table
-from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.supervisor.membership import Membership
 from stator_node.engine.tables.catalog import Catalog
 

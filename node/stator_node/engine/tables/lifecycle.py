@@ -1,6 +1,6 @@
 """The table lifecycle: executes table operations and drives tables through their states.
 
-An operation stores its change in the catalog and answers; `reading.py` has those that change
+An operation stores its change in the catalog and answers; `describing.py` has those that change
 nothing. A task for each table then has `TableWork` do what its state asks for: activate it, fill or
 remove an index, or delete it. After a crash, `resume` finds unfinished work by the stored states.
 Invariant: a state is shown only after it is durable.
@@ -41,7 +41,7 @@ from stator_core.requests.tables import (
 from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.tables import no_regions
 from stator_node.engine.tables.catalog import FIRST_IDENTIFIER, Catalog
-from stator_node.engine.tables.reading import READS, TableReading
+from stator_node.engine.tables.describing import READS, TableReading
 from stator_node.engine.tables.stale_counts import StaleCounts
 from stator_node.interfaces import Caller, Clock, StorageFailed
 from stator_node.pending import Pending, Tasks, as_pending, wait

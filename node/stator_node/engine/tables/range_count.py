@@ -21,7 +21,7 @@ from stator_core.model.keys import keys
 from stator_core.model.keys.key_format import IDENTIFIER_BYTES, PREFIX_BYTES
 from stator_core.model.tables.table import Index
 from stator_node.engine.disk_reads import misses
-from stator_node.engine.storage.range_walks import Entries, LoadedSlices, RangeJob, slices
+from stator_node.engine.storage.worker.range_walks import Entries, LoadedSlices, RangeJob, slices
 from stator_node.interfaces import Family, ItemStore, KeyRange
 
 SAMPLE_ENTRIES = 1_000  # some milliseconds

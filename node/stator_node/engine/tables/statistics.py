@@ -21,7 +21,7 @@ from stator_core.model.keys import keys
 from stator_core.model.tables.description import NOTHING_COUNTED, IndexStatistics, TableStatistics
 from stator_core.model.tables.table import Index, Table
 from stator_node.engine.disk_reads import background
-from stator_node.engine.storage.range_walks import Walker
+from stator_node.engine.storage.worker.range_walks import Walker
 from stator_node.engine.tables.quiet_start import QuietStart
 from stator_node.engine.tables.range_count import (
     CountedRange,

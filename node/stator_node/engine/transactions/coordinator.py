@@ -31,12 +31,16 @@ from stator_core.errors import (
 from stator_core.model.formats.transaction_format import ANCHOR_BYTES, Attempt
 from stator_core.model.tables.table import Table
 from stator_core.requests.transactions.actions import Action, Reason, Token, Written, cancelled
-from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.cluster.partition_call import TOTAL_SECONDS_MAX, PartitionCalls, Scattered
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.cluster_client.partition_call import (
+    TOTAL_SECONDS_MAX,
+    PartitionCalls,
+    Scattered,
+)
 from stator_node.engine.operations.transaction_engine import Found
 from stator_node.engine.transactions import fan_out
 from stator_node.engine.transactions.deduplication import Repeatable
-from stator_node.engine.transactions.reading import read_together
+from stator_node.engine.transactions.lock_free_reads import read_together
 from stator_node.pending import Pending, Tasks, wait
 
 ATTEMPTS_MAX = 5

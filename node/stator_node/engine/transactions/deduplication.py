@@ -20,13 +20,13 @@ from stator_core.model.formats.transaction_format import ANCHOR_BYTES, DIGEST_BY
 from stator_core.model.keys import keys
 from stator_core.model.tables.table import Table
 from stator_core.requests.items import delete_item, put_item, update_item
-from stator_node.engine.commit.replica import Replica
-from stator_node.engine.transactions.staging import run_step
+from stator_node.engine.commit.item_executor import ItemExecutor
+from stator_node.engine.transactions.step_runner import run_step
 from stator_node.interfaces import Caller
 from stator_node.pending import Pending
 
 if TYPE_CHECKING:
-    from stator_node.engine.operations.fence import Fence
+    from stator_node.engine.operations.key_guard import KeyGuard
 
 Body = dict[str, Any]
 SINGLE_WRITES: Final[dict[str, Callable[[Body], WriteRequest]]] = {
@@ -54,31 +54,31 @@ class Repeatable:
         # Some SDKs write the members of a map in another order each time.
         self.sent = orjson.dumps((operation, body, call), option=orjson.OPT_SORT_KEYS)
 
-    def write(self, replica: Replica, fence: Fence | None = None) -> Pending[bytes]:
+    def write(self, executor: ItemExecutor, guard: KeyGuard | None = None) -> Pending[bytes]:
         """Write, or repeat the stored answer. Raises what the fence raises."""
         if self.table.strong is not None:  # Its cross-Region log carries no answers.
-            if fence is not None:
-                fence.check(self.key)
-            return replica.write(self.table, self.request)
+            if guard is not None:
+                guard.check(self.key)
+            return executor.write(self.table, self.request)
         name = blake2b(self.sent, digest_size=DIGEST_BYTES).digest()
         memo_key = MEMO + self.key[:ANCHOR_BYTES] + name
-        if (disk := replica.disk_reads).is_checking:
-            disk.need([("transactions", memo_key), *replica.reads_of(self.table, self.request)])
+        if (disk := executor.disk_reads).is_checking:
+            disk.need([("transactions", memo_key), *executor.reads_of(self.table, self.request)])
 
         def step(write_view: WriteView) -> bytes:
             if (memo := steps.remembered(memo_key, write_view)) is not None:
                 return memo.answer  # Before the fence: a later lock on the item does not matter.
-            if fence is not None:
-                fence.check(self.key)
-            if replica.commit.space:
-                check_writes(replica.commit.space, ((self.table, self.request),))
+            if guard is not None:
+                guard.check(self.key)
+            if executor.commit.space:
+                check_writes(executor.commit.space, ((self.table, self.request),))
             writes, answer = steps.write_and_remember(
                 self.table, self.request, memo_key, write_view
             )
-            replica.stage(writes)
+            executor.stage(writes)
             return answer
 
-        return run_step(replica, (self.table,), step)
+        return run_step(executor, (self.table,), step)
 
 
 def call_of(caller: Caller) -> str:

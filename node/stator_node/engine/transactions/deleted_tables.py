@@ -17,9 +17,9 @@ from stator_core.engine.transactions.messages import keys_body
 from stator_core.errors import DynamoDBError
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.table import Table
-from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.cluster.partition_call import PartitionCalls, Scattered
-from stator_node.engine.cluster.view import TRANSACTIONS, ClusterView
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.cluster_client.partition_call import PartitionCalls, Scattered
+from stator_node.engine.cluster_client.view import TRANSACTIONS, ClusterView
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.transactions import fan_out
 from stator_node.pending import wait

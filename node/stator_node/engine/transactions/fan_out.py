@@ -11,9 +11,9 @@ from typing import TypeVar
 from stator_core.engine.transactions.messages import Finish, finish_body
 from stator_core.errors import DynamoDBError
 from stator_core.model.keys.key_format import hash_of, identifier_of
-from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.cluster.partition_call import PartitionCalls, Scattered
-from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.cluster_client.partition_call import PartitionCalls, Scattered
+from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.pending import Pending, wait
 
 T = TypeVar("T")

@@ -15,9 +15,9 @@ from stator_core.engine.transactions.messages import ABORTED, UNDECIDED, Finish,
 from stator_core.errors import DynamoDBError
 from stator_core.model.formats.transaction_format import ANCHOR_BYTES, Attempt, Lock
 from stator_core.model.keys.key_format import identifier_of
-from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.cluster.partition_call import PartitionCalls
-from stator_node.engine.cluster.view import POLL_SECONDS
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.cluster_client.partition_call import PartitionCalls
+from stator_node.engine.cluster_client.view import POLL_SECONDS
 from stator_node.engine.transactions import fan_out
 from stator_node.pending import Pending, Tasks, wait
 

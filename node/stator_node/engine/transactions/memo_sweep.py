@@ -24,7 +24,7 @@ from stator_node.engine.commit.storage_errors import STORAGE_ERRORS
 from stator_node.interfaces import Clock
 
 if TYPE_CHECKING:
-    from stator_node.engine.replicas.hosted import HostedPartition
+    from stator_node.engine.replicas.hosted_replica import HostedReplica
 
 logger = logging.getLogger(__name__)
 
@@ -39,7 +39,7 @@ async def run_alone(commit: GroupCommit, clock: Clock) -> None:
         await sweep(commit, partial(bounds, MEMO), clock, commit.stamps)
 
 
-async def run(partitions: Mapping[int, HostedPartition], clock: Clock, stamps: HybridClock) -> None:
+async def run(partitions: Mapping[int, HostedReplica], clock: Clock, stamps: HybridClock) -> None:
     """Sweep what a pod leads, forever."""
     while True:
         await asyncio.sleep(ROUND_SECONDS)
@@ -78,7 +78,7 @@ async def sweep(commit: Commit, held: Bounds, clock: Clock, stamps: HybridClock)
     commit.open.may_have_memos = True
 
 
-def _held_by(hosted: HostedPartition) -> tuple[bytes, bytes] | None:
+def _held_by(hosted: HostedReplica) -> tuple[bytes, bytes] | None:
     if hosted.state is None or not hosted.may_write:
         return None
     start, end = hosted.state.item_bounds()

@@ -1,6 +1,6 @@
 """A leader's side of transactions: each request runs one of the core's `transactions/steps.py`.
 
-Requests come through `storage_node/transaction_requests.py`. Each method raises, or fails with,
+Requests come through `requests/transaction_requests.py`. Each method raises, or fails with,
 DynamoDBError and the fence's errors. Invariants: a decision and the primary's items are one log
 entry. A table that is being deleted refuses to prepare and decide, but still finishes and aborts.
 """
@@ -24,13 +24,18 @@ from stator_core.model.keys import keys
 from stator_core.model.tables.table import Table
 from stator_core.requests.transactions.action_parsing import Write
 from stator_core.requests.transactions.actions import Action
+from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.commit.raft_commit import size_of
-from stator_node.engine.commit.replica import Replica
 from stator_node.engine.disk_reads.misses import PointRead
-from stator_node.engine.operations.fence import Fence
-from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.operations.key_guard import KeyGuard
+from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.transactions.deduplication import Repeatable
-from stator_node.engine.transactions.staging import charge_reads, need_reads, read_items, run_step
+from stator_node.engine.transactions.step_runner import (
+    charge_reads,
+    need_reads,
+    read_items,
+    run_step,
+)
 from stator_node.pending import Pending
 
 # A hundred small updates of large items write 40 MB, and a frame carries 18.
@@ -44,9 +49,9 @@ class Participant:
 
     def __init__(
         self,
-        hosted: HostedPartition,
-        replica: Replica,
-        fence: Fence,
+        hosted: HostedReplica,
+        executor: ItemExecutor,
+        guard: KeyGuard,
         stamps: HybridClock,
         serving: Callable[[], Table],
         throttled: Callable[[], DynamoDBError | None],
@@ -54,8 +59,8 @@ class Participant:
         """`serving` returns the table, or raises ResourceNotFoundException if it is not served."""
         self._hosted = hosted
         self._commit = hosted.commit
-        self._replica = replica
-        self._fence = fence
+        self._executor = executor
+        self._guard = guard
         self._stamps = stamps
         self._serving = serving
         self._throttled = throttled
@@ -68,14 +73,14 @@ class Participant:
             write_view.throttled = self._throttled()
             locks, verdict = steps.prepare(attempt, actions, write_view)
             for lock in locks:  # They need not share an entry.
-                self._replica.stage((lock,))
+                self._executor.stage((lock,))
             return _told(verdict)
 
         return self._run(step)
 
     def decide(self, body: bytes) -> Pending[bytes]:
         attempt, requests, votes = messages.read_step(body)
-        self._fence.check_held(attempt.primary)
+        self._guard.check_held(attempt.primary)
         actions = self._actions(requests, attempt)
 
         def step(write_view: WriteView) -> bytes:
@@ -85,7 +90,7 @@ class Participant:
             writes, verdict = steps.decide(attempt, actions, votes, write_view)
             if actions and size_of(writes) > DECISION_BYTES_MAX:
                 return _told(Verdict(Outcome.TOO_LARGE, verdict.stamp))
-            self._replica.stage(writes)
+            self._executor.stage(writes)
             return _told(verdict)
 
         return self._run(step)
@@ -97,11 +102,11 @@ class Participant:
         }
         anchors = {anchor for anchor, _ in resolutions}
         for anchor in anchors:
-            self._fence.check_held(anchor)
+            self._guard.check_held(anchor)
 
-        commit, write_view, has_committed = self._commit, self._replica.write_view(), False
+        commit, write_view, has_committed = self._commit, self._executor.write_view(), False
         locked = [each for each in commit.open.locks if each[:ANCHOR_BYTES] in anchors]
-        if (disk := self._replica.disk_reads).is_checking:
+        if (disk := self._executor.disk_reads).is_checking:
             disk.need(self._reads_of_finish(locked))
         self._stamps.observe(max(resolutions.values()))
         for key in locked:
@@ -111,7 +116,7 @@ class Participant:
                 and (resolution := resolutions.get((key[:ANCHOR_BYTES], lock.attempt.id)))
                 is not None
             ):
-                self._replica.stage(steps.finish(self._table(), lock, resolution, write_view))
+                self._executor.stage(steps.finish(self._table(), lock, resolution, write_view))
                 has_committed |= resolution != ABORTED
         # No client waits. A reader that does sends another finish, which hurries it.
         if has_committed:
@@ -120,12 +125,12 @@ class Participant:
 
     def abort(self, body: bytes) -> Pending[bytes]:
         attempt, _, _ = messages.read_step(body)
-        self._fence.check_held(attempt.primary)
-        need_reads(self._replica, (), attempt)
+        self._guard.check_held(attempt.primary)
+        need_reads(self._executor, (), attempt)
 
         def step(write_view: WriteView) -> bytes:
             writes, resolution = steps.abort(attempt, write_view)
-            self._replica.stage(writes)
+            self._executor.stage(writes)
             return orjson.dumps(resolution)
 
         return self._run(step)
@@ -133,28 +138,28 @@ class Participant:
     def write_once(self, body: bytes) -> Pending[bytes]:
         operation, members, call = orjson.loads(body)
         write = Repeatable(operation, from_gateway(members), call, lambda _: self._serving())
-        self._fence.check_held(write.key)
-        return write.write(self._replica, self._fence)
+        self._guard.check_held(write.key)
+        return write.write(self._executor, self._guard)
 
     # Strong reads.
 
     def resolution(self, body: bytes) -> bytes:
         attempt, _, _ = messages.read_step(body)
-        self._fence.check_held(attempt.primary)
-        need_reads(self._replica, (), attempt)
+        self._guard.check_held(attempt.primary)
+        need_reads(self._executor, (), attempt)
         return orjson.dumps(steps.resolution_of(attempt, self._commit.applied_record))
 
     def read(self, body: bytes) -> bytes:
         """A `reading.Seen` for each key."""
         table, commit = self._serving(), self._commit
         asked = messages.read_keys(body.removeprefix(messages.AGAIN))
-        if (disk := self._replica.disk_reads).is_checking:
+        if (disk := self._executor.disk_reads).is_checking:
             disk.need([("items", key) for key in asked])
-        self._fence.check_all(asked)
+        self._guard.check_all(asked)
         items = [(table, key) for key in asked]
         found = read_items(commit.store, items)
         if not body.startswith(messages.AGAIN):
-            for refusal in filter(None, charge_reads(self._replica, items, found)):
+            for refusal in filter(None, charge_reads(self._executor, items, found)):
                 raise refusal
         seen: list[tuple[object, object, int]] = []
         for key, item in zip(asked, found, strict=True):
@@ -170,7 +175,7 @@ class Participant:
     def is_settled(self, body: bytes) -> bytes:
         """Answer whether the table is DELETING and this range has no open decision left."""
         for anchor in messages.read_keys(body):
-            self._fence.check_held(anchor)
+            self._guard.check_held(anchor)
         return orjson.dumps(self._table().status == "DELETING" and not self._commit.open.decisions)
 
     def _reads_of_finish(self, locked: list[bytes]) -> Iterator[PointRead]:
@@ -196,8 +201,8 @@ class Participant:
             Action(table, keys.item_key(table, request.key_item()), request, None)
             for request in requests
         ]
-        need_reads(self._replica, actions, decided)
-        self._fence.check_all([each.key for each in actions])
+        need_reads(self._executor, actions, decided)
+        self._guard.check_all([each.key for each in actions])
         if self._commit.space:
             check_writes(self._commit.space, ((table, request) for request in requests))
         return actions
@@ -207,7 +212,7 @@ class Participant:
         return self._hosted.state.table
 
     def _run(self, step: Callable[[WriteView], bytes]) -> Pending[bytes]:
-        return run_step(self._replica, (self._table(),), step)
+        return run_step(self._executor, (self._table(),), step)
 
 
 def _told(verdict: Verdict) -> bytes:

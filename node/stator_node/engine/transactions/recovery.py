@@ -19,8 +19,8 @@ from stator_core.model.formats import transaction_format as records
 from stator_core.model.formats.item_format import Damaged
 from stator_core.model.formats.transaction_format import DECISION, LOCK, Decision, Lock
 from stator_node.engine.commit.storage_errors import STORAGE_ERRORS
-from stator_node.engine.replicas.host import PartitionHost
-from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.replicas.hosted_replica import HostedReplica
+from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.engine.transactions.lock_resolver import LockResolver
 from stator_node.interfaces import StorageDamaged
 from stator_node.pending import Pending
@@ -44,13 +44,13 @@ class Watched:
 class Recovery:
     """One per storage node."""
 
-    def __init__(self, host: PartitionHost, lock_resolver: LockResolver) -> None:
+    def __init__(self, host: ReplicaHost, lock_resolver: LockResolver) -> None:
         self._host = host
         self._lock_resolver = lock_resolver
-        self._watched: dict[HostedPartition, Watched] = {}
+        self._watched: dict[HostedReplica, Watched] = {}
         self._woken = asyncio.Event()
 
-    def watch(self, hosted: HostedPartition) -> None:
+    def watch(self, hosted: HostedReplica) -> None:
         """Start watching a partition that has a lock or a decision."""
         if hosted not in self._watched:
             self._watched[hosted] = Watched()
@@ -69,7 +69,7 @@ class Recovery:
         finally:
             self._lock_resolver.tasks.cancel()
 
-    def _look(self, hosted: HostedPartition, watched: Watched) -> None:
+    def _look(self, hosted: HostedReplica, watched: Watched) -> None:
         is_here = self._host.partitions.get(hosted.partition_id) is hosted
         if not is_here or not (hosted.commit.open.locks or hosted.commit.open.decisions):
             del self._watched[hosted]
@@ -82,7 +82,7 @@ class Recovery:
             if isinstance(error, Damaged | StorageDamaged):
                 self._host.guard(hosted, partial(self._host.rebuild, hosted))
 
-    def _end_old_locks(self, hosted: HostedPartition, watched: Watched) -> None:
+    def _end_old_locks(self, hosted: HostedReplica, watched: Watched) -> None:
         now, taken_up = self._host.clock.monotonic(), hosted.commit.open.locks
         held: dict[bytes, list[Lock]] = {}
         for key, stored in _applied(hosted, LOCK, taken_up):
@@ -97,7 +97,7 @@ class Recovery:
             if is_old and attempt not in watched.busy:
                 _occupy(watched, attempt, self._lock_resolver.settle(locks, abort=True))
 
-    def _confirm_decisions(self, hosted: HostedPartition, watched: Watched) -> None:
+    def _confirm_decisions(self, hosted: HostedReplica, watched: Watched) -> None:
         if DECISION in watched.busy:
             return
         found = _applied(hosted, DECISION, hosted.commit.open.decisions)
@@ -110,7 +110,7 @@ class Recovery:
                 watched, DECISION, self._lock_resolver.tasks.start(self._confirm(hosted, decisions))
             )
 
-    async def _confirm(self, hosted: HostedPartition, decisions: dict[bytes, Decision]) -> bool:
+    async def _confirm(self, hosted: HostedReplica, decisions: dict[bytes, Decision]) -> bool:
         finishes = [
             Finish(anchor, each.attempt_id, each.commit_time)
             for each in decisions.values()
@@ -130,7 +130,7 @@ class Recovery:
 
 
 def _applied(
-    hosted: HostedPartition, kind: bytes, known: dict[bytes, bool]
+    hosted: HostedReplica, kind: bytes, known: dict[bytes, bool]
 ) -> Iterator[tuple[bytes, bytes]]:
     """Yield the stored records of `known`, and drop keys that are neither stored nor in flight."""
     for key in tuple(known):

@@ -4,8 +4,8 @@ Links carry Raft messages, snapshots and requests. Nothing here waits: a message
 now is refused at once. A node is up while its direct link is, or a detour (`detours.py`).
 
 Invariants: a request ends exactly once, with its answer, as NOT_SENT, or as LOST. Once queued it is
-never NOT_SENT, because `cluster/partition_call.py` repeats even a write after that. A slow or dead
-node costs the others nothing. `on_up` and `on_down` alternate for each node.
+never NOT_SENT, because `cluster_client/partition_call.py` repeats even a write after that. A slow
+or dead node costs the others nothing. `on_up` and `on_down` alternate for each node.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Discovers pods by DNS name: resolves it repeatedly and greets every address.
 
 A seed is a name with a port, such as a headless Service's. Each address gets a HELLO that names no
-receiver, and whoever answers is passed to the keeper of links (`cluster/view.py`,
+receiver, and whoever answers is passed to the keeper of links (`cluster_client/view.py`,
 `remote_tables.py`). Invariants: pods that were found stay known while DNS is down; an address is
 not asked again while its pod is linked, but is once another pod has taken it over.
 

@@ -13,13 +13,13 @@ from typing import TYPE_CHECKING, Final
 import orjson
 
 from stator_core.errors import DynamoDBError
-from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.usage.deltas import ROUND_SECONDS, Deltas, Sinks, Sources
 from stator_node.pending import wait
 
 if TYPE_CHECKING:
-    from stator_node.engine.cluster.view import ClusterView
+    from stator_node.engine.cluster_client.view import ClusterView
     from stator_node.engine.transport.server import Request
 
 PUSH_DELTAS: Final = (

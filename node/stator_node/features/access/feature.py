@@ -45,7 +45,7 @@ class Access(Feature):
 
     def control(self, role: ControlRole) -> None:
         from stator_core.features.access.authorization.lookups import LOOK_UP
-        from stator_node.engine.cluster.operation_codes import OperationCode
+        from stator_node.engine.cluster_client.operation_codes import OperationCode
         from stator_node.features.access.accounts.account_store import AccountStore
         from stator_node.features.access.accounts.archived_account import archived_account
         from stator_node.features.access.authorization.policy_warnings import warn_forever
@@ -94,7 +94,7 @@ class Access(Feature):
 def _fetched(role: GatewayRole) -> AccountCache:
     """The account of a gateway whose control role is another process."""
     from stator_node.engine.storage.pool_key import PoolKey, PoolKeyRefused
-    from stator_node.engine.system.client import SystemClient
+    from stator_node.engine.system_partition.client import SystemClient
     from stator_node.features.access.accounts.account_cache import AccountCache
     from stator_node.features.access.accounts.account_sync import AccountSync
     from stator_node.features.access.accounts.replica_account import ReplicaAccount

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from stator_node.engine.ingestion.file_sinks import FileSink
     from stator_node.engine.object_store.bucket import Objects
     from stator_node.engine.operations.streams import StreamOperation
-    from stator_node.features.backups.archive.archive_manager import ArchiveManager
+    from stator_node.features.backups.archive.management.archive_manager import ArchiveManager
     from stator_node.features.backups.jobs.item_sinks import ItemSink
     from stator_node.features.backups.jobs.service import BackupService
     from stator_node.roles.control import ControlRole
@@ -34,7 +34,7 @@ class Backups(Feature):
         import tempfile
 
         from stator_node.engine.object_store.store import open_store
-        from stator_node.engine.system.confirmed_objects import ConfirmedStore
+        from stator_node.engine.system_partition.confirmed_objects import ConfirmedStore
         from stator_node.features.backups.archive.problems import WatchedStore
         from stator_node.features.backups.jobs.service import BackupService
         from stator_node.features.backups.jobs.task_requests import SCRATCH
@@ -67,14 +67,17 @@ class Backups(Feature):
         if role.ask_region and (
             receive := self.service.join_regions(settings.region, role.ask_region)
         ):
-            from stator_node.features.backups.jobs import other_regions
+            from stator_node.features.backups.jobs.restore import other_regions
 
             role.listeners[other_regions.MESSAGE] = receive
 
     def _add_pool_records(
         self, role: ControlRole, archive: ArchiveManager, *, is_named: bool
     ) -> None:
-        from stator_node.features.backups.archive.pool_records import ControlRecords, RecordArchiver
+        from stator_node.features.backups.archive.writing.pool_records import (
+            ControlRecords,
+            RecordArchiver,
+        )
 
         settings, label = role.settings, "stator local"
         if isinstance(settings, SupervisorSettings):
@@ -87,7 +90,8 @@ class Backups(Feature):
     def storage(self, role: StorageRole) -> None:
         from stator_node.features.backups.archive.node_requests import ArchiveRequests
         from stator_node.features.backups.archive.problems import WatchedStore
-        from stator_node.features.backups.jobs import bulk_requests, fill_requests, task_requests
+        from stator_node.features.backups.jobs import fill_requests, task_requests
+        from stator_node.features.backups.jobs.transfer import bulk_requests
 
         node = role.node
         node.items.register(fill_requests.kinds(node.room_bytes))
@@ -102,7 +106,7 @@ class Backups(Feature):
 
 
 def _pool_problems(role: ControlRole) -> list[PartProblem]:
-    from stator_node.engine.cluster.problem_notes import of_process
+    from stator_node.engine.cluster_client.problem_notes import of_process
     from stator_node.engine.supervisor.pool_problems import pool_problems
 
     return pool_problems(role.view) if role.view else of_process("local", "", role.problems)
@@ -120,7 +124,7 @@ def _file_sink(role: ControlRole) -> FileSink | None:
         return None
     files = FileMaker(walker, Clients(data.meters.consumed))
     return LocalFileSink(
-        data.replica, walker.staging, files, data.room_bytes, role.catalog.tables.get
+        data.executor, walker.staging, files, data.room_bytes, role.catalog.tables.get
     )
 
 
@@ -141,8 +145,8 @@ def _by_data(
         local = local_archive_manager(
             catalog, data.commit, data.streams, archive, clock, data.free_bytes, data.walker
         )
-        scan = ItemOperations(catalog.serving, data.replica).by_name()["Scan"]
-        sink = LocalSink(data.replica, data.room_bytes, catalog.serving)
+        scan = ItemOperations(catalog.serving, data.executor).by_name()["Scan"]
+        sink = LocalSink(data.executor, data.room_bytes, catalog.serving)
         return local, sink, lambda body, _: scan(body)
     from stator_node.engine.routing.router import ClusterRouter
 

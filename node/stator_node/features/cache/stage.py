@@ -12,8 +12,8 @@ from typing import Any
 from stator_core.engine.throttling.refusals import THROTTLED
 from stator_core.errors import DynamoDBError
 from stator_core.features.cache.contents import Contents
-from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.cluster.partition_call import TOTAL_SECONDS_MAX, PartitionCalls
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.cluster_client.partition_call import TOTAL_SECONDS_MAX, PartitionCalls
 from stator_node.engine.operations.items import Answer
 from stator_node.engine.operations.statements import StatementOperations
 from stator_node.engine.routing.router import ClusterRouter

@@ -15,7 +15,7 @@ from stator_core.features.cache import messages
 from stator_core.features.cache.leases import Grant
 from stator_core.features.cache.messages import Member, News
 from stator_core.features.cache.rules import CacheNode
-from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.server import Request
 from stator_node.interfaces import Clock
@@ -30,7 +30,7 @@ class Granted:
     """A grant, which is valid while this replica leads in this term, with this range."""
 
     grant: Grant
-    hosted: HostedPartition
+    hosted: HostedReplica
     term: int
     range_epoch: int
     renewed_at: float

@@ -18,8 +18,8 @@ from stator_core.features.cache import messages
 from stator_core.features.cache.leases import FORGET_SECONDS, Grant
 from stator_core.features.cache.messages import Member
 from stator_core.features.cache.rules import CacheNode
-from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.storage_node.node import Node
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.server import Request
@@ -123,7 +123,7 @@ class Subscribers:
         else:
             answer()
 
-    def _may_grant(self, hosted: HostedPartition, term: int) -> bool:
+    def _may_grant(self, hosted: HostedReplica, term: int) -> bool:
         host, state = self._host, hosted.state
         if state is None or hosted.stopped or state.frozen_for is not None:
             return False
@@ -135,7 +135,7 @@ class Subscribers:
         is_same_range = state is not None and state.descriptor.range_epoch == granted.range_epoch
         return is_same_range and self._may_grant(granted.hosted, granted.term)
 
-    def _grant(self, subscriber: Subscriber, hosted: HostedPartition, term: int) -> Grant | None:
+    def _grant(self, subscriber: Subscriber, hosted: HostedReplica, term: int) -> Grant | None:
         # While the lead was being confirmed, it may have been lost, or the subscriber forgotten.
         is_known = self._all.get(subscriber.member.node.node_id) is subscriber
         if not is_known or not self._may_grant(hosted, term):
@@ -164,7 +164,7 @@ class Subscribers:
             del self._of_partition[partition_id]
             hosted.on_stored.pop("cache", None)
 
-    def _changed(self, hosted: HostedPartition) -> None:
+    def _changed(self, hosted: HostedReplica) -> None:
         """Revoke a partition's invalid grants at once, so caches need not wait for a renewal."""
         self._tell_others(hosted)
         for subscriber in tuple(self._of_partition.get(hosted.partition_id, ())):

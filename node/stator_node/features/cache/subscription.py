@@ -19,8 +19,8 @@ from stator_core.features.cache.contents import Contents
 from stator_core.features.cache.leases import Lease, Leases
 from stator_core.features.cache.messages import Member, News, Watch
 from stator_core.features.cache.rules import CacheNode
-from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.transport.frame_format import Status
 from stator_node.features.cache.counters import Counters
 from stator_node.features.cache.freshness import Hashes, hashes_of

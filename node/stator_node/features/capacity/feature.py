@@ -134,7 +134,7 @@ class Capacity(Feature):
         return fair
 
     def storage(self, role: StorageRole) -> None:
-        from stator_node.engine.cluster.operation_codes import OperationCode
+        from stator_node.engine.cluster_client.operation_codes import OperationCode
         from stator_node.features.capacity.throttling import sharing
 
         holdings, clock = role.node.host.meters.holdings, role.node.host.clock

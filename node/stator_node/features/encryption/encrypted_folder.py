@@ -20,7 +20,7 @@ from stator_node.features.encryption.key_files import FolderKeyFiles
 from stator_node.features.encryption.key_layout import ENCRYPTED
 from stator_node.features.encryption.key_manager import KeyManager
 from stator_node.features.encryption.key_sets import DataKeySets
-from stator_node.features.encryption.key_source import KeyFailing, KeyRefused, KeySource
+from stator_node.features.encryption.key_sources.key_source import KeyFailing, KeyRefused, KeySource
 from stator_node.features.encryption.purge import purge
 from stator_node.features.encryption.store import EncryptedStore
 

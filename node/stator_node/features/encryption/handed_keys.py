@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from stator_node.features.encryption.data_keys import DataKeySet
 from stator_node.features.encryption.key_files import KeyRecord
 from stator_node.features.encryption.key_sets import DataKeySets
-from stator_node.features.encryption.key_source import KeyRefused
+from stator_node.features.encryption.key_sources.key_source import KeyRefused
 from stator_node.features.encryption.store import EncryptedStore
 from stator_node.interfaces import SeekingStore
 

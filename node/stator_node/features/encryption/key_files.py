@@ -16,7 +16,7 @@ from typing import Final, NamedTuple, Protocol
 
 from stator_node.engine.object_store.atomic_files import write_atomically
 from stator_node.engine.storage.folder import KEYS, FolderRefused, with_checksum, without_checksum
-from stator_node.features.encryption.key_source import Wrapped
+from stator_node.features.encryption.key_sources.key_source import Wrapped
 from stator_node.interfaces import StorageFailed
 
 VERSION: Final = 1

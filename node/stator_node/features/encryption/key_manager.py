@@ -20,7 +20,7 @@ from stator_node.engine.disk_reads import background
 from stator_node.features.encryption.data_keys import FOLDER_KEY_SET, SECRET_BYTES
 from stator_node.features.encryption.key_files import KeyRecord
 from stator_node.features.encryption.key_sets import locked, wrap_and_verify
-from stator_node.features.encryption.key_source import (
+from stator_node.features.encryption.key_sources.key_source import (
     DEFAULT_KEY,
     KeyFailing,
     KeyRefused,

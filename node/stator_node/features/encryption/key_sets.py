@@ -24,7 +24,7 @@ from stator_node.features.encryption.data_keys import (
     DataKeySet,
 )
 from stator_node.features.encryption.key_files import KeyFiles, KeyRecord
-from stator_node.features.encryption.key_source import (
+from stator_node.features.encryption.key_sources.key_source import (
     DEFAULT_KEY,
     KeyFailing,
     KeyRefused,

@@ -15,13 +15,13 @@ from stator_node.roles.settings import LocalSettings
 
 if TYPE_CHECKING:
     from stator_node.engine.disk_reads.misses import Misses
-    from stator_node.engine.storage.folder_staging import Sealing
     from stator_node.engine.storage.queued_store import QueuedStore
     from stator_node.engine.storage.rocksdb import RocksItemStore
+    from stator_node.engine.storage.staged_files.folder_staging import Sealing
     from stator_node.features.encryption.encrypted_folder import EncryptedFolder
     from stator_node.features.encryption.handed_keys import HandedKeys
     from stator_node.features.encryption.key_manager import KeyManager
-    from stator_node.features.encryption.key_source import KeySource
+    from stator_node.features.encryption.key_sources.key_source import KeySource
     from stator_node.features.encryption.store import EncryptedStore
 
 
@@ -40,13 +40,13 @@ def key_source(settings: KeySettings) -> KeySource | None:
     """What `--encryption-key` and the sockets' flags name."""
     file = None
     if settings.encryption_key is not None:
-        from stator_node.features.encryption.file_key_source import FileKeySource
+        from stator_node.features.encryption.key_sources.file_key_source import FileKeySource
 
         file = FileKeySource(settings.encryption_key)
     if settings.kms_socket is None:
         return file
-    from stator_node.features.encryption.kms_key_source import KmsKeySource
-    from stator_node.features.encryption.migrating_key_source import MigratingKeySource
+    from stator_node.features.encryption.key_sources.kms_key_source import KmsKeySource
+    from stator_node.features.encryption.key_sources.migrating_key_source import MigratingKeySource
 
     kms = KmsKeySource(settings.kms_socket, settings.old_kms_socket)
     return kms if file is None else MigratingKeySource(file, kms)
@@ -57,7 +57,7 @@ def of_local(folder: DataFolder, settings: LocalSettings) -> tuple[Encryption, L
     source, key = key_source(settings), settings.encryption_key
     if source is None:
         return Encryption(folder, None), settings
-    from stator_node.features.encryption.local_files import archive_apart, provide_key
+    from stator_node.features.encryption.key_sources.local_files import archive_apart, provide_key
 
     if key is not None and settings.kms_socket is None:
         provide_key(settings.folder, key)

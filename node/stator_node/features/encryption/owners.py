@@ -14,7 +14,7 @@ from stator_core.model.formats import item_format, log_format
 from stator_core.model.tables import table as tables
 from stator_core.model.tables.table import Table
 from stator_node.engine.storage.log_store import decode_replica
-from stator_node.features.encryption.key_source import DEFAULT_KEY
+from stator_node.features.encryption.key_sources.key_source import DEFAULT_KEY
 from stator_node.interfaces import Family, ItemStore, StorageDamaged
 
 TABLE_PREFIX, TABLE_END = b"table/", b"table0"  # as in `tables/catalog.py`

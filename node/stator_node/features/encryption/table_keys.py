@@ -21,7 +21,7 @@ from stator_node.engine.commit.storage_errors import inaccessible
 from stator_node.engine.storage.records import Record, Records
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import Keys
-from stator_node.features.encryption.key_source import (
+from stator_node.features.encryption.key_sources.key_source import (
     DEFAULT_KEY,
     KeySource,
     KeyUnavailable,

@@ -1,4 +1,4 @@
-"""Encrypts the entries of a table file (`storage/folder_staging.py`), as `store.py` would.
+"""Encrypts the entries of a table file (`staged_files/folder_staging.py`), as `store.py` would.
 
 A worker process does that, with the secret of one key set that its node hands it.
 """
@@ -11,9 +11,9 @@ from operator import itemgetter
 from typing import Final
 
 from stator_core.model.keys.key_format import HASH_BYTES, PREFIX_BYTES, successor
-from stator_node.engine.storage.folder_staging import TableSeal
-from stator_node.engine.storage.range_walks import Entries
-from stator_node.engine.storage.staging import SealedItems
+from stator_node.engine.storage.staged_files.folder_staging import TableSeal
+from stator_node.engine.storage.staged_files.staging import SealedItems
+from stator_node.engine.storage.worker.range_walks import Entries
 from stator_node.features.encryption.data_keys import DataKeySet
 from stator_node.features.encryption.key_layout import (
     ENCRYPTED,

@@ -58,7 +58,7 @@ class GlobalTables(Feature):
         role.at_stop(tasks.cancel)
 
     def _service(self, role: ControlRole, regions: RegionSettings) -> service.GlobalTables:
-        from stator_node.engine.system.client import StoreAway
+        from stator_node.engine.system_partition.client import StoreAway
         from stator_node.features.global_tables.links.link import RegionUnreachable
         from stator_node.features.global_tables.membership import service
         from stator_node.features.global_tables.replication.local import LocalReplication
@@ -68,7 +68,7 @@ class GlobalTables(Feature):
 
         data, calls = role.data, _calls(role, regions)
         if isinstance(data, LocalData):
-            parts = role.catalog, data.commit, data.replica, data.streams
+            parts = role.catalog, data.commit, data.executor, data.streams
             local = LocalReplication(*parts, calls.carry, role.clock, data.walker, data.room_bytes)
             self._local = local
             role.run(local.run)

@@ -17,17 +17,17 @@ import orjson
 from stator_core.engine.scheduling import Clients
 from stator_core.exposition import Family
 from stator_core.features.global_tables import batches, copy_messages
-from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.cluster.partition_call import PartitionCalls
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.cluster_client.partition_call import PartitionCalls
+from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.commit.open_records import ItemsLocked
-from stator_node.engine.commit.replica import Replica
 from stator_node.engine.feeds.sources import HostedSource
-from stator_node.engine.operations.fence import Fence
-from stator_node.engine.replicas.host import PartitionHost
-from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.operations.key_guard import KeyGuard
+from stator_node.engine.replicas.hosted_replica import HostedReplica
+from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.engine.storage_node.node import Node
-from stator_node.engine.storage_node.node_requests import NodeRequests
-from stator_node.engine.storage_node.partition_requests import (
+from stator_node.engine.storage_node.requests.node_requests import NodeRequests
+from stator_node.engine.storage_node.requests.partition_requests import (
     OfBytes,
     PartitionRequests,
     RequestKinds,
@@ -60,10 +60,10 @@ def replicate(node: Node, carrier: Carrier) -> ReplicationRequests:
 
 class ReplicationRequests:
     def __init__(
-        self, host: PartitionHost, carrier: Carrier, partition_calls: PartitionCalls
+        self, host: ReplicaHost, carrier: Carrier, partition_calls: PartitionCalls
     ) -> None:
         self._host = host
-        means = CopyMeans(host.moving.walker, Clients(host.meters.consumed))
+        means = CopyMeans(host.snapshot_resources.walker, Clients(host.meters.consumed))
         self._senders = Senders(carrier, host.clock, means)
         self.samples = self._senders.samples
         self._taking = BatchApplier(host.clock)
@@ -90,31 +90,33 @@ class ReplicationRequests:
         yield from self._members.families()
         yield self._taking.family()
 
-    def _of(self, hosted: HostedPartition, replica: Replica, fence: Fence) -> dict[int, OfBytes]:
+    def _of(
+        self, hosted: HostedReplica, executor: ItemExecutor, guard: KeyGuard
+    ) -> dict[int, OfBytes]:
         def replicate(body: bytes) -> Pending[bytes]:
             assert hosted.state is not None
             table, (head, writes) = hosted.state.table, batches.decode(body)
-            if replica.disk_reads.is_checking:
-                replica.disk_reads.need(reads_of(table, writes))
+            if executor.disk_reads.is_checking:
+                executor.disk_reads.need(reads_of(table, writes))
             stamps = {batches.stored_key(table, each): each.version[0] for each in writes}
-            fence.guard = None  # One busy item would hold up all that is behind it.
-            fence.check_all(list(stamps))
-            _check_older_locks(replica, stamps)
-            return self._taking.take(replica, table, head, writes)
+            guard.guard = None  # One busy item would hold up all that is behind it.
+            guard.check_all(list(stamps))
+            _check_older_locks(executor, stamps)
+            return self._taking.take(executor, table, head, writes)
 
         def source(_: object = None) -> HostedSource:
             return HostedSource(self._host, hosted)
 
         members, region_logs = self._members, self._cluster.region_logs
-        replica.strong_items = StrongItems(
-            replica, source, region_logs, members.tasks, self._host.clock
+        executor.strong_items = StrongItems(
+            executor, source, region_logs, members.tasks, self._host.clock
         )
         return {
             OperationCode.REPLICATE: replicate,
             OperationCode.JOURNAL: lambda body: members.tasks.start(members.answer(source(), body)),
         }
 
-    def _wake(self, others: Callable[[HostedPartition], None], hosted: HostedPartition) -> None:
+    def _wake(self, others: Callable[[HostedReplica], None], hosted: HostedReplica) -> None:
         others(hosted)
         if hosted.state is not None and hosted.state.table.replication is not None:
             source = HostedSource(self._host, hosted)
@@ -134,8 +136,8 @@ class ReplicationRequests:
         request.answer(Status.RESULT, orjson.dumps(found, default=list))
 
 
-def _check_older_locks(replica: Replica, stamps: dict[bytes, int]) -> None:
+def _check_older_locks(executor: ItemExecutor, stamps: dict[bytes, int]) -> None:
     """Raises ItemsLocked where a transaction would end on top of a write that came after it."""
-    locks = filter(None, map(replica.write_view().lock, stamps))
+    locks = filter(None, map(executor.write_view().lock, stamps))
     if older := [each for each in locks if each.prepared_at <= stamps[each.item_key]]:
         raise ItemsLocked(older)

@@ -31,7 +31,7 @@ from stator_core.features.global_tables.region_health import Backlog, Fault, Rea
 from stator_core.model.replicas.agreement import Agreement, State
 from stator_core.model.tables.table import Table
 from stator_node.api.http.response import TEXT_TYPE, Answer
-from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.features.global_tables.membership.context import (
     UNREADABLE,
     Ask,

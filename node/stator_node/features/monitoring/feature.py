@@ -129,7 +129,7 @@ class Monitoring(Feature):
         role.run(partial(delivery.push, role.sources, remote.has_supervisor, send))
 
     def storage(self, role: StorageRole) -> None:
-        from stator_node.engine.cluster.operation_codes import OperationCode
+        from stator_node.engine.cluster_client.operation_codes import OperationCode
         from stator_node.engine.usage import delivery
         from stator_node.features.monitoring.insights import key_counters
 

@@ -18,13 +18,13 @@ import orjson
 from stator_core.engine.partitions.descriptor import Role
 from stator_core.engine.placement.types import NodeState
 from stator_core.engine.scheduling import WorkClass
-from stator_core.engine.system.records import SYSTEM_PARTITION
+from stator_core.engine.system_partition.records import SYSTEM_PARTITION
 from stator_core.model.tables.status import DELETED, DELETED_MARK
 from stator_core.problems import PartProblem
 from stator_core.requests.members.constraints import Violations
 from stator_core.requests.members.shapes import INTEGER, STRING, Structure, check
-from stator_node.engine.cluster.reports import ReportedReplica
-from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.cluster_client.reports import ReportedReplica
+from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.supervisor import status
 from stator_node.engine.supervisor.pool_problems import pool_problems
 from stator_node.engine.supervisor.supervisor import Supervisor

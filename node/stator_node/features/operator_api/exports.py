@@ -16,8 +16,8 @@ from stator_node.features.access.audit.auditor import Auditor
 from stator_node.features.access.audit.choices import STANDARD_OUTPUT, TABLE
 from stator_node.features.access.audit.record_queue import RecordQueue
 from stator_node.features.access.audit.stage import sink_of
-from stator_node.features.backups.jobs import exports, transfers
 from stator_node.features.backups.jobs.jobs import Jobs
+from stator_node.features.backups.jobs.transfer import exports, transfers
 from stator_node.features.operator_api.backups import OperatorBackups, answer_of, refusing
 from stator_node.features.operator_api.http_messages import (
     Members,

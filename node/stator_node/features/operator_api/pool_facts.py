@@ -13,7 +13,7 @@ from typing import Any
 
 from stator_core.engine.placement.types import Configuration, NodeState
 from stator_core.engine.placement.view import majority
-from stator_core.engine.system.records import SYSTEM_NAME
+from stator_core.engine.system_partition.records import SYSTEM_NAME
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.problems import Cause, PartProblem
 

@@ -44,11 +44,11 @@ from typing import Any
 
 from stator_core.engine.placement.types import NodeState
 from stator_core.errors import DynamoDBError
-from stator_node.engine.cluster.view import ClusterView, NodeView
+from stator_node.engine.cluster_client.view import ClusterView, NodeView
 from stator_node.engine.supervisor import status as cluster_status
 from stator_node.engine.supervisor.pool_problems import pool_problems
 from stator_node.engine.supervisor.supervisor import Supervisor
-from stator_node.engine.system.client import StoreAway
+from stator_node.engine.system_partition.client import StoreAway
 from stator_node.features.access.accounts.account_store import AccountStore
 from stator_node.features.cache.clusters import Clusters
 from stator_node.features.operator_api.access import put_access

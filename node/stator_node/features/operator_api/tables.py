@@ -13,7 +13,7 @@ from typing import Any
 from stator_core.features.operator_api.specs import desired_table
 from stator_core.model.tables.description import TableStatistics, description
 from stator_core.model.tables.table import Table
-from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.supervisor import status as cluster_status
 from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.engine.tables.catalog import Catalog

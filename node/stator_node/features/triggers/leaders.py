@@ -15,7 +15,7 @@ from stator_core.exposition import Family
 from stator_core.features.triggers.progress import DEAD_LETTERS, DROPPED, UNREPORTED, Progress
 from stator_core.features.triggers.trigger import Definition, additions_of, definition_json
 from stator_core.model.tables.table import Table
-from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.commit.group_commit import GroupCommit
 from stator_node.engine.local.feed_source import LocalSource
 from stator_node.engine.local.streams import LocalStreams
@@ -29,7 +29,7 @@ from stator_node.interfaces import Clock
 from stator_node.pending import wait
 
 if TYPE_CHECKING:
-    from stator_node.engine.cluster.view import ClusterView
+    from stator_node.engine.cluster_client.view import ClusterView
 
 TRIGGERS: Final = "triggers"  # in the report of every node that keeps their cursors
 ANSWER_SECONDS = 1.0

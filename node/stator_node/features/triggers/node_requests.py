@@ -20,9 +20,9 @@ import orjson
 from stator_core.exposition import Family
 from stator_core.features.triggers.trigger import Json, definition_of
 from stator_core.model.tables.table import Table
-from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.feeds.sources import HostedSource
-from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.storage_node.node import Node
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.server import Request
@@ -59,7 +59,7 @@ class TriggerRequests:
     def families(self) -> Iterator[Family]:
         return self._deliverers.families()
 
-    def _wake(self, hosted: HostedPartition) -> None:
+    def _wake(self, hosted: HostedReplica) -> None:
         self._wake_others(hosted)
         if hosted.state is not None and hosted.state.table.triggers:
             source = HostedSource(self._host, hosted, outlasts_table=True)

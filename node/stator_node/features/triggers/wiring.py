@@ -129,7 +129,7 @@ def _by_data(role: ControlRole, call: Call, turns: Turns) -> tuple[Leaders, Dead
         router = ClusterRouter(data.view, data.partition_calls, {})
         execute = lambda operation, body: router.execute(operation, body, role.caller)
         return ClusterLeaders(data.view), DeadLetterTables(execute, role.clock)
-    items = ItemOperations(role.catalog.serving, data.replica).by_name()
+    items = ItemOperations(role.catalog.serving, data.executor).by_name()
     tables = DeadLetterTables(lambda operation, body: items[operation](body), role.clock)
     leaders = LocalLeaders(data.streams, data.commit, call, tables, role.clock, turns)
     role.at_stop(leaders.stop)

@@ -15,12 +15,16 @@ from stator_core.errors import LimitExceededException, ServiceUnavailable, Throt
 from stator_core.model.tables.table import Index
 from stator_core.raft.raft import Raft
 from stator_core.requests.vectors.search import Search
-from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.commit.replica import Replica
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.commit.storage_errors import STORAGE_ERRORS, for_client
-from stator_node.engine.operations.fence import Fence, OutsideRange
-from stator_node.engine.replicas.hosted import HostedPartition
-from stator_node.engine.storage_node.partition_requests import AskAnother, OfBytes, RequestKinds
+from stator_node.engine.operations.key_guard import KeyGuard, OutsideRange
+from stator_node.engine.replicas.hosted_replica import HostedReplica
+from stator_node.engine.storage_node.requests.partition_requests import (
+    AskAnother,
+    OfBytes,
+    RequestKinds,
+)
 from stator_node.features.vectors.graph_files import Hashes
 from stator_node.features.vectors.held_index import HeldIndex
 from stator_node.features.vectors.memory import VectorMemory
@@ -33,7 +37,7 @@ FEATURE: Final = "vectors"
 
 @dataclass(frozen=True, slots=True)
 class Held:
-    hosted: HostedPartition
+    hosted: HostedReplica
     raft: Raft  # A snapshot brings another.
     index: HeldIndex
 
@@ -55,17 +59,19 @@ class HostedIndexes:
         role.add_metrics(self._memory.families)
         self._look_soon()
 
-    def _operations(self, hosted: HostedPartition, _: Replica, fence: Fence) -> dict[int, OfBytes]:
+    def _operations(
+        self, hosted: HostedReplica, _: ItemExecutor, guard: KeyGuard
+    ) -> dict[int, OfBytes]:
         def search(body: bytes) -> Pending[bytes]:
             asked = Search.decode(body)
             held = self._holding(hosted, asked)
             if asked.end == asked.start + 1:  # The planner splits by where the traffic is.
-                fence.check(place_key(held.hashes.identifier, asked.start))
+                guard.check(place_key(held.hashes.identifier, asked.start))
             return self._tasks.start(self._search(hosted, held, asked))
 
         return {OperationCode.SEARCH_VECTORS: search}
 
-    def _holding(self, hosted: HostedPartition, search: Search) -> HeldIndex:
+    def _holding(self, hosted: HostedReplica, search: Search) -> HeldIndex:
         """Raises OutsideRange."""
         held = self._held.get(hosted.partition_id)
         if held is None or held.hosted is not hosted or not self._is_current(held):
@@ -74,7 +80,7 @@ class HostedIndexes:
             raise OutsideRange
         return held.index
 
-    async def _search(self, hosted: HostedPartition, held: HeldIndex, search: Search) -> bytes:
+    async def _search(self, hosted: HostedReplica, held: HeldIndex, search: Search) -> bytes:
         assert hosted.state is not None
         table = hosted.state.table
         try:
@@ -89,7 +95,7 @@ class HostedIndexes:
             raise for_client(error, (table,)) from None
         raise OutsideRange
 
-    def _changed(self, hosted: HostedPartition) -> None:
+    def _changed(self, hosted: HostedReplica) -> None:
         self._tell_others(hosted)
         known = self._held.get(hosted.partition_id)
         is_away = self._is_closed or hosted.rebuilding or hosted.stopped
@@ -158,7 +164,7 @@ class HostedIndexes:
         self._memory.threads.close()
 
 
-def _hashes(hosted: HostedPartition) -> Hashes | None:
+def _hashes(hosted: HostedReplica) -> Hashes | None:
     index = _vector_index(hosted)
     if index is None or hosted.state is None:
         return None
@@ -166,7 +172,7 @@ def _hashes(hosted: HostedPartition) -> Hashes | None:
     return Hashes(index.identifier, held.start, held.end)
 
 
-def _vector_index(hosted: HostedPartition) -> Index | None:
+def _vector_index(hosted: HostedReplica) -> Index | None:
     """The one whose entries a replica has."""
     state = hosted.state
     if state is None:

@@ -18,7 +18,7 @@ from stator_core.engine.scheduling import WorkClass
 from stator_core.model.tables.table import VectorDefinition
 from stator_node.engine.commit.sliced_walk import ENTRY_STEPS
 from stator_node.engine.commit.storage_errors import STORAGE_ERRORS
-from stator_node.engine.storage.range_walks import LoadedSlices, slices
+from stator_node.engine.storage.worker.range_walks import LoadedSlices, slices
 from stator_node.features.vectors.graph_files import Hashes
 from stator_node.features.vectors.memory import NEVER, VectorMemory
 from stator_node.features.vectors.rows import Row, entry_of, row_of

@@ -16,8 +16,8 @@ from stator_core.model.tables.table import Index, Table
 from stator_core.requests.vectors import search_vectors
 from stator_core.requests.vectors.condition import equalities_of
 from stator_core.requests.vectors.search import Search
-from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.cluster.partition_call import PartitionCalls, Scattered
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.cluster_client.partition_call import PartitionCalls, Scattered
 from stator_node.interfaces import Caller
 from stator_node.pending import Pending, Tasks, wait
 

@@ -16,8 +16,8 @@ from stator_node.engine.disk_reads.background import (
     loading,
 )
 from stator_node.engine.disk_reads.misses import NotInMemory
-from stator_node.engine.replicas.scrub import Digest
-from stator_node.engine.storage.range_walks import RangeJob, Walker
+from stator_node.engine.replicas.scrub_comparison import Digest
+from stator_node.engine.storage.worker.range_walks import RangeJob, Walker
 from stator_node.memory import MemoryItemStore
 from support import virtual_hosts
 from support.slow_reads import SlowReads

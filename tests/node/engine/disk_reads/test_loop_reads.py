@@ -14,7 +14,7 @@ from types import SimpleNamespace
 import pytest
 
 from stator_core.model.feeds.index_entries import TOMBSTONE_SECONDS
-from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.disk_reads.waiting import ALL_IN_MEMORY, ThreadedReads
 from stator_node.engine.feeds import tombstone_sweep
 from stator_node.engine.feeds.sources import HostedSource
@@ -45,7 +45,7 @@ from support.watched_disk import STAYS_SECONDS, WatchedDisk
 FAMILIES_THAT_MAY = {"meta"}  # small records: of tables, members, sizes, jobs
 PLACES_THAT_MAY = {
     # After a start: the replicas' records, entries that were not applied, and the first sizes.
-    "engine/replicas/host.py:start",
+    "engine/replicas/replica_host.py:start",
     "raft/log.py:take_committed",
     "engine/storage_node/partition_load.py:_take_up",
     FIRST_DESCRIPTION := "engine/tables/statistics.py:_sample",
@@ -440,7 +440,7 @@ def test_a_read_that_is_not_loaded_is_noticed():
     async def main():
         async with Server(False) as server:
             await server.make_music()
-            server.process.replica.disk_reads = ALL_IN_MEMORY
+            server.process.executor.disk_reads = ALL_IN_MEMORY
             await server.call("GetItem", **MUSIC, Key=KEY)
 
     with pytest.raises(AssertionError, match=r"items: engine/commit/replica\.py:_get"):

@@ -37,7 +37,7 @@ class Cold:
     async def __aenter__(self):
         served, self.disks = await self.served.__aenter__(), []
         if isinstance(served, OneProcess):
-            holders = [(served.replica, served.store)]
+            holders = [(served.executor, served.store)]
         else:
             holders = [(pod.node.items, pod.store) for pod in served.pods]
         for holder, store in holders:
@@ -203,7 +203,7 @@ def test_a_batch_of_another_region_leaves_nothing_of_a_table_that_is_deleted_ami
         await until(lambda: any(each.arguments[0][0] == "items" for each in hanging))
         disk.hanging = None
 
-        await LocalTableWork(east.node.catalog, east.node.replica, east.node.counter).delete(
+        await LocalTableWork(east.node.catalog, east.node.executor, east.node.counter).delete(
             east.table
         )
         for miss in hanging:

@@ -14,10 +14,10 @@ from stator_core.model.feeds import expiry
 from stator_core.model.feeds.expiry import entry_key, partition_bounds, second_of
 from stator_core.model.formats.item_format import payload_of
 from stator_core.model.keys.key_format import HASH_SPACE, hash_of
-from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.feeds.cluster_expiries import ClusterSweptPartition, FillPass
 from stator_node.engine.feeds.expiry_filling import SLICE_ENTRIES
-from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.replicas.hosted_replica import HostedReplica
 from support import virtual_hosts
 from support.scripted_links import LoopClock
 from support.small_cluster import Pod, SmallCluster
@@ -72,7 +72,7 @@ async def enable(cluster: SmallCluster, attribute: str = "ends", *, on: bool = T
     await cluster.until(is_known)
 
 
-def replicas(cluster: SmallCluster) -> list[HostedPartition]:
+def replicas(cluster: SmallCluster) -> list[HostedReplica]:
     return [
         hosted
         for pod in cluster.pods
@@ -100,7 +100,7 @@ async def await_names(cluster: SmallCluster, expected: set[str], **options: Any)
         await asyncio.sleep(0.02)
 
 
-def ranges(pod: Pod, hosted: HostedPartition) -> list[list[tuple[bytes, bytes]]]:
+def ranges(pod: Pod, hosted: HostedReplica) -> list[list[tuple[bytes, bytes]]]:
     assert hosted.state is not None
     return [list(pod.store.cursor(*owned)) for owned in hosted.state.content_ranges()]
 

@@ -7,7 +7,7 @@ from typing import Any
 
 from stator_core.engine.partitions.state import PartitionState
 from stator_node.engine.feeds.feed_maintenance import FeedMaintenance
-from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.replicas.hosted_replica import HostedReplica
 from support import virtual_hosts
 from support.scripted_links import LoopClock
 from support.small_cluster import SmallCluster
@@ -38,7 +38,7 @@ def look(cluster: SmallCluster, seconds: float, times: int = 1) -> None:
 
 
 def states(cluster: SmallCluster, partition_id: int = 1) -> list[PartitionState]:
-    replicas: list[HostedPartition] = [pod.partitions[partition_id] for pod in cluster.pods]
+    replicas: list[HostedReplica] = [pod.partitions[partition_id] for pod in cluster.pods]
     return [each.state for each in replicas if each.state is not None]
 
 

@@ -24,7 +24,7 @@ from stator_node.engine.feeds.index_feeder import (
     LAG_SECONDS_MAX,
     IndexFeeder,
 )
-from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.movable_clock import MovableClock
 from stator_node.pending import Pending
 from support import virtual_hosts
@@ -86,7 +86,7 @@ async def split(cluster: SmallCluster, identifier: int, place: int) -> None:
     await cluster.until(lambda: len(cluster.view.partitions_of(identifier, 0, HASH_SPACE)) > 1)
 
 
-def leading(cluster: SmallCluster, identifier: int) -> list[HostedPartition]:
+def leading(cluster: SmallCluster, identifier: int) -> list[HostedReplica]:
     return [
         hosted
         for pod in cluster.pods

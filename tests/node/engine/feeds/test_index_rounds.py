@@ -16,7 +16,7 @@ from stator_node.engine.feeds.index_rounds import IndexRounds
 from stator_node.engine.feeds.portions import Limit
 from stator_node.engine.ingestion import file_sinks
 from stator_node.engine.ingestion.spilled_items import SpilledItems
-from stator_node.engine.storage.staging import MemoryStaging
+from stator_node.engine.storage.staged_files.staging import MemoryStaging
 from support import virtual_hosts
 from support.small_cluster import SmallCluster
 from support.table_bodies import attributes, index

@@ -13,7 +13,7 @@ from stator_core.model.formats.item_format import encode
 from stator_node.engine.commit.raft_commit import RaftCommit
 from stator_node.engine.disk_reads.waiting import DiskReads
 from stator_node.engine.feeds.index_writes import IndexWrites
-from stator_node.engine.operations.fence import Fence, OutsideRange
+from stator_node.engine.operations.key_guard import KeyGuard, OutsideRange
 from stator_node.memory import ManualClock, MemoryItemStore
 from stator_node.pending import Pending
 from support.table_bodies import active, attributes, create_body, index
@@ -44,8 +44,8 @@ class Led:
         self.clock = ManualClock()
         self.asked = 0
         self.commit = RaftCommit(self.store, self._propose_soon, lambda: True)
-        fence = Fence(lambda: (0, HALF), lambda _: None)
-        self.writes = IndexWrites(TABLE, fence, self.commit, self.clock, DiskReads())
+        guard = KeyGuard(lambda: (0, HALF), lambda _: None)
+        self.writes = IndexWrites(TABLE, guard, self.commit, self.clock, DiskReads())
 
     def _propose_soon(self) -> None:
         self.asked += 1

@@ -8,7 +8,7 @@ import pytest
 
 from stator_core.model.feeds.index_entries import TOMBSTONE_SECONDS
 from stator_node.engine.feeds.tombstone_sweep import SLICE_TOMBSTONES, sweep
-from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.replicas.hosted_replica import HostedReplica
 from support import virtual_hosts
 from support.scripted_links import LoopClock
 from support.small_cluster import SmallCluster
@@ -28,7 +28,7 @@ class LaterClock(LoopClock):
         return super().now() + self._seconds
 
 
-def of_index(cluster: SmallCluster) -> list[HostedPartition]:
+def of_index(cluster: SmallCluster) -> list[HostedReplica]:
     return [
         hosted
         for pod in cluster.pods
@@ -37,7 +37,7 @@ def of_index(cluster: SmallCluster) -> list[HostedPartition]:
     ]
 
 
-def tombstones(hosted: HostedPartition) -> int:
+def tombstones(hosted: HostedReplica) -> int:
     assert hosted.state is not None
     (bounds,) = [(s, e) for family, s, e in hosted.state.owned_ranges() if family == "indexes"]
     return len(list(hosted.commit.store.cursor("indexes", *bounds)))

@@ -21,8 +21,8 @@ from stator_node.engine.object_store.bucket import (
 )
 from stator_node.engine.object_store.settings import beside, place_of
 from stator_node.engine.object_store.store import open_store
-from stator_node.features.backups.archive import removal
-from stator_node.features.backups.archive.listing import SegmentsInTime
+from stator_node.features.backups.archive.management import removal
+from stator_node.features.backups.archive.reading.listing import SegmentsInTime
 from support.s3_server import BUCKET, S3Server
 
 

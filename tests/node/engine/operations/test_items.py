@@ -12,8 +12,8 @@ from stator_core.model.keys import keys
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.table import Table
 from stator_core.requests.ranges import scan
-from stator_node.engine.operations.fence import Fence, OutsideRange
 from stator_node.engine.operations.items import END_PLACE, PAGE_BYTES, START_PLACE, ItemOperations
+from stator_node.engine.operations.key_guard import KeyGuard, OutsideRange
 from stator_node.pending import Pending, wait
 from support.one_node import Node, item, table_body
 from support.scripted_links import music
@@ -29,7 +29,7 @@ class Noted:
     def __init__(self, start: int, end: int) -> None:
         self.held = start, end
         self.places: list[int] = []
-        self.fence = Fence(lambda: self.held, self.places.append)
+        self.guard = KeyGuard(lambda: self.held, self.places.append)
 
 
 def scan_of(table: Table = TABLE) -> Any:
@@ -40,7 +40,7 @@ def test_a_key_inside_passes_and_is_noted() -> None:
     noted = Noted(10, 20)
 
     for place in (10, 19):
-        noted.fence.check(place_key(1, place) + b"key")
+        noted.guard.check(place_key(1, place) + b"key")
 
     assert noted.places == [10, 19]
 
@@ -50,7 +50,7 @@ def test_a_key_outside_is_refused_and_not_noted(place: int) -> None:
     noted = Noted(10, 20)
 
     with pytest.raises(OutsideRange):
-        noted.fence.check(place_key(1, place) + b"key")
+        noted.guard.check(place_key(1, place) + b"key")
 
     assert noted.places == []
 
@@ -58,33 +58,33 @@ def test_a_key_outside_is_refused_and_not_noted(place: int) -> None:
 def test_the_range_is_that_of_the_moment() -> None:
     noted = Noted(0, HASH_SPACE)
     key = place_key(1, HALF) + b"key"
-    noted.fence.check(key)
+    noted.guard.check(key)
 
     noted.held = 0, HALF
 
     with pytest.raises(OutsideRange):
-        noted.fence.check(key)
+        noted.guard.check(key)
 
 
 @pytest.mark.parametrize("held", [(0, HALF), (HALF, HASH_SPACE), (5, 6), (0, HASH_SPACE)])
 def test_a_walk_is_clipped_to_what_is_held(held: tuple[int, int]) -> None:
     start, end = held
 
-    clipped = Noted(start, end).fence.clip(scan_of(), start, end)
+    clipped = Noted(start, end).guard.clip(scan_of(), start, end)
 
     assert clipped.ranges == [(place_key(1, start), place_key(1, end))]
 
 
 def test_a_walk_ends_where_the_asker_knows_of_another_partition() -> None:
     """This replica has not heard of the split yet; the other half is asked elsewhere."""
-    clipped = Noted(0, HASH_SPACE).fence.clip(scan_of(), 0, HALF)
+    clipped = Noted(0, HASH_SPACE).guard.clip(scan_of(), 0, HALF)
 
     assert clipped.ranges == [(place_key(1, 0), place_key(1, HALF))]
 
 
 def test_a_walk_begins_where_the_asker_has_come_to_though_more_is_held_by_now() -> None:
     """This partition has taken over the one that the asker knows, and has walked the rest of."""
-    clipped = Noted(0, HASH_SPACE).fence.clip(scan_of(), HALF, HASH_SPACE)
+    clipped = Noted(0, HASH_SPACE).guard.clip(scan_of(), HALF, HASH_SPACE)
 
     assert clipped.ranges == [(place_key(1, HALF), place_key(1, HASH_SPACE))]
 
@@ -92,14 +92,14 @@ def test_a_walk_begins_where_the_asker_has_come_to_though_more_is_held_by_now() 
 def test_a_walk_over_more_than_is_held_is_refused() -> None:
     for held in ((0, HALF), (HALF, HASH_SPACE)):
         with pytest.raises(OutsideRange):
-            Noted(*held).fence.clip(scan_of(), 0, HASH_SPACE)
+            Noted(*held).guard.clip(scan_of(), 0, HASH_SPACE)
 
 
 def test_a_walk_that_begins_behind_what_is_held_finds_nothing() -> None:
     read = scan_of()
     read.ranges = [(place_key(1, HALF), place_key(2, 0))]
 
-    assert Noted(0, HALF).fence.clip(read, 0, HALF).ranges == []
+    assert Noted(0, HALF).guard.clip(read, 0, HALF).ranges == []
 
 
 class HalfOfANode:
@@ -108,7 +108,7 @@ class HalfOfANode:
     def __init__(self, node: Node) -> None:
         self.noted = Noted(0, HASH_SPACE)
         self.operations = ItemOperations(
-            node.catalog.serving, node.replica, self.noted.fence
+            node.catalog.serving, node.executor, self.noted.guard
         ).by_name()
 
     async def call(self, operation: str, **body: Any) -> Any:

@@ -8,8 +8,8 @@ from stator_core.model.formats import change_format
 from stator_core.model.keys import keys
 from stator_core.model.tables.table import Table
 from stator_core.requests.items import get_item, put_item
-from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.cluster.partition_call import refused_error
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.cluster_client.partition_call import refused_error
 from stator_node.engine.operations.plain import is_plain_get, is_plain_put, put_body
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.links import Answer

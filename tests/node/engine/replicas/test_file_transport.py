@@ -14,10 +14,10 @@ async def offered_and_fetch(story):
     holder, other = story.leader.node, story.receiver.node
     there, here = [await each.walker.staging.new_place(1) for each in (holder, other)]
     there.open("file", "wb").write(CONTENT)
-    offered = holder.host.moving.files.offer(there, "file", len(CONTENT))
+    offered = holder.host.snapshot_resources.files.offer(there, "file", len(CONTENT))
 
     async def fetch():
-        await other.host.moving.files.fetch(story.leader.node_id, offered, here, "copy")
+        await other.host.snapshot_resources.files.fetch(story.leader.node_id, offered, here, "copy")
         return here.open("copy", "rb").read()
 
     return offered, fetch
@@ -42,7 +42,7 @@ def test_a_file_that_is_withdrawn_or_always_cut_short_does_not_arrive():
         story.change = lambda _, body: body[:-1]
         with pytest.raises(TransferFailed, match="damaged"):
             await fetch()
-        story.leader.node.host.moving.files.withdraw(offered)
+        story.leader.node.host.snapshot_resources.files.withdraw(offered)
         with pytest.raises(TransferFailed, match="no such file"):
             await fetch()
 

@@ -8,7 +8,7 @@ from dataclasses import replace
 
 from stator_core.model.formats import raft_message_format
 from stator_core.raft.messages import Quiesce
-from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.transport.frame_format import Status
 from support import virtual_hosts
 from support.small_cluster import FAST, SmallCluster

@@ -14,8 +14,8 @@ from stator_core.engine.placement.types import MergePartitions
 from stator_core.errors import InternalServerError
 from stator_core.model.formats.entry_format import EntryKind
 from stator_core.model.formats.log_format import REPLICA_MAX
-from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.routing import router
 from stator_node.engine.storage.log_store import read_replica, stored_partitions
 from stator_node.engine.transport.frame_format import Status
@@ -47,7 +47,7 @@ async def split(cluster: SmallCluster, parent: int = 1, child: int = 2, at: int 
     await cluster.until(lambda: cluster.has_leader(child))
 
 
-def states(cluster: SmallCluster, partition_id: int) -> list[HostedPartition]:
+def states(cluster: SmallCluster, partition_id: int) -> list[HostedReplica]:
     return [
         pod.partitions[partition_id]
         for pod in cluster.pods

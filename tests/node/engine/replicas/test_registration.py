@@ -8,10 +8,10 @@ import pytest
 
 from stator_core.model.formats import entry_format
 from stator_core.model.formats.entry_format import EntryKind
-from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.storage_node.control_requests import OK, led
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.storage_node.node import Node
-from stator_node.engine.storage_node.partition_requests import RequestKinds
+from stator_node.engine.storage_node.requests.control_requests import OK, led
+from stator_node.engine.storage_node.requests.partition_requests import RequestKinds
 from stator_node.engine.transport.frame_format import EVENTUAL, Status
 from stator_node.features.global_tables.node_requests import replicate
 from support import virtual_hosts

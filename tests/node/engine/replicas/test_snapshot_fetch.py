@@ -8,7 +8,7 @@ import pytest
 from stator_core.engine.full_disk import Space
 from stator_core.model.formats.entry_format import EntryKind
 from stator_core.raft.messages import RequestVote
-from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.replicas import snapshot_source
 from stator_node.engine.transport.frame_format import Status
 from support.rebuilding import CHUNK, FILE, ITEMS, LOG, content, run
@@ -179,7 +179,7 @@ def test_a_byte_that_flips_on_the_way_is_noticed(code):
 def test_a_receiver_whose_disk_fills_waits_for_room_and_goes_on(is_measured, caplog):
     async def told(story):
         host = story.receiver.node.host
-        staging = host.moving.walker.staging
+        staging = host.snapshot_resources.walker.staging
         await story.begin(FILE, 3)
         if is_measured:
             host.space = Space.EXHAUSTED

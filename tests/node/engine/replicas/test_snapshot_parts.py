@@ -5,7 +5,7 @@ import pytest
 
 from stator_node.engine.replicas import snapshot_parts
 from stator_node.engine.replicas.snapshot_parts import FileReady, FileWanted
-from stator_node.engine.storage.staging import TableFile
+from stator_node.engine.storage.staged_files.staging import TableFile
 
 REST = (("items", b"\x01", b"\x02"),)
 

@@ -8,7 +8,7 @@ from typing import Any
 import orjson
 
 from stator_core.engine.partitions.descriptor import WHOLE_SPACE, new_partition
-from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.replicas.snapshot_requests import REQUEST_MILLISECONDS, SnapshotRequests
 
 DESCRIPTOR = new_partition(7, "Music", 1, WHOLE_SPACE, ("n1", "n2", "n3"))

@@ -6,11 +6,11 @@ import pytest
 
 from stator_core.engine.partitions.state import place_key
 from stator_core.model.formats import log_format
-from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.replicas import snapshot_source
 from stator_node.engine.replicas.snapshot_parts import FileWanted
 from stator_node.engine.replicas.snapshot_source import LOOK_SECONDS, READERS_MAX, write_file
-from stator_node.engine.storage.range_walks import Walker
+from stator_node.engine.storage.worker.range_walks import Walker
 from stator_node.engine.transport.frame_format import Status
 from stator_node.memory import MemoryItemStore
 from support.rebuilding import CHUNK, FILE, VALUE, run

@@ -15,7 +15,7 @@ from stator_core.engine.partitions.state import PartitionState, place_key, to_js
 from stator_core.model.formats.entry_format import EntryKind, StoredWrite, encode_change
 from stator_core.raft.messages import Configuration, InstallSnapshot, SnapshotMetadata
 from stator_core.requests.tables import create_table
-from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.replicas.snapshot_transfer import (
     Chunk,
     ChunkRefused,

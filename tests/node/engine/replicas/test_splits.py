@@ -9,7 +9,7 @@ from typing import Any
 from stator_core.engine.partitions.changes import split_body
 from stator_core.errors import InternalServerError
 from stator_core.model.formats.entry_format import EntryKind
-from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.commit.raft_commit import NotLeading
 from support import virtual_hosts
 from support.small_cluster import SmallCluster

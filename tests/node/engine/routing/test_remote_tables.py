@@ -16,11 +16,11 @@ from stator_core.errors import (
     ServiceUnavailable,
 )
 from stator_core.model.tables.description import NOTHING_COUNTED
-from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.cluster.partition_call import refusal
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.cluster_client.partition_call import refusal
 from stator_node.engine.routing.remote_tables import RemoteTables
+from stator_node.engine.tables.describing import TableReading
 from stator_node.engine.tables.lifecycle import OPERATIONS
-from stator_node.engine.tables.reading import TableReading
 from stator_node.engine.transport.frame_format import Hello, Status
 from stator_node.engine.transport.links import Address, Answer
 from stator_node.memory import ManualClock

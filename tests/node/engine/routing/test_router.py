@@ -13,7 +13,7 @@ from stator_core.errors import (
     UnknownOperationException,
     ValidationException,
 )
-from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.routing.router import merge_batch, places_of
 from stator_node.pending import Pending
 from support import virtual_hosts

@@ -12,7 +12,7 @@ from stator_core.engine.partitions.changes import split_body, trim_body
 from stator_core.errors import InternalServerError, ResourceNotFoundException, ServiceUnavailable
 from stator_core.model.formats.entry_format import EntryKind
 from stator_core.raft.refusals import Refusal
-from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.interfaces import Family
 from support import virtual_hosts
@@ -103,7 +103,7 @@ async def count_up(cluster: SmallCluster, pk: str, numbers: range) -> None:
         await put(cluster, pk, n)
 
 
-async def leader_of(cluster: SmallCluster, partition_id: int) -> HostedPartition:
+async def leader_of(cluster: SmallCluster, partition_id: int) -> HostedReplica:
     """Who leads now; on a busy machine it may be nobody for a moment."""
     await cluster.until(lambda: cluster.has_leader(partition_id))
     return cluster.leader(partition_id).partitions[partition_id]

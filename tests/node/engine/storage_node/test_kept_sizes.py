@@ -9,7 +9,7 @@ import pytest
 from stator_core.engine.partitions.state import PartitionState, place_key
 from stator_core.model.formats import item_format
 from stator_core.model.keys.key_format import HASH_SPACE
-from stator_node.engine.storage.range_walks import Walker
+from stator_node.engine.storage.worker.range_walks import Walker
 from stator_node.engine.storage_node.kept_sizes import KeptSizes, Sizes
 from stator_node.engine.storage_node.partition_load import KEEP_SECONDS, PartitionLoads
 from stator_node.engine.tables.quiet_start import QUIET_SECONDS

@@ -14,7 +14,7 @@ from stator_core.engine.partitions.state import PartitionState, place_key
 from stator_core.model.formats import item_format
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.table import Fill, Index, IndexProjection
-from stator_node.engine.storage.range_walks import SLICE_ENTRIES, Walker
+from stator_node.engine.storage.worker.range_walks import SLICE_ENTRIES, Walker
 from stator_node.engine.storage_node.partition_load import (
     FREE_BYTES_UNKNOWN,
     RESAMPLE_SECONDS_MIN,
@@ -32,7 +32,7 @@ HALF = HASH_SPACE // 2
 
 
 class Held:
-    """As much of a `HostedPartition` as is measured."""
+    """As much of a `HostedReplica` as is measured."""
 
     def __init__(self, start: int = 0, end: int = HASH_SPACE) -> None:
         table = music()

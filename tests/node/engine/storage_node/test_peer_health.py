@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 
 from stator_core.problems import Cause
-from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.storage_node.peer_health import BELIEVED_SECONDS
 from support import virtual_hosts
 from support.slow_syncs import SlowSyncs

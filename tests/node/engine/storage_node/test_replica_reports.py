@@ -9,7 +9,7 @@ from typing import Any
 import orjson
 import pytest
 
-from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.storage_node import replica_reports
 from stator_node.engine.storage_node.replica_reports import ReplicaReports, known_version
 from stator_node.engine.transport.frame_format import Status

@@ -9,7 +9,7 @@ import pytest
 
 from stator_core.clock import milliseconds_of
 from stator_core.problems import Cause
-from stator_node.engine.cluster.agreed_clock import AgreedClock
+from stator_node.engine.cluster_client.agreed_clock import AgreedClock
 from stator_node.engine.feeds import tombstone_sweep
 from stator_node.engine.storage_node.time_keeping import keep_time
 from stator_node.engine.transactions import memo_sweep

@@ -18,8 +18,8 @@ from stator_core.engine.placement.types import (
     SplitPartition,
     TransferLeader,
 )
-from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.supervisor.actions import ACTION_SECONDS_MAX, ClusterActions
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.links import Answer

@@ -6,10 +6,10 @@ from types import SimpleNamespace
 import orjson
 import pytest
 
-from stator_core.engine.system import creation
-from stator_core.engine.system.creation import Acceptor, Ballot
-from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.cluster.view import SUPERVISORS
+from stator_core.engine.system_partition import creation
+from stator_core.engine.system_partition.creation import Acceptor, Ballot
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.cluster_client.view import SUPERVISORS
 from stator_node.engine.supervisor import first_replicas
 from stator_node.engine.transport.frame_format import Hello, Status
 from stator_node.pending import as_pending

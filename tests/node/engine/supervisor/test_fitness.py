@@ -3,12 +3,12 @@
 import asyncio
 from types import SimpleNamespace
 
-from stator_core.engine.system.candidates import RETRY_SECONDS, Candidate
-from stator_core.engine.system.head import Head
+from stator_core.engine.system_partition.candidates import RETRY_SECONDS, Candidate
+from stator_core.engine.system_partition.head import Head
 from stator_core.problems import Cause
 from stator_node.engine.supervisor.fitness import DEFER_SECONDS, SERVED_SECONDS, Fitness
-from stator_node.engine.system.client import LeaseState
-from stator_node.engine.system.leadership import Leadership
+from stator_node.engine.system_partition.client import LeaseState
+from stator_node.engine.system_partition.leadership import Leadership
 from stator_node.memory import MemoryItemStore
 from stator_node.problems import Problems
 from support.scripted_links import NODES, LoopClock, music, partition

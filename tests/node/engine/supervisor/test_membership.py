@@ -11,7 +11,7 @@ import pytest
 from stator_core.engine.placement.planner import plan
 from stator_core.engine.placement.types import Configuration, NodeState
 from stator_core.engine.placement.view import ClusterView as PlannedView
-from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.supervisor.membership import DEAD_SECONDS
 from stator_node.engine.supervisor.requests import SupervisorRequests
 from stator_node.engine.supervisor.supervisor import Supervisor

@@ -8,8 +8,8 @@ from stator_core.problems import Cause, Problem
 from stator_core.problems import family as own_family
 from stator_core.sdk_metrics import page
 from stator_node.cli.cluster import status_tables
-from stator_node.engine.cluster.problem_notes import of_ended_node
-from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.cluster_client.problem_notes import of_ended_node
+from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.supervisor.pool_problems import of_ended_nodes, pool_problems
 from stator_node.engine.supervisor.requests import SupervisorRequests
 from stator_node.engine.transport.frame_format import Hello

@@ -8,7 +8,7 @@ from dataclasses import replace
 import pytest
 
 from stator_core.engine.placement.types import CreatePartition, NodeState, Reason, SplitPartition
-from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.supervisor import supervisor
 from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.engine.transport.links import Address

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from stator_core.errors import ResourceNotFoundException
-from stator_node.engine.cluster.view import POLL_SECONDS, ClusterView
+from stator_node.engine.cluster_client.view import POLL_SECONDS, ClusterView
 from stator_node.engine.transport.links import Address
 from support import virtual_hosts
 from support.one_node import item, table_body

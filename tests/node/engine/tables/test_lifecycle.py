@@ -18,7 +18,7 @@ from stator_core.limits import CONTROL_PLANE_OPERATIONS_MAX, TABLES_MAX
 from stator_core.model.feeds.indexes import index_change
 from stator_core.model.formats import item_format
 from stator_core.model.keys import keys
-from stator_node.engine.commit.replica import SLICE_ENTRIES
+from stator_node.engine.commit.item_executor import SLICE_ENTRIES
 from stator_node.engine.tables.lifecycle import SETTLING_SECONDS_AFTER
 from support.one_node import DELAY_SECONDS, Node, item, key, table_body
 from support.slow_disk import SlowDisk

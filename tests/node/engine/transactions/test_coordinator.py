@@ -11,7 +11,7 @@ from stator_core.errors import (
     ServiceUnavailable,
     TransactionInProgressException,
 )
-from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.transactions.coordinator import PIGGYBACK_SECONDS_MAX
 from support.two_tables import AWAY, BOTH, HOME, add, codes_of, on_two_tables, put
 

@@ -12,7 +12,7 @@ from stator_core.errors import (
     ConditionalCheckFailedException,
     TransactionConflictException,
 )
-from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.pending import wait
 from support.small_cluster import CALLER
 from support.two_tables import AWAY, BOTH, add, on_two_tables

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 
 from stator_core.model.formats.transaction_format import DECISION, LOCK
-from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.transactions import recovery
 from stator_node.engine.transactions.recovery import Recovery
 from support.two_tables import AWAY, BOTH, HOME, on_two_tables
@@ -61,7 +61,7 @@ async def test_a_decision_does_not_wait_for_a_table_that_is_gone(cluster, monkey
 @on_two_tables
 async def test_a_table_that_has_lost_its_majority_is_deleted_all_the_same(cluster):
     for pod in cluster.pods[:2]:
-        pod.node.host.lives.destroy(1, pod.partitions[1].replica_id, lambda: None)
+        pod.node.host.lifecycle.destroy(1, pod.partitions[1].replica_id, lambda: None)
 
     await delete(cluster, HOME)
 

@@ -11,7 +11,7 @@ from stator_core.errors import (
 )
 from stator_core.model.formats import change_format
 from stator_core.model.formats.transaction_format import LOCK
-from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.transactions.recovery import Recovery
 from support.one_node import item, table_body
 from support.table_bodies import index, new_index

@@ -10,7 +10,7 @@ from stator_core.errors import (
     ServiceUnavailable,
 )
 from stator_core.model.formats.transaction_format import LOCK, MEMO
-from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.transactions import memo_sweep
 from support.scripted_links import LoopClock
 from support.two_tables import BOTH, on_two_tables

@@ -12,8 +12,8 @@ from stator_core.features.cache.messages import Member, Watch
 from stator_core.features.cache.rules import CacheNode
 from stator_core.model.formats.entry_format import EntryKind
 from stator_core.raft.settings import Settings
-from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.features.cache.subscriber import HELD_SECONDS
 from stator_node.pending import Pending
 from support.caching import in_virtual_time
@@ -89,7 +89,7 @@ async def test_a_follower_and_a_leader_whose_confirmation_fails_grant_nothing(mo
         assert await cluster.granted(pod=follower) == []
 
         (failed := Pending()).fail(RuntimeError("too many reads wait"))
-        monkeypatch.setattr(HostedPartition, "confirm_lead", lambda _: failed)
+        monkeypatch.setattr(HostedReplica, "confirm_lead", lambda _: failed)
         assert await cluster.granted() == []
 
 
@@ -98,7 +98,7 @@ async def test_a_follower_and_a_leader_whose_confirmation_fails_grant_nothing(mo
 async def test_what_happens_during_the_confirmation_is_not_overlooked(meanwhile, monkeypatch):
     async with watched() as cluster:
         confirmation = Pending()
-        monkeypatch.setattr(HostedPartition, "confirm_lead", lambda _: confirmation)
+        monkeypatch.setattr(HostedReplica, "confirm_lead", lambda _: confirmation)
         asking = asyncio.create_task(cluster.granted())
         await asyncio.sleep(0.01)
 

@@ -8,12 +8,15 @@ from pathlib import Path
 import pytest
 
 from stator_core.model.formats.change_format import Change, ChangeFlag
-from stator_node.features.backups.archive.changed_items import ChangedItems, EncryptedChangedItems
+from stator_node.features.backups.archive.reading.changed_items import (
+    ChangedItems,
+    EncryptedChangedItems,
+)
 from stator_node.features.encryption import data_keys
-from stator_node.features.encryption.file_key_source import FileKeySource
 from stator_node.features.encryption.key_files import FolderKeyFiles, KeyRecord
 from stator_node.features.encryption.key_sets import DataKeySets
-from stator_node.features.encryption.key_source import Wrapped
+from stator_node.features.encryption.key_sources.file_key_source import FileKeySource
+from stator_node.features.encryption.key_sources.key_source import Wrapped
 from stator_node.features.encryption.scratch import EphemeralCipher
 from stator_node.features.encryption.store import EncryptedStore
 from stator_node.memory import MemoryItemStore

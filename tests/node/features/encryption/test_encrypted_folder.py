@@ -16,8 +16,8 @@ from stator_node.engine.storage.folder import DataFolder, FolderRefused, without
 from stator_node.engine.storage.queued_store import QueuedStore
 from stator_node.engine.storage.rocksdb import RocksItemStore
 from stator_node.engine.tables.catalog import Catalog
-from stator_node.features.encryption.file_key_source import FileKeySource
 from stator_node.features.encryption.key_layout import ENCRYPTED
+from stator_node.features.encryption.key_sources.file_key_source import FileKeySource
 from stator_node.features.encryption.opening import Encryption
 from stator_node.processes import verify
 from support.encrypted_stores import files_showing

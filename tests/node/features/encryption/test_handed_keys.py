@@ -8,9 +8,9 @@ import uvloop
 
 from stator_core.engine.partitions.state import place_key
 from stator_core.engine.scheduling import WorkClass
-from stator_node.engine.storage.range_walks import Walked
-from stator_node.features.encryption.file_key_source import FileKeySource
-from stator_node.features.encryption.key_source import KeyRefused
+from stator_node.engine.storage.worker.range_walks import Walked
+from stator_node.features.encryption.key_sources.file_key_source import FileKeySource
+from stator_node.features.encryption.key_sources.key_source import KeyRefused
 from stator_node.interfaces import StorageLocked
 from support.worker_jobs import applied_up_to, listing, reading, walker_in
 

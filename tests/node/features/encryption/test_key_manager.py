@@ -13,7 +13,7 @@ from stator_core.model.keys import keys
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.features.encryption.data_keys import FOLDER_KEY_SET
 from stator_node.features.encryption.key_manager import REMOVAL_ROUNDS, KeyManager
-from stator_node.features.encryption.key_source import Wrapped
+from stator_node.features.encryption.key_sources.key_source import Wrapped
 from stator_node.interfaces import StorageLocked
 from stator_node.memory import ManualClock, MemoryItemStore
 from stator_node.scheduler import scheduler_of

@@ -12,7 +12,7 @@ from stator_core.engine.partitions.state import place_key
 from stator_core.engine.scheduling import WorkClass
 from stator_node.engine.replicas.snapshot_parts import FileWanted
 from stator_node.engine.replicas.snapshot_source import write_file
-from stator_node.engine.storage.range_walks import ALWAYS_WORTH_A_WORKER, steps_in_slices
+from stator_node.engine.storage.worker.range_walks import ALWAYS_WORTH_A_WORKER, steps_in_slices
 from stator_node.features.encryption import key_manager
 from stator_node.features.encryption.entries import Entries
 from stator_node.memory import MemoryItemStore

@@ -8,7 +8,7 @@ from stator_core.errors import ValidationException
 from stator_core.model.tables.encryption import INACCESSIBLE
 from stator_node.engine.object_store.keyring import make_keys
 from stator_node.engine.storage.records import Records
-from stator_node.features.encryption.file_key_source import FileKeySource
+from stator_node.features.encryption.key_sources.file_key_source import FileKeySource
 from stator_node.features.encryption.table_keys import AWAY, STARTING_SECONDS, TableKeys
 from support import virtual_time
 from support.one_node import Node

@@ -10,7 +10,7 @@ from stator_core.features.triggers.outcomes import Outcome
 from stator_core.features.triggers.trigger import Target
 from stator_core.model.samples import of_table, to_json, value
 from stator_node.engine.storage.records import Records
-from stator_node.engine.system.client import StoreAway
+from stator_node.engine.system_partition.client import StoreAway
 from stator_node.features.monitoring.cloudwatch.alarms import Alarms
 from stator_node.features.monitoring.usage.history import History
 from stator_node.features.triggers import alarm_actions

@@ -9,7 +9,7 @@ import pytest
 
 from stator_core.errors import ResourceInUseException, ValidationException
 from stator_core.model.keys.key_format import HASH_SPACE
-from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.features.triggers import destinations
 from stator_node.features.triggers.targets.posts import Answer
 from stator_node.interfaces import StorageFailed

@@ -11,7 +11,7 @@ import pytest
 
 from stator_core.errors import LimitExceededException, ServiceUnavailable, ValidationException
 from stator_core.model.keys.key_format import HASH_SPACE
-from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.feeds.consumer import NotTaken
 from stator_node.engine.feeds.index_feeder import Feed
 from stator_node.features.vectors import feature, loaded_range, threads

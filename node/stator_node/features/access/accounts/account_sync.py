@@ -27,7 +27,7 @@ import orjson
 from stator_core.features.access.accounts.account import Account
 from stator_core.features.access.accounts.actions import CHANGES
 from stator_core.features.access.accounts.entities import entity_of
-from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.links import Answer

@@ -8,11 +8,11 @@ from __future__ import annotations
 
 import logging
 
-from stator_core.engine.system.records import Section
+from stator_core.engine.system_partition.records import Section
 from stator_core.features.access.accounts.account import Account
 from stator_core.model.formats.item_format import Damaged
 from stator_node.engine.storage.pool_key import PoolKey, PoolKeyRefused
-from stator_node.engine.system.client import StoreAway, SystemClient
+from stator_node.engine.system_partition.client import StoreAway, SystemClient
 from stator_node.features.access.accounts.account_store import stored_account
 from stator_node.memory import MemoryItemStore
 

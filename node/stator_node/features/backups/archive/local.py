@@ -17,16 +17,16 @@ from stator_node.engine.commit.group_commit import GroupCommit
 from stator_node.engine.local.feed_source import LocalSource
 from stator_node.engine.local.streams import LocalStreams
 from stator_node.engine.tables.catalog import Catalog
-from stator_node.features.backups.archive.archivers import Archivers
-from stator_node.features.backups.archive.checkpoints import take_checkpoint
 from stator_node.features.backups.archive.partitions import (
     Checkpoint,
     CheckpointRequest,
     CoversByTimeline,
     Progress,
 )
-from stator_node.features.backups.archive.slices import Slices
-from stator_node.features.backups.archive.timeline_feed import TimelineFeed
+from stator_node.features.backups.archive.writing.archivers import Archivers
+from stator_node.features.backups.archive.writing.checkpoints import take_checkpoint
+from stator_node.features.backups.archive.writing.slices import Slices
+from stator_node.features.backups.archive.writing.timeline_feed import TimelineFeed
 from stator_node.interfaces import Clock, Operation, StorageDamaged
 from stator_node.pending import wait
 

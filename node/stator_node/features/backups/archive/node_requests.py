@@ -24,27 +24,27 @@ import orjson
 
 from stator_core.features.backups.archive import pool_objects
 from stator_core.model.formats.item_format import Damaged
-from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.feeds.sources import HostedSource
 from stator_node.engine.object_store.bucket import Objects
-from stator_node.engine.replicas.host import PartitionHost
-from stator_node.engine.replicas.hosted import HostedPartition
-from stator_node.engine.storage.range_walks import Walker
-from stator_node.engine.storage_node.node_requests import NodeRequests
-from stator_node.engine.storage_node.partition_requests import (
+from stator_node.engine.replicas.hosted_replica import HostedReplica
+from stator_node.engine.replicas.replica_host import ReplicaHost
+from stator_node.engine.storage.worker.range_walks import Walker
+from stator_node.engine.storage_node.requests.node_requests import NodeRequests
+from stator_node.engine.storage_node.requests.partition_requests import (
     OfBytes,
     PartitionRequests,
     RequestKinds,
 )
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.server import Request
-from stator_node.features.backups.archive.archivers import Archivers
 from stator_node.features.backups.archive.partitions import CheckpointRequest
 from stator_node.features.backups.archive.problems import NoArchive
 from stator_node.features.backups.archive.remote import ARCHIVE, BUNDLES
-from stator_node.features.backups.archive.slices import Slices
-from stator_node.features.backups.archive.timeline_feed import LOOK_SECONDS, TimelineFeed
+from stator_node.features.backups.archive.writing.archivers import Archivers
+from stator_node.features.backups.archive.writing.slices import Slices
+from stator_node.features.backups.archive.writing.timeline_feed import LOOK_SECONDS, TimelineFeed
 from stator_node.interfaces import Operation, StorageDamaged, StorageFailed
 from stator_node.pending import when_cancelled
 
@@ -59,7 +59,7 @@ SLICING = "writing a slice of a base"
 class ArchiveRequests:
     def __init__(
         self,
-        host: PartitionHost,
+        host: ReplicaHost,
         archive: Objects | None,
         free_bytes: Callable[[], int],
         walker: Walker,
@@ -76,7 +76,7 @@ class ArchiveRequests:
         """Register the handlers, and return a task whose cancellation stops the archivers."""
         host, tasks = self._host, self.archivers.tasks
 
-        def of(hosted: HostedPartition, *_: object) -> dict[int, OfBytes]:
+        def of(hosted: HostedReplica, *_: object) -> dict[int, OfBytes]:
             return {
                 OperationCode.ARCHIVE_CUT: lambda body: tasks.start(self._checkpoint(hosted, body))
             }
@@ -98,7 +98,7 @@ class ArchiveRequests:
         host.on_feed_changed = partial(self._wake, host.on_feed_changed)
         return when_cancelled(tasks.cancel)
 
-    def _wake(self, others: Callable[[HostedPartition], None], hosted: HostedPartition) -> None:
+    def _wake(self, others: Callable[[HostedReplica], None], hosted: HostedReplica) -> None:
         others(hosted)
         state = hosted.state
         if state is None or state.table.archive_line is None:
@@ -111,11 +111,11 @@ class ArchiveRequests:
         elif state.frozen_for is not None:  # A merge holds up clients until segments have all.
             archiver.write_all()
 
-    def _feed(self, hosted: HostedPartition, timeline: str) -> TimelineFeed:
+    def _feed(self, hosted: HostedReplica, timeline: str) -> TimelineFeed:
         source = HostedSource(self._host, hosted, outlasts_table=True)
         return TimelineFeed(source, timeline, self._host.clock)
 
-    async def _checkpoint(self, hosted: HostedPartition, body: bytes) -> bytes:
+    async def _checkpoint(self, hosted: HostedReplica, body: bytes) -> bytes:
         line, place, above = orjson.loads(body)
         feed = self._feed(hosted, line)
         start, end, epoch = feed.held()
@@ -173,7 +173,7 @@ class ArchiveRequests:
             return made.name, made.end.hex(), made.items, made.size, stamp
         return archivers.problems.present.get(SLICING)
 
-    def _version_of(self, hosted: HostedPartition) -> object:
+    def _version_of(self, hosted: HostedReplica) -> object:
         """Return the replica's version for `slices.py`, or None if the replica is incomplete.
 
         The Raft object is part of it, because each snapshot replaces that object.

@@ -14,9 +14,9 @@ from stator_core.features.backups.archive import objects, pool_objects
 from stator_core.features.backups.archive.objects import Slice
 from stator_core.model.keys.key_format import HASH_SPACE, hash_of
 from stator_core.model.tables.table import Table
-from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.cluster.partition_call import NO_LEADER, PartitionCalls
-from stator_node.engine.cluster.view import NodeView
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.cluster_client.partition_call import NO_LEADER, PartitionCalls
+from stator_node.engine.cluster_client.view import NodeView
 from stator_node.engine.object_store.bucket import StoreFailed
 from stator_node.engine.transport.frame_format import Status
 from stator_node.features.backups.archive.partitions import (

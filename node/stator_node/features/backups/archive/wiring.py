@@ -11,21 +11,21 @@ from stator_core.model.tables.table import Table
 from stator_node.engine.commit.group_commit import GroupCommit
 from stator_node.engine.local.streams import LocalStreams
 from stator_node.engine.object_store.bucket import Objects
-from stator_node.engine.storage.range_walks import Walker
+from stator_node.engine.storage.worker.range_walks import Walker
 from stator_node.engine.tables.catalog import Catalog
-from stator_node.features.backups.archive.archive_manager import ArchiveManager
-from stator_node.features.backups.archive.archivers import Archivers
 from stator_node.features.backups.archive.local import LocalPartitions, save
+from stator_node.features.backups.archive.management.archive_manager import ArchiveManager
+from stator_node.features.backups.archive.management.record import ArchiveRecord
+from stator_node.features.backups.archive.management.removal import Claims
+from stator_node.features.backups.archive.management.retained_points import RetainedPoints
+from stator_node.features.backups.archive.management.timeline_maintenance import TimelineContext
 from stator_node.features.backups.archive.problems import NoArchive
-from stator_node.features.backups.archive.record import ArchiveRecord
-from stator_node.features.backups.archive.removal import Claims
-from stator_node.features.backups.archive.retained_points import RetainedPoints
-from stator_node.features.backups.archive.slices import Slices
-from stator_node.features.backups.archive.timeline_maintenance import TimelineContext
+from stator_node.features.backups.archive.writing.archivers import Archivers
+from stator_node.features.backups.archive.writing.slices import Slices
 from stator_node.interfaces import Clock, ItemStore
 
 if TYPE_CHECKING:
-    from stator_node.engine.cluster.view import ClusterView
+    from stator_node.engine.cluster_client.view import ClusterView
 
 
 def local_archive_manager(
@@ -58,7 +58,7 @@ def cluster_archive_manager(
     *,
     probes: bool = True,
 ) -> ArchiveManager:
-    from stator_node.engine.cluster.partition_call import PartitionCalls
+    from stator_node.engine.cluster_client.partition_call import PartitionCalls
     from stator_node.features.backups.archive.remote import RemotePartitions
 
     record, objects = ArchiveRecord(store), archive or NoArchive()

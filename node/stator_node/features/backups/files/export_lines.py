@@ -1,6 +1,6 @@
 """Makes the compressed lines of an export from stored items or their changes.
 
-That is nearly all of an export's work. So each function is a portion (`storage/range_walks.py`),
+That is nearly all of an export's work. So each function is a portion (`worker/range_walks.py`),
 which the worker process does for a large table.
 """
 
@@ -17,7 +17,7 @@ from stator_core.features.backups.transfers.export_table import PERIOD, Selectio
 from stator_core.model.keys.keys import stored_key_attributes
 from stator_core.model.tables.table import from_json
 from stator_core.model.values.item import Item, item_size
-from stator_node.engine.storage.range_walks import Step, Steps
+from stator_node.engine.storage.worker.range_walks import Step, Steps
 from stator_node.features.backups.files.writing import Packed, Packer, change_line, item_line
 
 ItemChange = tuple[bytes, bytes, bytes, int]  # a stored key, old and new JSON or b"", a stamp

@@ -15,7 +15,7 @@ from stator_core.model.feeds.indexes import size_in_units
 from stator_core.model.keys import keys
 from stator_core.model.tables.table import from_json
 from stator_node.engine.ingestion.spilled_items import bucketed
-from stator_node.engine.storage.range_walks import Step, Steps
+from stator_node.engine.storage.worker.range_walks import Step, Steps
 from stator_node.features.backups.files.reading import Text, checked_put, rows_in
 from stator_node.item_files.rows import Format, Row
 

@@ -30,8 +30,8 @@ def billed_amounts(
 
 def _table_and_size(job: Job) -> tuple[str, int]:
     # A process that has no job does not load these: see `BackupService._with_jobs`.
-    from stator_node.features.backups.jobs.import_run import processed_bytes
-    from stator_node.features.backups.jobs.restores import copied
+    from stator_node.features.backups.jobs.restore.restores import copied
+    from stator_node.features.backups.jobs.transfer.import_run import processed_bytes
 
     if job.kind == "restore":
         return job.facts["told"]["TargetTableName"], copied(job.facts["shares"])["Items"]

@@ -12,7 +12,7 @@ from stator_core.model.tables.table import Table
 from stator_node.engine.object_store.bucket import Store
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle
-from stator_node.features.backups.archive.reader import Reader
+from stator_node.features.backups.archive.reading.reader import Reader
 from stator_node.features.backups.jobs.jobs import FOR_ARCHIVE, Job, Jobs
 from stator_node.features.backups.jobs.table_loader import TableLoader
 from stator_node.features.backups.jobs.workers import Workers

@@ -16,13 +16,13 @@ from stator_core.engine.partitions.state import LOCAL_INDEXES, PartitionState, p
 from stator_core.errors import ResourceNotFoundException
 from stator_core.model.keys import keys
 from stator_core.model.tables.table import Table
-from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.commit.replica import Replica
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.feeds.feed_maintenance import has_delivered
-from stator_node.engine.operations.fence import Fence
 from stator_node.engine.operations.items import Answer
-from stator_node.engine.replicas.hosted import HostedPartition
-from stator_node.engine.storage_node.partition_requests import OfBytes, RequestKinds
+from stator_node.engine.operations.key_guard import KeyGuard
+from stator_node.engine.replicas.hosted_replica import HostedReplica
+from stator_node.engine.storage_node.requests.partition_requests import OfBytes, RequestKinds
 from stator_node.features.backups.jobs.item_sinks import load, put_all
 
 
@@ -33,7 +33,7 @@ def kinds(free_bytes: Callable[[], int]) -> RequestKinds:
 
 
 def _of(
-    free_bytes: Callable[[], int], hosted: HostedPartition, replica: Replica, fence: Fence
+    free_bytes: Callable[[], int], hosted: HostedReplica, executor: ItemExecutor, guard: KeyGuard
 ) -> dict[int, OfBytes]:
     def state() -> PartitionState:
         if hosted.state is None or not hosted.state.table.is_being_filled:
@@ -50,20 +50,20 @@ def _of(
         table = loaded_table()
         items = item_batches.decode(table.identifier, body)
         for key, _, _ in (min(items), max(items)):
-            fence.check_held(key)
-        return load(replica, table, items)
+            guard.check_held(key)
+        return load(executor, table, items)
 
     def fill(body: bytes) -> Answer:
         table, items = loaded_table(), orjson.loads(body)
         for item in items:
-            fence.check_held(keys.item_key(table, item))
-        return put_all(replica, table, items)
+            guard.check_held(keys.item_key(table, item))
+        return put_all(executor, table, items)
 
     def is_indexed(body: bytes) -> Answer:
         held = state()
-        fence.check_held(place_key(held.table.identifier, int(body, 16)))
+        guard.check_held(place_key(held.table.identifier, int(body, 16)))
         is_filled = all(each.filled is None for each in held.followers)
-        is_so = is_filled and not held.table.defers_indexes and has_delivered(replica.store, held)
+        is_so = is_filled and not held.table.defers_indexes and has_delivered(executor.store, held)
         # A release's supervisor would take a new replica for a restore's leftover, and delete it.
         is_so = is_so and held.table.replication is None
         return b"%x" % held.descriptor.range.end if is_so else b""

@@ -6,8 +6,8 @@
                  have all of it; else nothing
     BULK_PUT     a request of `bulk_put/writes.py`
 
-`jobs/fill_requests.py` answers the first three, and `jobs/bulk_requests.py` the last. Invariant: a
-batch that is written to a new table twice does no harm.
+`jobs/fill_requests.py` answers the first three, and `transfer/bulk_requests.py` the last.
+Invariant: a batch that is written to a new table twice does no harm.
 """
 
 from __future__ import annotations
@@ -37,12 +37,12 @@ from stator_core.model.keys.key_format import HASH_SPACE, hash_of
 from stator_core.model.tables.table import Table
 from stator_core.model.values.item import Item, item_size
 from stator_core.requests.items.put_item import PutItem
-from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.cluster.partition_call import PartitionCalls, Scattered
-from stator_node.engine.commit.replica import Replica
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.cluster_client.partition_call import PartitionCalls, Scattered
+from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.disk_reads import background
 from stator_node.engine.disk_reads.misses import PointRead
-from stator_node.engine.transactions.staging import run_step
+from stator_node.engine.transactions.step_runner import run_step
 from stator_node.pending import Pending, side_by_side, then, wait
 
 TASKS = "tasks"  # in the report of every node that answers TASK and LOAD
@@ -73,18 +73,18 @@ class ItemSink(Protocol):
 
 class LocalSink:
     def __init__(
-        self, replica: Replica, free_bytes: Callable[[], int], serving: Callable[[str], Table]
+        self, executor: ItemExecutor, free_bytes: Callable[[], int], serving: Callable[[str], Table]
     ) -> None:
         self._serving = serving
         self._free_bytes = free_bytes
-        self._replica = replica
+        self._executor = executor
 
     async def write(self, table: Table, items: Sequence[SizedItem]) -> None:
         if not table.is_plain:
             parsed = (orjson.loads(item) for _, item, _ in items)
-            await background.load(self._replica.store, _reads_of(table, parsed))
+            await background.load(self._executor.store, _reads_of(table, parsed))
         check_disk_space(self._free_bytes())
-        await wait(load(self._replica, table, items))
+        await wait(load(self._executor, table, items))
 
     async def is_indexed(self, table: Table) -> bool:
         return True  # One process writes the entries with their item.
@@ -100,11 +100,11 @@ class LocalSink:
 
     async def _put_some(self, table: Table, request: Request) -> list[Outcome]:
         reads = bulk_writes.reads_of(table, request, place_key(table.identifier, 0))
-        await background.load(self._replica.store, reads)
+        await background.load(self._executor.store, reads)
         check_disk_space(self._free_bytes())
         if (present := self._serving(table.name)).identifier != table.identifier:
             raise ResourceNotFoundException("Requested resource not found")
-        return bulk_writes.outcomes_of(await wait(put_in_use(self._replica, present, request, 0)))
+        return bulk_writes.outcomes_of(await wait(put_in_use(self._executor, present, request, 0)))
 
 
 class ClusterSink:
@@ -194,32 +194,34 @@ class ClusterSink:
         return True
 
 
-def load(replica: Replica, table: Table, items: Sequence[SizedItem]) -> Pending[bytes]:
+def load(executor: ItemExecutor, table: Table, items: Sequence[SizedItem]) -> Pending[bytes]:
     """Only what an index needs is parsed. Raises, or fails with, DynamoDBError."""
     if not table.is_plain:
-        return put_all(replica, table, [orjson.loads(item) for _, item, _ in items])
-    commit, identifier = replica.commit, table.identifier
-    writes = item_batches.plain_writes(identifier, items, replica.write_view().stamp())
-    replica.writes[identifier] = replica.writes.get(identifier, 0) + len(writes)
+        return put_all(executor, table, [orjson.loads(item) for _, item, _ in items])
+    commit, identifier = executor.commit, table.identifier
+    writes = item_batches.plain_writes(identifier, items, executor.write_view().stamp())
+    executor.writes[identifier] = executor.writes.get(identifier, 0) + len(writes)
     return commit.answer_after(commit.stage_together(writes), b"")
 
 
-def put_all(replica: Replica, table: Table, items: list[Item]) -> Pending[bytes]:
+def put_all(executor: ItemExecutor, table: Table, items: list[Item]) -> Pending[bytes]:
     """Unchecked: an item that is older than an index may have a key of the wrong type for it."""
-    if replica.disk_reads.is_checking:
-        replica.disk_reads.need(_reads_of(table, items))
+    if executor.disk_reads.is_checking:
+        executor.disk_reads.need(_reads_of(table, items))
     puts = [(table, PutItem(table.name, each, item_size(each))) for each in items]
-    return then(replica.write_all(puts, is_free=True), lambda _: b"")
+    return then(executor.write_all(puts, is_free=True), lambda _: b"")
 
 
-def put_in_use(replica: Replica, table: Table, request: Request, start: int) -> Pending[bytes]:
+def put_in_use(
+    executor: ItemExecutor, table: Table, request: Request, start: int
+) -> Pending[bytes]:
     """The answer of `bulk_put/writes.py`, from a replica whose hashes begin at `start`.
 
     Raises, or fails with, DynamoDBError.
     """
     anchor = place_key(table.identifier, start)
-    step = partial(bulk_writes.write, table, request, anchor, replica.stage)
-    return run_step(replica, (table,), step)
+    step = partial(bulk_writes.write, table, request, anchor, executor.stage)
+    return run_step(executor, (table,), step)
 
 
 def _reads_of(table: Table, items: Iterable[Item]) -> Iterator[PointRead]:

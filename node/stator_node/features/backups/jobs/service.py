@@ -20,10 +20,10 @@ from stator_node.engine.commit.storage_errors import for_client
 from stator_node.engine.ingestion.file_sinks import FileSink
 from stator_node.engine.object_store.bucket import Store, StoreFailed
 from stator_node.engine.operations.streams import StreamOperation
-from stator_node.engine.storage.range_walks import Walker
+from stator_node.engine.storage.worker.range_walks import Walker
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle
-from stator_node.features.backups.archive.pool_records import ControlRecords
+from stator_node.features.backups.archive.writing.pool_records import ControlRecords
 from stator_node.features.backups.jobs.billed_amounts import billed_amounts
 from stator_node.features.backups.jobs.context import BackupContext, Members, Operation
 from stator_node.features.backups.jobs.item_sinks import ItemSink
@@ -45,9 +45,9 @@ from stator_node.interfaces import (
 from stator_node.pending import Pending, Tasks
 
 if TYPE_CHECKING:
-    from stator_node.engine.cluster.view import ClusterView
+    from stator_node.engine.cluster_client.view import ClusterView
     from stator_node.features.backups.archive.interface import ArchiveInterface
-    from stator_node.features.backups.jobs.restores import Restores
+    from stator_node.features.backups.jobs.restore.restores import Restores
 
 logger = logging.getLogger(__name__)
 
@@ -120,12 +120,12 @@ class BackupService:
         One process that has none of them waits with this until it is asked for one, because their
         modules would take a twentieth of its start.
         """
-        from stator_node.features.backups.jobs.bulk_puts import BulkPuts
-        from stator_node.features.backups.jobs.exports import Exports
-        from stator_node.features.backups.jobs.imports import Imports
-        from stator_node.features.backups.jobs.rehearsals import Rehearsals
-        from stator_node.features.backups.jobs.restores import Restores
+        from stator_node.features.backups.jobs.restore.rehearsals import Rehearsals
+        from stator_node.features.backups.jobs.restore.restores import Restores
         from stator_node.features.backups.jobs.stator_operations import StatorOperations
+        from stator_node.features.backups.jobs.transfer.bulk_puts import BulkPuts
+        from stator_node.features.backups.jobs.transfer.exports import Exports
+        from stator_node.features.backups.jobs.transfer.imports import Imports
 
         if self._restores is not None:
             return self._restores
@@ -149,14 +149,17 @@ class BackupService:
 
     def _add_pool_restores(self) -> None:
         if self._context and self._restores and self._pool_records:
-            from stator_node.features.backups.jobs.pool_restores import PoolRestores
+            from stator_node.features.backups.jobs.restore.pool_restores import PoolRestores
 
             pools = PoolRestores(self._context, self._restores, self._pool_records)
             self._operations |= pools.operations()
 
     def join_regions(self, region: str, ask: AskRegion) -> RegionListener | None:
         """Restore from other Regions. Returns what answers theirs, if there is an archive."""
-        from stator_node.features.backups.jobs.other_regions import RemoteSources, SharedArchive
+        from stator_node.features.backups.jobs.restore.other_regions import (
+            RemoteSources,
+            SharedArchive,
+        )
 
         if (context := self._context) is None:
             return None

@@ -18,8 +18,8 @@ from stator_core.requests.tables.members import read_table_name
 from stator_node.features.backups.jobs.context import BackupContext, Members, Operation
 from stator_node.features.backups.jobs.jobs import Job
 from stator_node.features.backups.jobs.lookups import Lookups
-from stator_node.features.backups.jobs.restores import KIND, Restores, plan_of, progress
-from stator_node.features.backups.jobs.sources import Source, Sources
+from stator_node.features.backups.jobs.restore.restores import KIND, Restores, plan_of, progress
+from stator_node.features.backups.jobs.restore.sources import Source, Sources
 from stator_node.features.backups.jobs.table_backups import TableBackups
 from stator_node.interfaces import Caller
 

@@ -13,10 +13,10 @@ from typing import TYPE_CHECKING
 import orjson
 
 from stator_core.engine.scheduling import Clients
-from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.object_store.bucket import Store
 from stator_node.engine.transport.frame_format import Status
-from stator_node.features.backups.archive.reader import Reader
+from stator_node.features.backups.archive.reading.reader import Reader
 from stator_node.features.backups.jobs.item_sinks import PASSES_KMS_KEYS, TASKS, ClusterSink
 from stator_node.features.backups.jobs.tasks import Json, TaskContext, TaskRunner, Work
 from stator_node.interfaces import ItemStore
@@ -33,12 +33,12 @@ SCRATCH = "archive-scratch"  # in the data folder; emptied at every start
 
 def works() -> dict[str, Work]:
     """Each kind of task, by its name."""
-    from stator_node.features.backups.jobs import (
+    from stator_node.features.backups.jobs.restore import restore_task
+    from stator_node.features.backups.jobs.transfer import (
         bulk_task,
         export_task,
         import_task,
         large_import_task,
-        restore_task,
     )
 
     return {

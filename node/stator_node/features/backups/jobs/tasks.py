@@ -21,8 +21,8 @@ from typing import Any, NamedTuple
 from stator_core.engine.scheduling import Clients
 from stator_node.engine.ingestion.file_sinks import FileSink
 from stator_node.engine.object_store.bucket import Store
-from stator_node.engine.storage.range_walks import Walker
-from stator_node.features.backups.archive.reader import Reader
+from stator_node.engine.storage.worker.range_walks import Walker
+from stator_node.features.backups.archive.reading.reader import Reader
 from stator_node.features.backups.jobs.item_sinks import ItemSink
 from stator_node.features.backups.jobs.jobs import Job, with_retries
 

@@ -18,17 +18,17 @@ import orjson
 
 from stator_core.engine.full_disk import SPARED_MEBIBYTES
 from stator_core.model.tables.table import Table
-from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.ingestion import file_sinks
 from stator_node.engine.transport.frame_format import Status
-from stator_node.features.backups.archive.reader import Reader
+from stator_node.features.backups.archive.reading.reader import Reader
 from stator_node.features.backups.jobs.item_sinks import TASKS
 from stator_node.features.backups.jobs.jobs import FOR_TURN, Job
 from stator_node.features.backups.jobs.tasks import ANSWER_SECONDS, Json, Step, TaskRunner
 from stator_node.pending import wait
 
 if TYPE_CHECKING:
-    from stator_node.engine.cluster.view import ClusterView, NodeView
+    from stator_node.engine.cluster_client.view import ClusterView, NodeView
 
 logger = logging.getLogger(__name__)
 

@@ -36,7 +36,7 @@ from stator_node.pending import Pending, Tasks
 from stator_node.scheduler import running_scheduler
 
 if TYPE_CHECKING:
-    from stator_node.engine.cluster.view import ClusterView
+    from stator_node.engine.cluster_client.view import ClusterView
 
 logger = logging.getLogger(__name__)
 

@@ -15,8 +15,8 @@ import orjson
 
 from stator_core.engine.throttling.meter import ACCOUNT, BucketName
 from stator_core.engine.throttling.sharing import ROUND_SECONDS, Claim, Holdings, Ledger, Share
-from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.cluster.view import ClusterView
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.server import Request
 from stator_node.engine.usage.delivery import COUNTS

@@ -14,7 +14,7 @@ from pathlib import Path
 import orjson
 
 from stator_core.model.tables.replication import Peer
-from stator_node.engine.cluster.partition_call import refused_error
+from stator_node.engine.cluster_client.partition_call import refused_error
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.tls_files import TlsRefused, is_loopback
 from stator_node.features.global_tables.links import protocol

@@ -15,7 +15,7 @@ from pathlib import Path
 import orjson
 
 from stator_core.errors import DynamoDBError, ValidationException
-from stator_node.engine.cluster.partition_call import refusal
+from stator_node.engine.cluster_client.partition_call import refusal
 from stator_node.engine.transport.connection import FrameConnection
 from stator_node.engine.transport.frame_format import FrameRefused, Hello, Status
 from stator_node.engine.transport.server import FrameServer, Request

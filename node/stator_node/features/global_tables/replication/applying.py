@@ -19,9 +19,9 @@ from stator_core.features.global_tables.replicated_writes import beaten_by, eval
 from stator_core.model.keys import keys
 from stator_core.model.tables.replication import region_number
 from stator_core.model.tables.table import Table
-from stator_node.engine.commit.replica import Replica
+from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.disk_reads.misses import PointRead
-from stator_node.engine.transactions.staging import run_step
+from stator_node.engine.transactions.step_runner import run_step
 from stator_node.features.global_tables.replication.progress import Conflict
 from stator_node.interfaces import Clock
 from stator_node.pending import Pending, then
@@ -45,11 +45,11 @@ class BatchApplier:
         self._recent: dict[int, deque[Conflict]] = defaultdict(lambda: deque(maxlen=CONFLICTS_MAX))
 
     def take(
-        self, replica: Replica, table: Table, head: Head, writes: Sequence[Write]
+        self, executor: ItemExecutor, table: Table, head: Head, writes: Sequence[Write]
     ) -> Pending[bytes]:
         """The numbers of the winners, in JSON. Raises, or fails with, DynamoDBError."""
         _, replication = batches.admitted(table, head)
-        check_following_write(replica.commit.space)
+        check_following_write(executor.commit.space)
         own, now = region_number(replication.region), self._clock.now()
         conflicts: list[Conflict] = []
 
@@ -67,9 +67,9 @@ class BatchApplier:
                 beside = done.beside
                 if table.is_being_filled:  # Like a file, it leaves no record and no index entry.
                     beside = [each for each in beside if each[0] == "transactions"]
-                replica.stage([("items", key, done.value), *beside])
+                executor.stage([("items", key, done.value), *beside])
                 if table.strong is None:  # Counted, never throttled: it is written elsewhere.
-                    for budget, _, units in replica.meters.of(table).costs(done, view):
+                    for budget, _, units in executor.meters.of(table).costs(done, view):
                         budget.count(units)
                 if beaten.is_lost and beaten.version[1] == own:
                     shown = keys.stored_key_attributes(table, None, key)
@@ -84,7 +84,7 @@ class BatchApplier:
             self._recent[table.identifier] += conflicts
             return answer
 
-        return then(run_step(replica, (table,), step), durable)
+        return then(run_step(executor, (table,), step), durable)
 
     def conflicts(self, identifier: int) -> list[Conflict]:
         since = self._clock.now() - CONFLICT_SECONDS

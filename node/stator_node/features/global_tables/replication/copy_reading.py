@@ -16,7 +16,7 @@ from stator_core.features.global_tables.copy_messages import Chunk
 from stator_core.model.formats import item_format
 from stator_core.model.formats.object_format import Entry
 from stator_core.model.formats.transaction_format import TOMBSTONE
-from stator_node.engine.storage.range_walks import Step, Steps
+from stator_node.engine.storage.worker.range_walks import Step, Steps
 from stator_node.interfaces import Cursor, ItemStore
 
 STEP_ENTRIES: Final = 32

@@ -24,7 +24,7 @@ from stator_node.engine.disk_reads.background import load_range
 from stator_node.engine.feeds.consumer import NotTaken
 from stator_node.engine.feeds.fill_turns import FillTurns
 from stator_node.engine.feeds.sources import Source, until_durable
-from stator_node.engine.storage.range_walks import ALWAYS_WORTH_A_WORKER, Walker
+from stator_node.engine.storage.worker.range_walks import ALWAYS_WORTH_A_WORKER, Walker
 from stator_node.features.global_tables.links.link import RegionUnreachable
 from stator_node.features.global_tables.replication.copy_reading import CopiedRun, Sizes, first_run
 from stator_node.pending import side_by_side

@@ -14,14 +14,14 @@ from stator_core.features.global_tables import batches
 from stator_core.features.global_tables.batches import Head, Write
 from stator_core.model.tables.table import Table
 from stator_node.engine.commit.group_commit import GroupCommit
+from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.commit.raft_commit import NotLeading
-from stator_node.engine.commit.replica import Replica
 from stator_node.engine.disk_reads import background
 from stator_node.engine.ingestion.file_maker import FileMaker
 from stator_node.engine.ingestion.file_sinks import LocalFileSink
 from stator_node.engine.local.feed_source import LocalSource
 from stator_node.engine.local.streams import LocalStreams
-from stator_node.engine.storage.range_walks import Walker
+from stator_node.engine.storage.worker.range_walks import Walker
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.features.global_tables.replication import tombstone_sweep
 from stator_node.features.global_tables.replication.applying import BatchApplier, reads_of
@@ -44,30 +44,32 @@ class LocalReplication:
         self,
         catalog: Catalog,
         commit: GroupCommit,
-        replica: Replica,
+        executor: ItemExecutor,
         streams: LocalStreams,
         carrier: Carrier,
         clock: Clock,
         walker: Walker | None = None,
         room_bytes: Callable[[], int] = lambda: sys.maxsize,
     ) -> None:
-        walker, consumed = walker or Walker(commit.store), replica.meters.consumed
+        walker, consumed = walker or Walker(commit.store), executor.meters.consumed
         files = walker.staging, FileMaker(walker, Clients(consumed))
-        runs = RunReceiver(LocalFileSink(replica, *files, room_bytes, catalog.tables.get), consumed)
+        runs = RunReceiver(
+            LocalFileSink(executor, *files, room_bytes, catalog.tables.get), consumed
+        )
         self.region_logs = RegionLogClient(self._send, self.check_able)
         self.arrivals = BatchReceiver(
             lambda: catalog.tables, self._deliver, self.region_logs.receive, runs
         )
         self._catalog = catalog
         self._commit = commit
-        self._replica = replica
+        self._executor = executor
         self._streams = streams
         self._senders = Senders(carrier, clock, CopyMeans(walker, Clients(consumed)))
         self.samples = self._senders.samples
         self._taking = BatchApplier(clock)
         self._members = members = HostedMembers(carrier, self._deliver, clock)
-        replica.strong_items = StrongItems(
-            replica,
+        executor.strong_items = StrongItems(
+            executor,
             lambda table: self._source(table.identifier),
             self.region_logs,
             members.tasks,
@@ -111,7 +113,9 @@ class LocalReplication:
             present = self._catalog.tables.get(table.name)
             is_same = present is not None and present.identifier == table.identifier
             table, _ = batches.admitted(present if is_same else None, head)
-        return list(orjson.loads(await wait(self._taking.take(self._replica, table, head, writes))))
+        return list(
+            orjson.loads(await wait(self._taking.take(self._executor, table, head, writes)))
+        )
 
     def _wake(self, identifier: int) -> None:
         source = self._source(identifier)

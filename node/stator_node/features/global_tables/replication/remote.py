@@ -16,8 +16,8 @@ from stator_core.errors import DynamoDBError, ServiceUnavailable
 from stator_core.features.global_tables import batches
 from stator_core.features.global_tables.batches import Head, Write
 from stator_core.model.tables.table import Table
-from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.cluster.partition_call import PartitionCalls
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.cluster_client.partition_call import PartitionCalls
 from stator_node.engine.ingestion.file_sinks import ClusterFileSink
 from stator_node.engine.transactions.fan_out import send_parts
 from stator_node.engine.transport.frame_format import Status

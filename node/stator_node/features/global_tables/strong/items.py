@@ -20,8 +20,8 @@ from stator_core.model.formats import item_format
 from stator_core.model.keys import keys
 from stator_core.model.keys.key_format import IDENTIFIER_BYTES, hash_of
 from stator_core.model.tables.table import Table
+from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.commit.raft_commit import NotLeading
-from stator_node.engine.commit.replica import Replica
 from stator_node.engine.commit.storage_errors import STORAGE_ERRORS, for_client
 from stator_node.engine.feeds.sources import Source
 from stator_node.features.global_tables.replication.region_log_client import RegionLogClient
@@ -44,13 +44,13 @@ class StrongItems:
 
     def __init__(
         self,
-        replica: Replica,
+        executor: ItemExecutor,
         source: Callable[[Table], Source],
         region_logs: RegionLogClient,
         tasks: Tasks,
         clock: Clock,
     ) -> None:
-        self._replica = replica
+        self._executor = executor
         self._source = source
         self._region_logs = region_logs
         self._tasks = tasks
@@ -80,9 +80,9 @@ class StrongItems:
                 start, end = source.held()
                 if not start <= hash_of(key) < end:
                     raise NotLeading
-                meter, view = self._replica.meters.of(table), self._replica.write_view().view
+                meter, view = self._executor.meters.of(table), self._executor.write_view().view
                 try:
-                    ask, done = _evaluated(self._replica, table, request, based_on)
+                    ask, done = _evaluated(self._executor, table, request, based_on)
                 except DynamoDBError as error:
                     if is_caught_up:
                         meter.failed(key, view, error)
@@ -112,10 +112,10 @@ class StrongItems:
 
 
 def _evaluated(
-    replica: Replica, table: Table, request: WriteRequest, based_on: int
+    executor: ItemExecutor, table: Table, request: WriteRequest, based_on: int
 ) -> tuple[LogRequest, Evaluation]:
     """Evaluate a write without storing it, and return its log request and its evaluation."""
-    write_view = replica.write_view()
+    write_view = executor.write_view()
     stamp = write_view.stamp()
     try:
         done = evaluate_write(table, request, replace(write_view.view, arrived=(stamp, 0)), stamp)

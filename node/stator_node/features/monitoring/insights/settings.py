@@ -18,7 +18,7 @@ from stator_node.engine.tables.lifecycle import TableLifecycle
 from stator_node.interfaces import Caller, Clock
 
 if TYPE_CHECKING:
-    from stator_node.engine.cluster.view import ClusterView
+    from stator_node.engine.cluster_client.view import ClusterView
 
 FOLLOWERS_SECONDS: Final = 5.0  # They answer eventual reads, but one may be away.
 

@@ -12,7 +12,7 @@ from stator_node.features.monitoring.usage.history import History
 from stator_node.interfaces import Caller, Clock
 
 if TYPE_CHECKING:
-    from stator_node.engine.cluster.view import ClusterView
+    from stator_node.engine.cluster_client.view import ClusterView
 
 # A round ends this long before the clock's next five seconds, so that every minute has twelve.
 EARLY_SECONDS: Final = 0.5

@@ -12,14 +12,18 @@ from typing import Final
 
 import orjson
 
-from stator_core.engine.system.records import SYSTEM_IDENTIFIER, SYSTEM_PARTITION
+from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER, SYSTEM_PARTITION
 from stator_core.errors import DynamoDBError
 from stator_core.features.triggers.turn_ledger import Ticket
-from stator_node.engine.cluster.operation_codes import OperationCode
-from stator_node.engine.cluster.partition_call import PartitionCalls
-from stator_node.engine.replicas.hosted import HostedPartition
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.cluster_client.partition_call import PartitionCalls
+from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.storage_node.node import Node
-from stator_node.engine.storage_node.partition_requests import OfBytes, RequestKinds, redirect
+from stator_node.engine.storage_node.requests.partition_requests import (
+    OfBytes,
+    RequestKinds,
+    redirect,
+)
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.server import Request
 from stator_node.features.triggers.turns.keeper import ASK_SECONDS, TURNS, MemoryKeeper
@@ -73,13 +77,13 @@ def serve(node: Node) -> None:
     """Have a storage node answer both requests. Call it before the node starts."""
     keeper, tasks = MemoryKeeper(), Tasks()
 
-    async def ask(hosted: HostedPartition, term: int, body: bytes) -> bytes:
+    async def ask(hosted: HostedReplica, term: int, body: bytes) -> bytes:
         keeper.lead(term)
         replicas = orjson.loads(redirect(hosted))
         is_granted = await keeper.ask(Ticket(*orjson.loads(body)))
         return orjson.dumps(replicas | {"is_granted": is_granted})
 
-    def of(hosted: HostedPartition, *_: object) -> Mapping[int, OfBytes]:
+    def of(hosted: HostedReplica, *_: object) -> Mapping[int, OfBytes]:
         return {OperationCode.TURN_ASK: lambda it: tasks.start(ask(hosted, hosted.raft.term, it))}
 
     def tell(request: Request) -> None:

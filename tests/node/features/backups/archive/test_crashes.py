@@ -5,7 +5,7 @@ import itertools
 
 import pytest
 
-from stator_node.features.backups.archive.reader import Reader
+from stator_node.features.backups.archive.reading.reader import Reader
 from support import virtual_hosts, virtual_time
 from support.archived_node import hours_pass, music, restart
 from support.archived_table import ArchivedTable

@@ -15,13 +15,13 @@ from stator_core.model.formats.entry_format import EntryKind
 from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.formats.transaction_format import Attempt, Effect, Lock, lock_write
 from stator_core.sdk_metrics import page
-from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.feeds.sources import HostedSource
 from stator_node.engine.object_store.bucket import StoreFailed
 from stator_node.engine.transport.frame_format import Status
-from stator_node.features.backups.archive.archivers import Archivers
 from stator_node.features.backups.archive.remote import ARCHIVE
-from stator_node.features.backups.archive.timeline_feed import TimelineFeed
+from stator_node.features.backups.archive.writing.archivers import Archivers
+from stator_node.features.backups.archive.writing.timeline_feed import TimelineFeed
 from support.archived_table import ArchivedTable
 from support.memory_store import at_once
 from support.small_cluster import SmallCluster

@@ -11,7 +11,7 @@ from stator_core.engine.scheduling import WorkClass
 from stator_core.model.keys.keys import item_key
 from stator_core.model.tables.table import to_json
 from stator_core.model.values.item import item_size
-from stator_node.engine.storage.range_walks import steps_in_slices
+from stator_node.engine.storage.worker.range_walks import steps_in_slices
 from stator_node.features.backups.files.export_lines import Asked, of_items
 from stator_node.features.backups.files.writing import DataFile
 from stator_node.memory import MemoryItemStore

@@ -20,7 +20,7 @@ def test_reading_and_switching_off_work_and_keeping_is_refused():
             node.store, node.catalog, node.life, None, None, None, node.clock, None
         )
         streams = StreamOperations(node.streams, node.clock)
-        node.router = Router(node.catalog, node.replica, node.life, streams, service.operations())
+        node.router = Router(node.catalog, node.executor, node.life, streams, service.operations())
         await node.create(table_body())
         music = Restoring(node)
 

@@ -18,21 +18,18 @@ from stator_core.engine.placement import first_partitions
 from stator_core.model.formats import item_format
 from stator_core.model.formats.entry_format import EntryKind
 from stator_core.model.formats.item_format import HEADER_BYTES
-from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.feeds import index_feeder
 from stator_node.engine.feeds.local_index_filling import LocalIndexFilling
 from stator_node.engine.feeds.portions import Limit
 from stator_node.engine.ingestion import file_maker, file_receiver, file_sinks, spilled_items
-from stator_node.engine.storage.kept_files import MemoryKeptFiles
-from stator_node.engine.storage.staging import MemoryStaging
+from stator_node.engine.storage.staged_files.kept_files import MemoryKeptFiles
+from stator_node.engine.storage.staged_files.staging import MemoryStaging
 from stator_node.engine.transactions import deleted_tables
 from stator_node.engine.transport.server import FrameServer
-from stator_node.features.backups.archive import state
-from stator_node.features.backups.jobs import (
-    import_run,
-    item_sinks,
-    jobs,
-)
+from stator_node.features.backups.archive.reading import state
+from stator_node.features.backups.jobs import item_sinks, jobs
+from stator_node.features.backups.jobs.transfer import import_run
 from support import virtual_hosts
 from support.memory_store import MemoryStore
 from support.one_node import item, key, table_body

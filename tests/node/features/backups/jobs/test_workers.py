@@ -12,12 +12,13 @@ from dataclasses import replace
 import pytest
 
 from stator_core.engine.placement import first_partitions
-from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.object_store.bucket import KeyMissing, StoreFailed
 from stator_node.engine.replicas import applying
-from stator_node.features.backups.jobs import export_task, tasks, workers
-from stator_node.features.backups.jobs.import_run import LOGS
+from stator_node.features.backups.jobs import tasks, workers
 from stator_node.features.backups.jobs.item_sinks import PASSES_KMS_KEYS, TASKS
+from stator_node.features.backups.jobs.transfer import export_task
+from stator_node.features.backups.jobs.transfer.import_run import LOGS
 from support import small_cluster, virtual_hosts
 from support.memory_store import MemoryBucket, MemoryStore
 from support.one_node import table_body

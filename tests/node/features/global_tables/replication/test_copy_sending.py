@@ -13,10 +13,10 @@ from stator_core.features.global_tables.copy_messages import Step
 from stator_core.features.global_tables.membership import copying
 from stator_core.model.formats import item_format
 from stator_core.model.formats.transaction_format import TOMBSTONE, bounds
-from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.ingestion import file_sinks
 from stator_node.engine.ingestion.file_maker import FileMaker
-from stator_node.engine.storage.staging import MemoryStaging
+from stator_node.engine.storage.staged_files.staging import MemoryStaging
 from stator_node.features.global_tables.links.link import RegionUnreachable
 from stator_node.features.global_tables.membership.exchange import Exchange
 from stator_node.features.global_tables.replication import copy_sending

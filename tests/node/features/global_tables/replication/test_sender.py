@@ -38,7 +38,7 @@ class Side(LoopClock):
 
     def start(self, store):
         node = self.node = Node(store, clock=self)
-        parts = node.catalog, node.commit, node.replica, node.streams
+        parts = node.catalog, node.commit, node.executor, node.streams
         self.plane = LocalReplication(*parts, self._carry, self)
         self.running = asyncio.create_task(self.plane.run())
 

@@ -5,9 +5,9 @@ import asyncio
 import pytest
 
 from stator_core.engine.partitions import state as partition_state
-from stator_core.engine.system.records import SYSTEM_PARTITION, first_state
+from stator_core.engine.system_partition.records import SYSTEM_PARTITION, first_state
 from stator_core.model.keys.key_format import HASH_SPACE
-from stator_node.engine.cluster.operation_codes import OperationCode
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.features.triggers.turns.keeper import TURNS
 from support.limited_calls import SlowHandler, limited
 from support.triggering import in_a_cluster

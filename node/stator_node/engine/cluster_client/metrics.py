@@ -1,0 +1,45 @@
+"""Fetches the metrics of storage processes that have no metrics port of their own."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Iterable
+from typing import Any, Final
+
+import orjson
+
+from stator_core.exposition import Buckets, Family, taken
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.cluster_client.view import ClusterView, NodeView
+from stator_node.engine.transport.frame_format import Status
+from stator_node.engine.transport.server import Request
+from stator_node.pending import wait
+from stator_node.telemetry.metrics import Collect
+
+FETCH_SECONDS_MAX: Final = 2.0
+
+
+def answer(figures: Collect, request: Request) -> None:
+    """Answer `OperationCode.FIGURES` with this storage node's metrics."""
+    request.answer(Status.RESULT, orjson.dumps(taken(figures()), default=list))
+
+
+async def fetch(view: ClusterView) -> Iterable[Family]:
+    """Return the metrics of every node that answers, each with the label `zone`."""
+
+    async def of(node: NodeView) -> list[Family]:
+        code = OperationCode.FIGURES
+        told = await wait(view.links.request(node.node_id, 0, code, 0, b"", FETCH_SECONDS_MAX))
+        if told.status is not Status.RESULT:
+            return []
+        return [_family(each, node.zone) for each in orjson.loads(told.body)]
+
+    return [each for told in await asyncio.gather(*map(of, view.fresh())) for each in told]
+
+
+def _family(told: dict[str, Any], zone: str) -> Family:
+    samples = [
+        ({**labels, "zone": zone}, Buckets(*value) if isinstance(value, list) else value)
+        for labels, value in told["samples"]
+    ]
+    return Family(told["name"], told["type"], told["help"], samples)

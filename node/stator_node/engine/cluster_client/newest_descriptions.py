@@ -1,0 +1,67 @@
+"""Chooses among the descriptions of a table that its replicas report.
+
+Gateways authorize by a description's policies and tags, and a replica that was away reports old
+ones. Within a partition `description_epoch` orders the descriptions. Between partitions only
+`Table.access_revision` does. Invariant: a view never goes back to older policies or tags.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+
+from stator_core.model.tables.status import DELETED
+from stator_core.model.tables.table import Table
+from stator_node.engine.cluster_client.reports import ReportedReplica
+
+
+class NewestDescriptions:
+    """Remembers the newest descriptions: a node that has lost power briefly reports older ones."""
+
+    def __init__(self) -> None:
+        # By table identifier and partition id: the description's epoch, and the description.
+        self._newest: dict[int, dict[int, tuple[int, Table]]] = {}
+        self._confirmed: set[int] = set()
+
+    def choose(
+        self, identifier: int, replicas: Sequence[ReportedReplica], led: Iterable[int]
+    ) -> tuple[bool, Table] | None:
+        """Return whether the chosen description's partition is among `led`, and that description.
+
+        Returns None for a deleted table, since another table may have its name by now.
+        """
+        before, newest = self._newest.get(identifier, {}), dict[int, tuple[int, Table]]()
+        for each in sorted(replicas, key=lambda each: each.said["leads"]):
+            partition_id, epoch = each.descriptor.partition_id, each.said["description_epoch"]
+            known = newest.get(partition_id) or before.get(partition_id)
+            newest[partition_id] = known if known and known[0] > epoch else (epoch, each.table)
+        self._newest[identifier], has_leader = newest, set(led)
+        named = [
+            (partition_id in has_leader, table)
+            for partition_id, (_, table) in newest.items()
+            if table.status != DELETED
+        ]
+        return max(named, key=lambda each: (each[1].access_revision, each[0]), default=None)
+
+    def forget(self, identifier: int) -> None:
+        self._newest.pop(identifier, None)
+        self._confirmed.discard(identifier)
+
+    def is_confirmed(
+        self,
+        identifier: int,
+        replicas: Callable[[int], Iterable[ReportedReplica]],
+        surely_leads: Callable[[ReportedReplica], bool],
+    ) -> bool:
+        """Return whether a leader, or a majority that follows one, has ever reported the table."""
+        if identifier in self._confirmed:
+            return True
+        following: dict[int, set[str]] = {}
+        for each in replicas(identifier):
+            nodes = following.setdefault(each.descriptor.partition_id, set())
+            if each.said.get("leader") is not None:
+                nodes.add(each.node_id)
+            voters = each.descriptor.voters
+            if surely_leads(each) or 2 * sum(it.node_id in nodes for it in voters) > len(voters):
+                self._confirmed.add(identifier)
+                return True
+        return False

@@ -1,0 +1,371 @@
+"""Partition calls: send one request to the partition that holds some hashes, with retries.
+
+A call goes to the partition's leader. An eventual read goes to the nearest replica, and to a second
+one if that is slow (a hedge). A replica that may be out of date answers with its age, and is read
+only if no other reachable one serves. Retries are bounded in time, and hedges in number.
+
+The promise: a write is executed at most once. The status of a try says whether it was begun:
+
+- REDIRECT and UNAVAILABLE mean that it was not, so any request may be sent again. A replica answers
+  so only before it begins (`requests/partition_requests.py`), and a link only for a request
+  that it has not sent (`transport/links.py`).
+- UNKNOWN means that it may have been: a deadline, a lost link or a lost lead came in between. A
+  call with `is_write` then fails with a 500. Any other is sent again, so it must be safe to repeat.
+
+Without that rule, an `ADD count 1` whose answer was lost would count twice.
+
+The view (`view.py`) is only a guess, because the replica checks its own lead and range. A wrong
+guess costs one redirect, which corrects the view.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Sequence
+from functools import partial
+from typing import TYPE_CHECKING
+
+import orjson
+
+from stator_core import errors
+from stator_core.engine.partitions.descriptor import PartitionDescriptor
+from stator_core.errors import DynamoDBError, InternalServerError, ServiceUnavailable
+from stator_core.services import ServiceError
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.transport.frame_format import CURRENT, EVENTUAL, RESULT, Status
+from stator_node.engine.transport.links import Answered
+from stator_node.interfaces import Clock
+from stator_node.pending import Pending
+
+if TYPE_CHECKING:
+    from stator_node.engine.cluster_client.view import ClusterView
+
+REQUEST_SECONDS_MAX = 5.0  # for one try
+TOTAL_SECONDS_MAX = 8.0  # for all tries together; clients give up after ten and more
+TRY_SECONDS_MIN = 0.05
+HEDGE_SECONDS = 0.05  # how long an eventual read waits before it asks a second replica
+HEDGE_LOOK_SECONDS = 0.01
+# Each eventual read earns a fraction of a hedge, and only a few can be saved up. When every replica
+# is slow, twice the load would not help.
+HEDGES_PER_READ = 0.05
+HEDGES_SAVED_MAX = 20.0
+RETRY_SECONDS_MIN = 0.005
+RETRY_SECONDS_MAX = 0.1
+UNKNOWN_OUTCOME = "The request may or may not have taken effect: its partition did not answer."
+NO_LEADER = "The partition that holds this key has no leader at this moment."
+_OF_A_CURRENT_REPLICA = EVENTUAL | CURRENT
+
+
+class Scattered(Exception):
+    """The hashes of a call now lie in several partitions; nothing was begun."""
+
+
+class PartitionCall(Pending[bytes]):
+    """One request under way, and its result.
+
+    A gateway makes one for every request, and nearly all end with their first answer. To allocate
+    no
+    other object, the call is both the link's callback and the `Pending` that the server listens to.
+    """
+
+    __slots__ = (
+        "_ages",
+        "_body",
+        "_calls",
+        "_deadline",
+        "_eventual",
+        "_flags",
+        "_hedged",
+        "_identifier",
+        "_is_write",
+        "_node_id",
+        "_operation",
+        "_partition",
+        "_places",
+        "_refusal",
+        "_refusers",
+        "_tries",
+    )  # fmt: skip
+
+    # The target of the latest try. The next try begins only when every node asked has answered.
+    _partition: PartitionDescriptor
+    _node_id: str
+    # The nodes that have not served an eventual read since one answered with its age: node id to
+    # that age, or None for another failure. Not set until then.
+    _ages: dict[str, int | None]
+    _refusers: frozenset[str]  # nodes that sent UNAVAILABLE with an error; not set until one does
+    _refusal: DynamoDBError  # the error to give when the time runs out; not set until there is one
+
+    def __init__(
+        self,
+        partition_calls: PartitionCalls,
+        identifier: int,
+        places: Sequence[int],
+        operation: OperationCode,
+        body: bytes,
+        eventual: bool,
+        is_write: bool,
+        deadline: float,
+    ) -> None:
+        Pending.__init__(self)
+        self._calls = partition_calls
+        self._identifier = identifier
+        self._places = places
+        self._operation = operation
+        self._body = body
+        self._eventual = eventual
+        self._flags = _OF_A_CURRENT_REPLICA if eventual else 0
+        self._is_write = is_write
+        self._deadline = deadline
+        self._tries = 0
+        self._hedged = False  # two replicas have been asked, and neither has answered yet
+
+    def attempt(self, now: float) -> None:
+        """Send the next try to the node that the view suggests."""
+        view, places = self._calls.view, self._places
+        partition = view.partition_of(self._identifier, places[0])
+        if partition is None:
+            self._again()
+            return
+        if len(places) > 1 and not _holds_all(partition, places):
+            self.fail(Scattered())
+            return
+        if self._eventual:
+            node_id = self._next_to_read(partition) if self._tries else view.nearest(partition)
+            self._calls.hedges.watch(self, now)
+        else:
+            node_id = view.leader(partition)
+        # Without a usable guess, ask the voters in turn: a follower redirects to its leader.
+        if node_id is None or (self._tries and not view.links.is_up(node_id)):
+            nodes = view.nearest_first(partition)
+            nodes = [each for each in nodes if view.links.is_up(each)] or nodes
+            node_id = nodes[self._tries % len(nodes)]
+        self._tries += 1
+        self._partition = partition
+        self._node_id = node_id
+        self._ask(node_id, now, self._answered)
+
+    def _next_to_read(self, partition: PartitionDescriptor) -> str | None:
+        """Choose the replica, and set the flags, for a retry of an eventual read.
+
+        Once a replica has answered with its age, each other reachable one is asked, the leader
+        first, and then the least old one without CURRENT. None leaves the choice to `attempt`.
+        """
+        view, ages = self._calls.view, getattr(self, "_ages", {})
+        self._flags = _OF_A_CURRENT_REPLICA
+        if not ages:
+            return None
+        in_reach = [each for each in view.nearest_first(partition) if view.links.is_up(each)]
+        if untried := [each for each in in_reach if each not in ages]:
+            leader = view.leader(partition)
+            return leader if leader in untried else untried[0]
+        self._ages = {}
+        old = [each for each in in_reach if ages[each] is not None]
+        if old:
+            self._flags = EVENTUAL
+        return min(old, key=ages.__getitem__, default=None)
+
+    def hedge(self, now: float) -> bool:
+        """Ask a second replica too. Return False if none is reachable, or all are old."""
+        view = self._calls.view
+        asked = {self._node_id, *getattr(self, "_ages", ())}
+        others = [each for each in view.nearest_first(self._partition) if each not in asked]
+        if not others or not view.links.is_up(others[0]) or self._flags == EVENTUAL:
+            return False
+        self._hedged = True
+        self._ask(others[0], now, partial(self._answered, second=others[0]))
+        return True
+
+    def _ask(self, node_id: str, now: float, answered: Answered) -> None:
+        seconds = self._deadline - now
+        if seconds > REQUEST_SECONDS_MAX:
+            seconds = REQUEST_SECONDS_MAX
+        elif seconds < TRY_SECONDS_MIN:
+            seconds = TRY_SECONDS_MIN
+        self._calls.view.links.ask(
+            node_id,
+            self._partition.partition_id,
+            self._operation,
+            self._flags,
+            self._body,
+            seconds,
+            answered,
+        )
+
+    def _answered(self, status: Status, body: bytes, second: str | None = None) -> None:
+        """Handle an answer. `second` is the answering node, if `hedge` asked it."""
+        if self._eventual:
+            self._calls.hedges.forget(self)
+            if self.done:
+                return  # The other replica was faster.
+            if status is RESULT and self._flags == EVENTUAL:
+                self._calls.view.old_reads += 1
+        if status is RESULT:
+            self.resolve(body)
+        elif self._hedged:
+            self._hedged = False  # The other replica has yet to answer, and its answer decides.
+        elif status is Status.REFUSED:
+            self.fail(refused_error(body))
+        else:
+            self._missed(second or self._node_id, status, body)
+
+    def _missed(self, node_id: str, status: Status, body: bytes) -> None:
+        """Retry after this node did not serve, unless a write may have begun there."""
+        view = self._calls.view
+        ages = getattr(self, "_ages", {})
+        if body.startswith(b'{"age"'):
+            self._ages = ages | {node_id: orjson.loads(body)["age"]}
+            self._calls.loop.call_soon(self._retry)  # Even when late: some replica will serve.
+            return
+        if ages:
+            ages[node_id] = None
+        view.forget_leader(self._partition.partition_id, node_id)
+        if status is Status.REDIRECT:
+            view.learn(body)
+            self._again(at_once=self._tries <= 2)
+        elif status is Status.UNKNOWN and self._is_write:
+            self.fail(InternalServerError(UNKNOWN_OUTCOME))
+        elif body.startswith(b'{"name"') and self._is_refused(node_id, body):
+            self.fail(refused_error(body))
+        else:
+            self._again()
+
+    def _is_refused(self, node_id: str, body: bytes) -> bool:
+        """Note an error that came with UNAVAILABLE, and return whether the client gets it now.
+
+        One replica may lack a key or have an old description, so a majority must refuse. A vector
+        search asks every reachable voter, and keeps waiting for one that is still loading.
+        """
+        is_search = self._operation is OperationCode.SEARCH_VECTORS
+        error = refused_error(body)
+        is_passing = isinstance(error, ServiceUnavailable)
+        if is_search or is_passing:  # The client is told this cause if the time runs out.
+            self._refusal = error
+        if is_search and is_passing:
+            return False
+        self._refusers = getattr(self, "_refusers", frozenset()) | {node_id}
+        voters, is_up = self._partition.voters, self._calls.view.links.is_up
+        if is_search:
+            return all(each.node_id in self._refusers or not is_up(each.node_id) for each in voters)
+        return 2 * len(self._refusers) > len(voters)
+
+    def _again(self, *, at_once: bool = False) -> None:
+        """Schedule another try with exponential backoff, or fail after the deadline."""
+        partition_calls = self._calls
+        if partition_calls.clock.monotonic() >= self._deadline:
+            self.fail(getattr(self, "_refusal", None) or ServiceUnavailable(NO_LEADER))
+        elif at_once:
+            partition_calls.loop.call_soon(self._retry)
+        else:
+            partition_calls.look()
+            pause = min(RETRY_SECONDS_MAX, RETRY_SECONDS_MIN * 2 ** min(self._tries, 6))
+            partition_calls.loop.call_later(pause * (0.5 + partition_calls.chance()), self._retry)
+
+    def _retry(self) -> None:
+        self.attempt(self._calls.clock.monotonic())
+
+
+class Hedges:
+    """Sends slow eventual reads to a second replica, within a budget."""
+
+    def __init__(self, clock: Clock, loop: asyncio.AbstractEventLoop) -> None:
+        self._clock = clock
+        self._loop = loop
+        self._due: dict[PartitionCall, float] = {}  # the oldest first
+        self._looking = False
+        self._saved = HEDGES_SAVED_MAX
+
+    def watch(self, call: PartitionCall, now: float) -> None:
+        """Hedge the call after HEDGE_SECONDS, unless `forget` comes first."""
+        if self._saved < HEDGES_SAVED_MAX:
+            self._saved = min(HEDGES_SAVED_MAX, self._saved + HEDGES_PER_READ)
+        self._due[call] = now + HEDGE_SECONDS
+        if not self._looking:
+            self._looking = True
+            self._loop.call_later(HEDGE_LOOK_SECONDS, self._look)
+
+    def forget(self, call: PartitionCall) -> None:
+        self._due.pop(call, None)
+
+    def _look(self) -> None:
+        """Hedge the calls that are due. One timer serves all, since few reads wait so long."""
+        now = self._clock.monotonic()
+        while self._due:
+            call, at = next(iter(self._due.items()))
+            if at > now:
+                self._loop.call_later(HEDGE_LOOK_SECONDS, self._look)
+                return
+            del self._due[call]
+            if self._saved >= 1 and call.hedge(now):
+                self._saved -= 1
+        self._looking = False
+
+
+class PartitionCalls:
+    """Begins partition calls, and holds what they share. One per gateway."""
+
+    def __init__(
+        self,
+        view: ClusterView,
+        clock: Clock,
+        chance: Callable[[], float],
+        look: Callable[[], None] = lambda: None,
+    ) -> None:
+        """`chance` gives numbers in [0, 1) that spread retries.
+
+        `look` is called when a call has to wait, to refresh a view that is not polled.
+        """
+        self.look = look
+        self.view = view
+        self.clock = clock
+        self.chance = chance
+        self.loop = asyncio.get_running_loop()
+        self.hedges = Hedges(clock, self.loop)
+        self.make: Callable[..., PartitionCall] = PartitionCall  # or that of `traced_call.py`
+
+    def send(
+        self,
+        identifier: int,
+        places: Sequence[int],
+        operation: OperationCode,
+        body: bytes,
+        *,
+        eventual: bool = False,
+        is_write: bool = False,
+        seconds: float = TOTAL_SECONDS_MAX,
+    ) -> Pending[bytes]:
+        """Execute an operation at the partition of a table or global index that holds `places`.
+
+        `places` are hashes. Set `is_write` if the operation must not be executed twice.
+        Fails with DynamoDBError, or with Scattered if the hashes lie in several partitions.
+        """
+        now = self.clock.monotonic()
+        deadline = now + seconds
+        call = self.make(self, identifier, places, operation, body, eventual, is_write, deadline)
+        call.attempt(now)
+        return call
+
+
+def _holds_all(partition: PartitionDescriptor, places: Sequence[int]) -> bool:
+    return all(place in partition.range for place in places)
+
+
+def refusal(error: DynamoDBError) -> bytes:
+    """Encode an error for an answer's body, so that the gateway can raise the same one."""
+    told: dict[str, object] = {"name": error.name(), "message": error.message}
+    told["members"] = error.members
+    if isinstance(error, ServiceError):
+        told |= {"code": error.code, "status": error.status}
+    return orjson.dumps(told)
+
+
+def refused_error(body: bytes) -> DynamoDBError:
+    """Decode the error that `refusal` has encoded."""
+    members = orjson.loads(body)
+    if "code" in members:
+        return ServiceError(members["name"], members["message"], members["code"], members["status"])
+    kind = getattr(errors, members["name"], None)
+    if not isinstance(kind, type) or not issubclass(kind, DynamoDBError):
+        kind = InternalServerError
+    error: DynamoDBError = kind(members["message"], **members["members"])
+    return error

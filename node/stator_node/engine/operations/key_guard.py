@@ -1,0 +1,92 @@
+"""Checks that a request's keys are in the partition's range and locked by no transaction.
+
+Every operation of a storage node checks all its keys here before it begins anything. So a refused
+request has changed nothing, and the gateway may send it again.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+
+from stator_core.engine.partitions.state import place_key
+from stator_core.model.keys.key_format import PREFIX_BYTES, hash_of, identifier_of, successor
+from stator_core.requests.ranges.read import RangeRead
+from stator_node.engine.commit.open_records import LockCheck
+
+
+class OutsideRange(Exception):
+    """The request is for keys that another partition holds; nothing was begun."""
+
+
+class KeyGuard:
+    """Guards the hashes [start, end) of a partition. Checks raise OutsideRange or ItemsLocked.
+
+    `partition_requests.py` sets two attributes for each request: `guard` if there are locks that it
+    must respect, and `is_eventual` if any replica may answer it.
+    """
+
+    def __init__(self, held: Callable[[], tuple[int, int]], note: Callable[[int], None]) -> None:
+        """`note` gets each hash that passes, so that the planner learns where the traffic is."""
+        self._held = held
+        self._note = note
+        self.guard: LockCheck | None = None
+        self.is_eventual = False
+
+    def check(self, key: bytes) -> None:
+        """Check the stored key of one item."""
+        start, end = self._held()
+        place = hash_of(key)
+        if not start <= place < end:
+            raise OutsideRange
+        self._note(place)
+        if self.guard is not None:
+            self.guard.check((key,))
+
+    def check_held(self, key: bytes) -> None:
+        """Check the range alone: no locks, and no traffic is noted."""
+        start, end = self._held()
+        if not start <= hash_of(key) < end:
+            raise OutsideRange
+
+    def check_all(self, keys: Sequence[bytes]) -> None:
+        """Check several keys, so that one ItemsLocked names all their locks."""
+        for key in keys:
+            self.check_held(key)
+            self._note(hash_of(key))
+        if self.guard is not None:
+            self.guard.check(keys)
+
+    def check_query(self, read: RangeRead) -> None:
+        """Check a read within one partition key."""
+        for start, _ in read.ranges:
+            self.check(start[:PREFIX_BYTES])
+        self._check_walk(read)
+
+    def clip(self, read: RangeRead, start: int, end: int) -> RangeRead:
+        """Narrow a Scan to the hashes [start, end), and check it for locks.
+
+        Raises OutsideRange if the partition holds less: the gateway would take the rest for empty.
+        """
+        held_start, held_end = self._held()
+        if start < held_start or held_end < end:
+            raise OutsideRange
+        clipped: list[tuple[bytes, bytes]] = []
+        for low, high in read.ranges:
+            identifier = identifier_of(low)
+            low, high = (
+                max(low, place_key(identifier, start)),
+                min(high, place_key(identifier, end)),
+            )
+            if low < high:
+                clipped.append((low, high))
+        read.ranges = clipped
+        self._check_walk(read)
+        return read
+
+    def _check_walk(self, read: RangeRead) -> None:
+        if self.guard is None:
+            return
+        ranges = read.ranges
+        if read.index is not None:  # Any item of a collection may get any entry of a local index.
+            ranges = [(low[:PREFIX_BYTES], successor(high[:PREFIX_BYTES])) for low, high in ranges]
+        self.guard.check_ranges(ranges)

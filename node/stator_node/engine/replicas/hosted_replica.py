@@ -1,0 +1,382 @@
+"""One replica on this pod: drives its Raft, its log and its state machine.
+
+`replica_host.py` gives it messages and ticks. It takes each `Ready` from Raft, and does its duties
+in the order that `stator_core.raft.raft` lays down. `proposing.py` decides what enters the log,
+`applying.py` applies it, and strong reads wait in `confirmed_reads.py`.
+
+A replica is `rebuilding` while its state cannot be trusted or a snapshot replaces it. Its Raft then
+neither votes nor acknowledges, like a stopped process. Its log and its vote are kept, or it could
+later elect a leader that lacks an answered write. When a whole snapshot has arrived
+(`snapshots.py`), a new Raft starts from the log and that state.
+
+A replica is `stopped` when it meets an entry that this version cannot apply. It may neither skip
+the entry nor answer without it, so it does nothing until the process ends. A replica whose table's
+key is missing at the start is stopped too, until the key is back.
+
+Invariants: a snapshot's content is not served before all of it is durable. Timestamps grow with the
+index across leaders, restarts, snapshots and splits, whatever the wall clocks say.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import logging
+from collections.abc import Callable
+
+from stator_core.engine.ingestion.tickets import Tickets
+from stator_core.engine.partitions.state import PartitionState
+from stator_core.model.formats.entry_format import EntryKind
+from stator_core.raft.messages import (
+    InstallSnapshot,
+    Message,
+    Role,
+    SnapshotMetadata,
+)
+from stator_core.raft.raft import Raft, Start
+from stator_core.raft.ready import Ready
+from stator_core.raft.refusals import Refusal, ReplicaDamaged
+from stator_core.raft.state import LONG_AGO
+from stator_node.engine.commit.committed import Batch
+from stator_node.engine.commit.raft_commit import RaftCommit
+from stator_node.engine.replicas.applying import Applying
+from stator_node.engine.replicas.arrival import Arrival
+from stator_node.engine.replicas.confirmed_reads import PendingReads
+from stator_node.engine.replicas.context import ReplicaContext
+from stator_node.engine.replicas.proposing import Proposing
+from stator_node.engine.replicas.scrub_comparison import Scrubbed
+from stator_node.engine.storage.log_store import LogStore, ReplicaRecord
+from stator_node.interfaces import Operation, StorageFailed
+from stator_node.pending import Pending
+
+logger = logging.getLogger(__name__)
+
+
+class HostedReplica:
+    """A replica with its log. `record` must be what the store holds."""
+
+    def __init__(
+        self, replica_context: ReplicaContext[HostedReplica], log: LogStore, record: ReplicaRecord
+    ) -> None:
+        """Raises raft.refusals.ReplicaDamaged if log and state do not fit together."""
+        self._context = replica_context
+        self.log = log
+        self.partition_id = log.partition_id
+        self.replica_id = record.replica_id
+        self.state: PartitionState | None = record.state
+        self.configuration = record.configuration
+        self.needs_snapshot = record.needs_snapshot
+        self.received = record.received
+        self.whole_since = 0  # the walker's mark when a snapshot's last entries were written
+        self.rebuilding = record.needs_snapshot is not None  # paused, and waiting for a snapshot
+        self.commit = RaftCommit(
+            replica_context.store,
+            lambda: replica_context.process_soon(self),
+            lambda: self._has_lease(replica_context.now()),
+        )
+        self.raft = self._new_raft()
+        log.on_loaded = self._entries_loaded
+        self.last_active = replica_context.now()
+        self.current_at = LONG_AGO  # when it was last known to be current: see `peer_contact.py`
+        self.scrubbed: Scrubbed | None = None  # the newest digest of what is held here
+        self.stopped = False
+        self.lacks_room = False  # paused, with its state intact, until its disk has room again
+        self.bundled = 0  # The archive has the changes up to this stamp, ahead of its cursor.
+        self.on_stored: dict[str, Callable[[list[Operation]], None]] = {}  # by feature
+        self.ingestions = 0  # of table files, under way. An entry that names one waits for it.
+        self.tickets = Tickets(self.partition_id, 0)  # for such files, of its last term as leader
+        self.writing = 0  # how many writes of Readies are not durable yet
+        self.range_since: int | None = (
+            None  # when its range last changed, if that was since this process started
+        )
+        # A whole snapshot that waits for `_take_over_if_still`: state, index and newest timestamp.
+        self._arrived: tuple[PartitionState, SnapshotMetadata, int] | None = None
+        self.next_chunk: tuple[str, int] | None = None  # of a snapshot: transfer and sequence
+        self.arrival: Arrival | None = None  # of the snapshot that it gets, or got last
+        self._reading = PendingReads()
+        self._proposing: Proposing[HostedReplica] = Proposing(self, replica_context)
+        self.applying: Applying[HostedReplica] = Applying(self, replica_context, self._proposing)
+
+    # State.
+
+    @property
+    def may_propose(self) -> bool:
+        """Whether it leads, has applied all entries of earlier terms, and knows the time.
+
+        A write evaluated earlier could miss what the previous leader has committed.
+        """
+        return (
+            self.raft.leads
+            and 0 < self._proposing.term_start <= self.log.applied
+            and not self.rebuilding
+            and (self._context.knows_time or len(self.configuration.voters) == 1)
+        )
+
+    @property
+    def may_write(self) -> bool:
+        """Whether writes may be evaluated here: it may propose them, and is not frozen."""
+        return self.may_propose and self.state is not None and self.state.frozen_for is None
+
+    @property
+    def held_since(self) -> int | None:
+        """Since when (milliseconds) a committed entry, such as a merge, has had to wait here."""
+        return self.applying.committed.held_since
+
+    @property
+    def lacks_from(self) -> int:
+        """The least index that a snapshot must have to replace this state."""
+        return self.log.applied + bool(self.applying.committed)
+
+    @property
+    def is_closed(self) -> bool:
+        """Whether it is splitting, freezing or frozen, and so refuses other changes."""
+        return self._proposing.wall > 0 or (
+            self.state is not None and self.state.frozen_for is not None
+        )
+
+    def node_of(self, replica_id: int) -> str | None:
+        """The node that holds a replica of this partition."""
+        if self.state is None:
+            return None
+        member = self.state.descriptor.replica(replica_id)
+        return None if member is None else member.node_id
+
+    # Events.
+
+    def step(self, message: Message) -> None:
+        """Give Raft a peer's message, unless this replica is paused."""
+        if self.rebuilding or self.lacks_room:
+            return
+        try:
+            self.raft.step(self._context.now(), message)
+        except Refusal as refusal:
+            logger.warning("partition %d: %s", self.partition_id, refusal)
+        self._context.process_soon(self)
+
+    def deadline(self) -> int | None:
+        """Return when `tick` should be called next, or None if it need not be."""
+        of_raft, of_writes = self.raft.deadline(), self.commit.deadline
+        if of_raft is None or of_writes is None:
+            return of_writes if of_raft is None else of_raft
+        return min(of_raft, of_writes)
+
+    def tick(self) -> None:
+        now = self._context.now()
+        self.commit.tick(now)
+        if not (self.rebuilding or self.lacks_room):
+            self.raft.tick(now)
+            self._context.process_soon(self)
+
+    def _entries_loaded(self) -> None:
+        if not (self.rebuilding or self.lacks_room):
+            self.raft.entries_loaded(self._context.now())
+            self._context.process_soon(self)
+
+    def confirm_lead(self) -> Pending[None] | None:
+        """Return None if a strong read may run now, or else a Pending that resolves when it may.
+
+        That fails with NotLeading if this replica turns out not to lead.
+        """
+        now = self._context.now()
+        if self._has_lease(now):
+            if self.raft.lease_is_ending(now):
+                self.raft.extend_lease(now)
+                self._context.process_soon(self)
+            return None
+        waiting = self._reading.ask(self.raft, now)
+        if not waiting.done:
+            self._context.process_soon(self)
+        return waiting if self.commit.watch is None else self.commit.watch.waits(None, waiting)
+
+    def _has_lease(self, now: int) -> bool:
+        # The lease proves only that this group has no other leader. Once a split or a freeze is
+        # proposed, another partition may come to serve these keys before this replica applies it.
+        return self.raft.lease_valid(now) and not self._proposing.wall
+
+    def propose_change(self, kind: EntryKind, body: bytes) -> int:
+        """Propose an entry of any kind but writes. Raises raft.refusals.Refusal."""
+        return self._proposing.propose_change(kind, body)
+
+    def process(self) -> None:
+        """Propose what waits, then do all that Raft wants done."""
+        if self.rebuilding:
+            return
+        proposing = self._proposing
+        if proposing.term_start:
+            proposing.add_named_learner()
+        if self.applying.committed.held_since is not None:
+            self.applying.apply()
+        while True:
+            if self.commit.has_more():
+                proposing.propose_writes()
+            if (ready := self.raft.ready()) is None:
+                return
+            self.handle(ready)
+            if not ready.committed:
+                return  # Only applying makes more for Raft to do.
+
+    def stored(self, batch: Batch) -> None:
+        """Finish a batch of `applying.gather` that the pod has stored, and release its reads."""
+        self.applying.stored(batch)
+        if self._reading.confirmed:
+            self._reading.answer(self.log.applied)
+
+    # The duties of a Ready.
+
+    def handle(self, ready: Ready) -> None:
+        """Do the duties of one Ready, in the order of `stator_core.raft.raft`."""
+        if ready.soft_state is not None:
+            self._lead_or_follow(ready.soft_state.role)
+        # These vouch for nothing that is still being written, so they need not wait for the sync.
+        for message in ready.messages:
+            self._context.send(self, message)
+        if ready.number:
+            self._persist(ready)
+        if ready.committed:
+            self.applying.take(ready.committed, ready.configuration)
+        for read in ready.read_states:
+            self._reading.confirm(read.context, read.index)
+        if self._reading.confirmed:
+            self._reading.answer(self.log.applied)
+
+    def _lead_or_follow(self, role: Role) -> None:
+        if self.applying.has_only_writes:
+            self.applying.apply()  # These are committed, so their writers can still get success.
+        if role is Role.LEADER:
+            self._proposing.lead()
+        else:
+            self._proposing.lead_no_more()
+            self.commit.open.clear()
+            self.commit.lead_no_more(self._context.now(), self.raft.term)
+            self._reading.fail()
+        self._context.changed(self)
+
+    def _persist(self, ready: Ready) -> None:
+        assert ready.snapshot is None, "snapshots are taken over beside Raft, see `take_over`"
+        operations = self.log.write(ready.hard_state, ready.entries)
+        self.writing += 1
+        raft = self.raft
+
+        def durable() -> None:
+            self.writing -= 1
+            self.log.written(ready.hard_state, ready.entries)
+            if self.rebuilding or self.raft is not raft:
+                self._take_over_if_still()
+                return  # The Raft that made these promises is paused or replaced.
+            for message in ready.messages_after_persistence:
+                self._context.send(self, message)
+            if raft.persisted(self._context.now(), ready.number):
+                self._context.process_soon(self)
+
+        self._context.sync.append(operations, durable)
+
+    # Handing over, pausing and resuming.
+
+    def hand_over(self, is_up: Callable[[str], bool]) -> bool:
+        """Offer the leadership to a voter whose node `is_up`. Return whether one was asked."""
+        for replica_id in sorted(self.configuration.voters - {self.replica_id}):
+            node_id = self.node_of(replica_id)
+            if self.raft.leads and node_id is not None and is_up(node_id):
+                with contextlib.suppress(Refusal):
+                    self.raft.transfer_leadership(self._context.now(), replica_id)
+                self._context.process_soon(self)
+                return True
+        return False
+
+    def resign(self) -> None:
+        """Step down and have a peer campaign at once, because this replica will pause or end.
+
+        Waiting requests fail at once, so that they can go to the new leader. Raft's other duties
+        are skipped: afterwards it restarts from the disk, or not at all.
+        """
+        if self.raft.leads:
+            # The damage behind this may also keep Raft from sending. That only costs time.
+            with contextlib.suppress(ReplicaDamaged, StorageFailed):
+                self.raft.resign(self._context.now())
+                ready = self.raft.ready()
+                for message in () if ready is None else ready.messages:
+                    self._context.send(self, message)
+        self.commit.stand_still()
+        self._reading.fail()
+
+    def end(self) -> None:
+        """End a removed replica. Drop an arrived snapshot, which would overwrite its tombstone."""
+        self._arrived = None
+        self.commit.stand_still()
+
+    def stop(self, record: ReplicaRecord) -> None:
+        """Stop at an unknown entry, and go back to `record`, which is what the disk holds."""
+        self.resign()
+        self.stopped = True
+        self.applying.clear()
+        self.state, self.configuration = record.state, record.configuration
+        self.raft = self._new_raft()  # It does not lead, and gets no events.
+        self._proposing.lead_no_more()
+        self._context.changed(self)
+
+    def begin_rebuilding(self, until: int, coming: PartitionState | None = None) -> list[Operation]:
+        """Pause until a snapshot of at least index `until` arrives.
+
+        A replica without a state adopts `coming`, the snapshot's, so that the data received so far
+        is deleted if the replica is destroyed.
+
+        Returns the writes that must be durable before the old state is touched. Otherwise a crash
+        could leave half-deleted data that passes for whole.
+        """
+        self.resign()
+        self.applying.clear()
+        self.needs_snapshot, self.rebuilding = max(until, self.needs_snapshot or 0), True
+        self.state = self.state or coming
+        self._arrived = self.arrival = self.received = self.next_chunk = None
+        return [self.record()]
+
+    def take_over(self, state: PartitionState, snapshot: SnapshotMetadata, timestamp: int) -> None:
+        """Resume from a snapshot whose content is written. `timestamp` is its newest entry's."""
+        self._arrived = state, snapshot, timestamp
+        self._take_over_if_still()
+
+    def _take_over_if_still(self) -> None:
+        """Start the new Raft once no write of the old one is left that could land after it."""
+        if self._arrived is None or self.writing:
+            return
+        state, snapshot, timestamp = self._arrived
+        assert self.needs_snapshot is not None
+        assert snapshot.index >= self.needs_snapshot
+        log = self.log
+        in_log = log.first_index() - 1 <= snapshot.index <= log.last_index()
+        if in_log and log.term(snapshot.index) == snapshot.term:
+            # Later entries may have been acknowledged, so they must stay (thesis, 5.1).
+            operations = [log.apply(snapshot.index, timestamp)]
+        else:
+            operations = log.install(snapshot, timestamp)
+        operations += log.reach_term(snapshot.term)
+        self.state, self.configuration = state, snapshot.configuration
+        self.needs_snapshot, self.rebuilding, self._arrived = None, False, None
+        operations.append(self.record())
+        self._context.store.write(operations, sync=True)
+        self.raft = self._new_raft()
+        self._proposing.lead_no_more()
+        self.applying.taken_over()
+        self._context.changed(self)
+        self._context.process_soon(self)
+
+    def snapshot_message(self, receiver: int) -> InstallSnapshot | None:
+        """Return the message for a replica that asks for a snapshot, or None if none can go now."""
+        snapshot = self.log.snapshot()
+        if not self.may_propose or snapshot is None:
+            return None
+        term = self.raft.term
+        return InstallSnapshot(self.replica_id, receiver, term, snapshot, self._context.now())
+
+    def record(self) -> Operation:
+        """Return the write that stores this replica's state and configuration."""
+        known = self.replica_id, self.state, self.configuration, self.needs_snapshot
+        return self.log.record(ReplicaRecord(*known, received=self.received))
+
+    def _new_raft(self) -> Raft:
+        around = self._context
+        around.stamps.observe(self.log.newest_timestamp)
+        self.log.configuration = lambda: self.configuration
+        start = Start(self.replica_id, self.log.applied, self.configuration, around.now())
+        raft = Raft(start, self.log, around.settings, around.random_below)
+        raft.set_reluctant(around.is_unfit)
+        return raft

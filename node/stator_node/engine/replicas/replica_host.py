@@ -1,0 +1,441 @@
+"""Runs all replicas of one pod, which share its disk, links and timers.
+
+It delivers Raft messages, and creates an empty replica if a peer addresses one that is not here
+yet. Replicas with events do their work once per turn of the event loop, so that the pod writes one
+batch for their logs, makes one write to each peer, and stores one batch of applied writes.
+`lifecycle.py` creates and ends replicas, and `snapshots.py` copies them.
+
+Invariant: damage that one replica finds stops no other (`guard`).
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Callable
+from typing import Protocol, TypeVar, TypeVarTuple
+
+from stator_core.clock import HybridClock
+from stator_core.engine.full_disk import Space
+from stator_core.engine.partitions.changes import KINDS as OF_THE_PARTITION
+from stator_core.engine.partitions.state import PartitionState
+from stator_core.model.formats import raft_message_format
+from stator_core.model.formats.entry_format import EntryKind, EntryRefused
+from stator_core.model.tables.table import Table
+from stator_core.problems import forbid_leading
+from stator_core.raft.messages import (
+    AppendEntries,
+    Heartbeat,
+    InstallSnapshot,
+    Message,
+    Quiesce,
+    RequestVote,
+)
+from stator_core.raft.refusals import ReplicaDamaged
+from stator_core.raft.settings import Settings
+from stator_node.engine.replicas.context import Applier
+from stator_node.engine.replicas.hosted_replica import HostedReplica
+from stator_node.engine.replicas.lifecycle import ReplicaLifecycle
+from stator_node.engine.replicas.registration import check_free
+from stator_node.engine.replicas.snapshot_requests import SnapshotRequests
+from stator_node.engine.replicas.snapshot_resources import SnapshotResources
+from stator_node.engine.replicas.snapshots import Snapshots
+from stator_node.engine.replicas.sync_loop import SyncLoop
+from stator_node.engine.storage.log_store import LockedLog, LogStore, ReplicaRecord, read_replica
+from stator_node.engine.transport.frame_format import Hello
+from stator_node.engine.transport.links import Links
+from stator_node.engine.usage.meters import Meters
+from stator_node.interfaces import Clock, ItemStore, Operation, StorageFailed, StorageLocked
+from stator_node.problems import Problems
+
+logger = logging.getLogger(__name__)
+
+T = TypeVar("T")
+Arguments = TypeVarTuple("Arguments")
+
+TICK_SECONDS = 0.02
+TICK_SECONDS_EACH = 0.002  # for each partition that is awake
+FROM_LEADERS = AppendEntries | Heartbeat | InstallSnapshot
+# A merge waits this long for its right side on this pod, which may be behind. After that the left
+# replica is rebuilt from a snapshot instead.
+HELD_MILLISECONDS_MAX = 10_000
+
+
+class Keys(Protocol):
+    """What `encryption/key_manager.py` knows of the keys of an encrypted folder."""
+
+    def refusal(self, table: Table) -> StorageLocked | None: ...
+
+    def is_locked(self, identifier: int) -> bool: ...
+
+    def secret_for_peer(self, table: Table, identifier: int) -> str: ...
+
+    def adopt_secret(self, identifier: int, secret: str) -> None: ...
+
+
+class ReplicaHost:
+    """The replicas of this pod by partition id. Implements `context.ReplicaContext`."""
+
+    def __init__(
+        self,
+        store: ItemStore,
+        sync: SyncLoop,
+        links: Links,
+        clock: Clock,
+        loop: asyncio.AbstractEventLoop,
+        settings: Settings,
+        random_below: Callable[[int], int],
+    ) -> None:
+        self.store = store
+        self.sync = sync
+        self.links = links
+        self.clock = clock
+        self.loop = loop
+        self.settings = settings
+        self.random_below = random_below
+        self.stamps = HybridClock()
+        self.knows_time = True  # `time_keeping.py` clears it while the pod starts
+        self.doubts_time: Callable[[], bool] = bool  # whether a write would be dated by a guess
+        self.problems = Problems()
+        self.meters = Meters(clock)
+        self.node_id = links.hello.sender_id
+        self.partitions: dict[int, HostedReplica] = {}
+        self.keys: Keys | None = None  # None: the folder is not encrypted
+        self.on_changed: Callable[[HostedReplica], None] = lambda _: None
+        self.on_feed_changed: Callable[[HostedReplica], None] = lambda _: None
+        self.on_open: Callable[[HostedReplica], None] = lambda _: None
+        # Called when the disk refuses a replica's write. Memory is then ahead of the disk, so the
+        # pod must end, and restart from what is stored.
+        self.on_storage_failed: Callable[[StorageFailed], None] = lambda _: None
+        self._dirty: dict[int, HostedReplica] = {}
+        self._to_apply: list[HostedReplica] = []
+        # The partitions that may have a deadline. The others are quiet, and cost nothing, as an
+        # idle pod may have thousands. `guard` puts a partition back whenever it does any work.
+        self._timed: set[int] = set()
+        self._gone_quiet: set[int] = set()  # since `take_active`
+        self._scheduled = False
+        self._peer_nodes: dict[tuple[int, int], str] = {}  # (partition, replica): node
+        self._state_asking = SnapshotRequests(links, self._peer_nodes)
+        self._stopped = False
+        self.is_started = False
+        self.is_ending = False  # the pod is handing over, and should lead nothing again
+        self.space = Space.AMPLE  # of its own disk
+        self.is_unfit = False  # the pod has a problem with which it should not lead
+        self.may_lead: Callable[[str], bool] = links.is_up  # whether a peer may be given a lead
+        self.problems.listen(self._problems_changed)
+        self.lifecycle: ReplicaLifecycle = ReplicaLifecycle(self)
+        self.snapshot_resources: SnapshotResources = SnapshotResources(self)
+        self.snapshots: Snapshots = Snapshots(self.snapshot_resources, self.lifecycle)
+        self.appliers: dict[EntryKind, Applier[HostedReplica]] = {}
+
+    def register(self, kind: EntryKind, applier: Applier[HostedReplica]) -> None:
+        """Set the applier for a kind of entry, before `start`. Raises ValueError if it has one."""
+        check_free((kind,), self.appliers, OF_THE_PARTITION, (EntryKind.WRITES,))
+        self.appliers[kind] = applier
+
+    @property
+    def timed(self) -> int:
+        """How many partitions each tick looks at."""
+        return len(self._timed)
+
+    def served(self) -> float:
+        """Return a growing count of clients' work. Entries stand in for a follower's writes."""
+        entries = (
+            each.log.applied
+            for each in self.partitions.values()
+            if each.state is not None and each.state.table.is_served
+        )
+        return self.meters.consumed() + sum(entries)
+
+    def take_active(self) -> set[int]:
+        """The partitions that have done any work since the last call."""
+        active, self._gone_quiet = self._timed | self._gone_quiet, set()
+        return active
+
+    def start(self) -> None:
+        """Start the replicas that are on the disk. Raises log_format.LogDamaged."""
+        self.lifecycle.take_up()
+        self.is_started = True
+        self._tick()
+
+    def stop(self) -> None:
+        """Stop all work, because the process is about to end."""
+        self._stopped = True
+        self.snapshots.stop()
+
+    def resign_all(self) -> None:
+        """Give up every leadership at once, because this pod cannot go on."""
+        for hosted in tuple(self.partitions.values()):
+            hosted.resign()
+
+    def transfer_all(self) -> bool:
+        """Begin to transfer every leadership. Return whether any peer was asked to take one."""
+        if self._stopped:
+            return False
+        asked = [hosted.hand_over(self.may_lead) for hosted in tuple(self.partitions.values())]
+        return any(asked)
+
+    def _problems_changed(self) -> None:
+        self.is_unfit = forbid_leading(self.problems)
+        for hosted in self.partitions.values():
+            hosted.raft.set_reluctant(self.is_unfit)
+
+    # Running replicas.
+
+    def rebuild(self, hosted: HostedReplica) -> None:
+        """Stop trusting a replica's state, and pause it until a peer has sent a snapshot."""
+        if hosted.rebuilding or hosted.stopped:
+            return
+        logger.error("partition %d: this replica is rebuilt from its peers", hosted.partition_id)
+        self._timed.add(hosted.partition_id)
+        self.sync.write_now(hosted.begin_rebuilding(hosted.lacks_from))
+        self.on_changed(hosted)
+
+    def adopt(self, partition_id: int, record: ReplicaRecord) -> HostedReplica:
+        """Run a replica whose records are written."""
+        is_locked = self.is_locked(record.state)
+        log = (LockedLog if is_locked else LogStore)(self.store, partition_id)
+        hosted = HostedReplica(self, log, record)
+        hosted.stopped = is_locked
+        self.partitions[partition_id] = hosted
+        if hosted.state is not None and not is_locked:
+            hosted.applying.forget()  # A crash may have come between an entry and its deletions.
+            hosted.applying.settle_freeze()
+        self.process_soon(hosted)
+        self.on_changed(hosted)
+        return hosted
+
+    def is_locked(self, state: PartitionState | None) -> bool:
+        """Return whether the encryption key of a partition's table has been missing since start."""
+        keys = self.keys
+        return bool(keys and state and keys.is_locked(state.descriptor.table_identifier))
+
+    def secret_for_peer(self, state: PartitionState) -> str:
+        """Return the secret that encrypts a partition's table here, for a new replica's node."""
+        identifier = state.descriptor.table_identifier
+        return "" if self.keys is None else self.keys.secret_for_peer(state.table, identifier)
+
+    def adopt_secret(self, state: PartitionState, secret: str) -> None:
+        """Take a peer's secret, before any of the partition is stored here. Raises ValueError."""
+        if self.keys is not None and secret:
+            self.keys.adopt_secret(state.descriptor.table_identifier, secret)
+
+    def keys_changed(self) -> None:
+        """Run the replicas whose key is back."""
+        for hosted in tuple(self.partitions.values()):
+            is_waiting = isinstance(hosted.log, LockedLog) and not self._stopped
+            if is_waiting and not self.is_locked(hosted.state):
+                try:
+                    record = read_replica(self.store, hosted.partition_id)
+                    assert record is not None
+                    self.keep_time(self.adopt(hosted.partition_id, record))
+                except ReplicaDamaged as damage:
+                    logger.error("partition %d stays stopped: %s", hosted.partition_id, damage)
+                except StorageFailed as error:
+                    self.on_storage_failed(error)
+
+    def drop(self, partition_id: int) -> None:
+        del self.partitions[partition_id]
+        self._dirty.pop(partition_id, None)
+
+    def still_leads(self, hosted: HostedReplica, term: int) -> bool:
+        """Return whether this very replica still runs here, and may propose in that term."""
+        is_here = self.partitions.get(hosted.partition_id) is hosted
+        return is_here and hosted.may_propose and hosted.raft.term == term
+
+    def keep_time(self, hosted: HostedReplica) -> None:
+        """Have each tick look at a replica, until it is quiet."""
+        self._timed.add(hosted.partition_id)
+
+    def campaign(self, hosted: HostedReplica) -> None:
+        """Start a new partition's election, so that clients do not wait for an election timeout."""
+
+        def campaign() -> None:
+            hosted.raft.campaign(self.now())
+            self.process_soon(hosted)
+
+        if not self._stopped:
+            self.guard(hosted, campaign)
+
+    # What hosted partitions ask for (`context.ReplicaContext`).
+
+    def now(self) -> int:
+        return int(self.clock.monotonic() * 1000)
+
+    def now_milliseconds(self) -> int:
+        return int(self.clock.now() * 1000)
+
+    def send(self, partition: HostedReplica, message: Message) -> None:
+        """Send a Raft message. If it cannot be sent it is dropped, and Raft is told."""
+        if type(message) is InstallSnapshot:
+            self.snapshots.send(partition, message)
+            return
+        partition_id, receiver = partition.partition_id, message.receiver
+        node_id = partition.node_of(receiver) or self._peer_nodes.get((partition_id, receiver))
+        if node_id is None:
+            return
+        data = raft_message_format.encode(message)
+        if self.links.send_raft(node_id, partition_id, data):
+            return
+        if self.links.is_up(node_id):
+            partition.raft.unreachable(self.now(), receiver)
+        else:
+            partition.raft.disconnected(self.now(), receiver)
+            self.process_soon(partition)  # It may have woken.
+
+    def process_soon(self, partition: HostedReplica) -> None:
+        if self.partitions.get(partition.partition_id) is not partition:
+            return  # It was dropped or replaced, and its last write has just ended.
+        self._dirty[partition.partition_id] = partition
+        if not self._scheduled:
+            self._scheduled = True
+            self.loop.call_soon(self._process)
+
+    def apply_soon(self, partition: HostedReplica) -> None:
+        self._to_apply.append(partition)
+        if not self._scheduled:
+            self._scheduled = True
+            self.loop.call_soon(self._process)
+
+    def followed(self, partition: HostedReplica) -> None:
+        self.on_feed_changed(partition)
+
+    def has_open(self, partition: HostedReplica) -> None:
+        self.on_open(partition)
+
+    def changed(self, partition: HostedReplica) -> None:
+        self.on_changed(partition)
+
+    # What arrives.
+
+    def raft_received(self, sender: Hello, partition_id: int, message: bytes) -> None:
+        """Deliver a Raft message. If its replica is not here yet, create it where that is safe."""
+        try:
+            decoded = raft_message_format.decode(message)
+        except raft_message_format.MessageGarbled as error:
+            logger.error("from %s: %s", sender.sender_id, error)
+            return
+        self._peer_nodes[partition_id, decoded.sender] = sender.sender_id
+        hosted = self.partitions.get(partition_id)
+        if hosted is None:
+            if not isinstance(decoded, FROM_LEADERS | RequestVote):
+                return
+            if not self.lifecycle.may_begin(partition_id, decoded.receiver):
+                return
+            hosted = self.lifecycle.begin_empty(partition_id, decoded.receiver)
+        if hosted.replica_id == decoded.receiver:
+            self.guard(hosted, hosted.step, decoded)
+            if type(decoded) is Quiesce and not self.links.is_up(sender.sender_id):
+                hosted.raft.wake(self.now())  # The link is down already, so no event will wake it.
+        elif hosted.replica_id < decoded.receiver and isinstance(decoded, FROM_LEADERS):
+            # A node holds one replica per partition, so a greater id means that ours was removed.
+            self.lifecycle.destroy(partition_id, hosted.replica_id, lambda: None)
+
+    # Turns of the event loop, and time.
+
+    def _process(self) -> None:
+        dirty, self._dirty = self._dirty, {}
+        try:
+            if not self._stopped:
+                for hosted in dirty.values():
+                    self.guard(hosted, hosted.process)
+            if self._to_apply and not self._stopped:
+                self._apply_writes()
+        finally:
+            self._scheduled = bool(self._dirty or self._to_apply) and not self._stopped
+            if self._scheduled:
+                self.loop.call_soon(self._process)
+
+    def _apply_writes(self) -> None:
+        """Store the committed writes of all partitions in one batch. The logs make it durable."""
+        waiting, self._to_apply = self._to_apply, []
+        operations: list[Operation] = []
+        batches = []
+        for hosted in waiting:
+            applying = hosted.applying
+            try:
+                if applying.has_only_writes and (batch := self.guard(hosted, applying.gather)):
+                    operations += batch.operations
+                    batches.append((hosted, batch))
+            except Exception:
+                # Those gathered so far count their entries as applied: they must be stored.
+                logger.exception("partition %d could not apply", hosted.partition_id)
+        try:
+            self.store.write(operations, sync=False)
+        except StorageFailed as error:
+            logger.error("the disk refuses: %s", error)
+            self.on_storage_failed(error)
+            return
+        for hosted, batch in batches:
+            try:
+                self.guard(hosted, hosted.stored, batch)
+            except Exception:
+                logger.exception("partition %d could not go on after applying", hosted.partition_id)
+
+    def guard(
+        self, hosted: HostedReplica, work: Callable[[*Arguments], T], *arguments: *Arguments
+    ) -> T | None:
+        """Run one replica's work, and return None if the replica is gone, stopped or fails.
+
+        Damage rebuilds that replica, and an unknown entry stops it. A failed disk ends the pod.
+        """
+        if self.partitions.get(hosted.partition_id) is not hosted or hosted.stopped:
+            return None
+        self._timed.add(hosted.partition_id)
+        try:
+            return work(*arguments)
+        except ReplicaDamaged as damage:
+            logger.error("partition %d: %s", hosted.partition_id, damage)
+            self.guard(hosted, lambda: self.rebuild(hosted))
+        except EntryRefused as refused:
+            self._stop_replica(hosted, refused)
+        except StorageFailed as error:
+            logger.error("partition %d: the disk refuses: %s", hosted.partition_id, error)
+            self.on_storage_failed(error)
+        return None
+
+    def _stop_replica(self, hosted: HostedReplica, refused: EntryRefused) -> None:
+        """Stop a replica at an entry that it cannot apply, most likely from a newer version."""
+        logger.error(
+            "partition %d: this replica stops behind entry %d, for it cannot apply the next one: "
+            "%s; it goes on when this pod is started with a version that can",
+            hosted.partition_id,
+            hosted.log.applied,
+            refused,
+        )
+        record = read_replica(self.store, hosted.partition_id)
+        assert record is not None
+        hosted.stop(record)
+
+    def _tick(self) -> None:
+        if self._stopped:
+            return
+        now = self.now()
+        for partition_id in tuple(self._timed):
+            hosted = self.partitions.get(partition_id)
+            if hosted is None:
+                self._timed.discard(partition_id)
+            elif hosted.rebuilding:
+                self._state_asking.ask(hosted, now)
+            else:
+                self._tick_one(hosted, now)
+        # Tick less often the more are awake. Commit indexes then ride on appends more often, too.
+        seconds = min(len(self._timed) * TICK_SECONDS_EACH, self.settings.heartbeat_interval / 1000)
+        self.loop.call_later(max(TICK_SECONDS, seconds), self._tick)
+
+    def _tick_one(self, hosted: HostedReplica, now: int) -> None:
+        held_since, deadline = hosted.held_since, hosted.deadline()
+        if held_since is not None:
+            self._press(hosted, now - held_since)
+        if deadline is not None and deadline <= now:
+            self.guard(hosted, hosted.tick)
+        elif deadline is None and held_since is None:
+            self._timed.discard(hosted.partition_id)
+            self._gone_quiet.add(hosted.partition_id)
+
+    def _press(self, hosted: HostedReplica, held: int) -> None:
+        """Retry an entry that has waited `held` milliseconds, or rebuild if that is too long."""
+        if held < HELD_MILLISECONDS_MAX or hosted.ingestions:
+            self.process_soon(hosted)
+        else:
+            self.guard(hosted, lambda: self.rebuild(hosted))

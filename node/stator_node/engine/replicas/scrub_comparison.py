@@ -1,0 +1,69 @@
+"""The scrub: compares digests to check that all replicas of a partition hold the same bytes.
+
+Each replica digests its keys and values as of the index of a SCRUB entry (`scrub_entries.py`), and
+reports the result. One that differs from the majority has bytes that the log did not write, so the
+supervisor has it rebuilt. The walk also checks each item's checksum, which finds flipped bits that
+no client reads. Invariant: equal logs give equal digests, whatever else happens meanwhile.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from xxhash import xxh3_64
+
+from stator_node.engine.storage.worker.range_walks import Entries
+
+DIGESTS_MAJORITY = 2
+
+
+@dataclass(frozen=True, slots=True)
+class Scrubbed:
+    """What a replica held at an index of its log."""
+
+    index: int
+    digest: str
+
+
+class Digest:
+    """The `range_walks.Fold` of a scrub. Replicas of all releases compare it: DO NOT CHANGE IT."""
+
+    def __init__(self) -> None:
+        self._digest = xxh3_64()
+
+    def add(self, entries: Entries) -> None:
+        update = self._digest.update
+        for key, value in entries:
+            update(len(key).to_bytes(4, "big"))
+            update(key)
+            update(value)
+
+    def result(self) -> str:
+        return self._digest.hexdigest()
+
+
+def outvoted(reports: Sequence[dict[str, Any]]) -> Iterable[int]:
+    """Return the ids of the replicas whose digest differs from the majority's.
+
+    `reports` are those of one partition. The result is empty unless at least three have digests,
+    all of one index, and a majority agrees. Otherwise nobody can say who is right.
+    """
+    scrubbed = [report for report in reports if report.get("scrubbed") is not None]
+    if len(scrubbed) < DIGESTS_MAJORITY + 1:
+        return ()
+    if len({report["scrubbed"]["index"] for report in scrubbed}) != 1:
+        return ()
+    by_digest: dict[str, list[int]] = {}
+    for report in scrubbed:
+        by_digest.setdefault(report["scrubbed"]["digest"], []).append(report["replica_id"])
+    winner = max(by_digest.values(), key=len)
+    if len(winner) * 2 <= len(scrubbed):
+        return ()
+    return [
+        replica_id
+        for replica_ids in by_digest.values()
+        if replica_ids is not winner
+        for replica_id in replica_ids
+    ]

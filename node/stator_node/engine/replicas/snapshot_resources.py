@@ -1,0 +1,82 @@
+"""What all snapshots of a pod share: its worker, its limit on bytes, and the transport of files."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable
+from functools import partial
+from typing import Final, Protocol, TypeVar, TypeVarTuple
+
+from stator_core.engine.full_disk import Space
+from stator_core.engine.partitions.state import PartitionState
+from stator_core.engine.scheduling import Clients
+from stator_core.raft.settings import Settings
+from stator_node.engine.replicas.file_transport import FileTransport
+from stator_node.engine.replicas.hosted_replica import HostedReplica
+from stator_node.engine.replicas.sync_loop import SyncLoop
+from stator_node.engine.storage.worker.range_walks import ALWAYS_WORTH_A_WORKER, Walker
+from stator_node.engine.transport.byte_limit import ByteLimit
+from stator_node.engine.transport.links import Links
+from stator_node.interfaces import ItemStore
+from stator_node.scheduler import scheduler_of
+
+T = TypeVar("T")
+Arguments = TypeVarTuple("Arguments")
+
+SMALL_FILE_BYTES: Final = 4 << 20
+
+
+class Host(Protocol):
+    """What snapshots need of `host.ReplicaHost`."""
+
+    node_id: str
+    links: Links
+    settings: Settings
+    store: ItemStore
+    sync: SyncLoop
+    space: Space
+    loop: asyncio.AbstractEventLoop
+    partitions: dict[int, HostedReplica]
+
+    def now(self) -> int: ...
+
+    def served(self) -> float: ...
+
+    def process_soon(self, partition: HostedReplica) -> None: ...
+
+    def guard(
+        self, hosted: HostedReplica, work: Callable[[*Arguments], T], *arguments: *Arguments
+    ) -> T | None: ...
+
+    def is_locked(self, state: PartitionState | None) -> bool: ...
+
+    def secret_for_peer(self, state: PartitionState) -> str: ...
+
+    def adopt_secret(self, state: PartitionState, secret: str) -> None: ...
+
+    def keep_time(self, hosted: HostedReplica) -> None: ...
+
+
+class SnapshotResources:
+    def __init__(self, host: Host) -> None:
+        self.host = host
+        self.walker = Walker(host.store)  # `node.py` sets these two.
+        self.size_of: Callable[[HostedReplica], int] = lambda _: 0  # an estimate, in bytes
+        self.clients = Clients(host.served)
+        is_scarce = partial(scheduler_of(host.loop).is_scarce_for, self.clients)
+        self.limit = ByteLimit(host.loop.time, is_scarce)
+        self.files = FileTransport(host.links, self.limit, host.settings.snapshot_chunk_bytes)
+
+    def knows_files(self, node_id: str) -> bool:
+        """Return whether a node is reached and takes snapshots as files, which releases do not."""
+        link = self.host.links.route(node_id)
+        return link is not None and link.peer is not None and link.peer.knows_files
+
+    def file_bytes(self) -> int:
+        """Return the size of a snapshot's files: small if room is short, or there is no worker.
+
+        Without a worker the event loop itself waits for each file's sync.
+        """
+        size = min(self.host.settings.snapshot_file_bytes, self.walker.staging.file_bytes)
+        is_easy = self.host.space is Space.AMPLE and self.walker.has_worker(ALWAYS_WORTH_A_WORKER)
+        return size if is_easy else min(size, SMALL_FILE_BYTES)

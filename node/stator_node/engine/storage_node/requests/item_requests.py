@@ -1,0 +1,147 @@
+"""Handles a partition's requests for its items, its index entries and its feed.
+
+`partition_requests.py` calls this once for each replica, and gets its operations by their codes.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable
+from functools import partial
+
+import orjson
+
+from stator_core.errors import (
+    ResourceNotFoundException,
+)
+from stator_core.model.expressions.translated import from_gateway
+from stator_core.model.formats.change_format import ChangeDamaged
+from stator_core.model.tables.table import Table
+from stator_node.engine.cluster_client.operation_codes import NAMES, OperationCode
+from stator_node.engine.commit.item_executor import ItemExecutor
+from stator_node.engine.commit.storage_errors import DAMAGED, StorageError, for_client
+from stator_node.engine.disk_reads.waiting import DiskReads
+from stator_node.engine.feeds.feed_reading import read_changes
+from stator_node.engine.feeds.index_writes import IndexWrites
+from stator_node.engine.feeds.read_positions import ReadPositions
+from stator_node.engine.ingestion.ingest_entries import note_entries
+from stator_node.engine.operations.items import ItemOperation, ItemOperations
+from stator_node.engine.operations.key_guard import KeyGuard
+from stator_node.engine.operations.plain import PlainOperations
+from stator_node.engine.replicas.hosted_replica import HostedReplica
+from stator_node.engine.replicas.replica_host import ReplicaHost
+from stator_node.engine.storage_node.requests.partition_requests import OfBytes, RequestKinds
+from stator_node.interfaces import StorageFailed
+
+logger = logging.getLogger(__name__)
+
+OF_INDEX = (OperationCode.QUERY, OperationCode.SCAN)  # what clients ask of a global index
+READS = frozenset(
+    (
+        OperationCode.GET_ITEM,
+        OperationCode.QUERY,
+        OperationCode.SCAN,
+        OperationCode.BATCH_GET_ITEM,
+        OperationCode.PLAIN_GET,
+        OperationCode.READ_CHANGES,
+    )
+)
+WRITES = frozenset((*NAMES, OperationCode.PLAIN_PUT, OperationCode.INDEX_WRITE)) - READS
+
+
+class ItemRequests:
+    """Puts the operations of a table's or an index's partition together."""
+
+    def __init__(
+        self, host: ReplicaHost, writes: dict[int, int], read_positions: ReadPositions
+    ) -> None:
+        self._host = host
+        self._writes = writes
+        self._read_positions = read_positions
+
+    def kinds(self) -> RequestKinds:
+        """For `PartitionRequests.register`."""
+        in_steps, of_items = (OperationCode.BATCH_WRITE_ITEM,), READS - {OperationCode.READ_CHANGES}
+        return RequestKinds(self._of, READS, WRITES, in_steps, of_items=of_items)
+
+    def _of(
+        self, hosted: HostedReplica, executor: ItemExecutor, guard: KeyGuard
+    ) -> dict[int, OfBytes]:
+        host = self._host
+        assert hosted.state is not None
+        if hosted.state.is_of_index:
+            usual = ItemOperations(_serving(hosted), executor, guard).by_name()
+            operations: dict[int, OfBytes] = {
+                code: _of_json(usual[NAMES[code]]) for code in OF_INDEX
+            }
+            table, disk_reads = hosted.state.table, executor.disk_reads
+            on_entries = partial(note_entries, hosted, host.clock)
+            writes = IndexWrites(table, guard, hosted.commit, host.clock, disk_reads, on_entries)
+            operations[OperationCode.INDEX_WRITE] = writes.write
+            return operations
+        usual = ItemOperations(_serving(hosted), executor, guard).by_name()
+        operations = {code: _of_json(usual[name]) for code, name in NAMES.items()}
+        plain = PlainOperations(
+            served_table(hosted),
+            guard,
+            hosted.commit,
+            executor.view,
+            host.stamps,
+            host.clock,
+            self._writes,
+            usual["PutItem"],
+            host.meters,
+            executor.disk_reads,
+        )
+        operations[OperationCode.PLAIN_PUT] = plain.put
+        operations[OperationCode.PLAIN_GET] = plain.get
+        operations[OperationCode.READ_CHANGES] = self._read_changes(hosted, executor.disk_reads)
+        return operations
+
+    def _read_changes(self, hosted: HostedReplica, disk: DiskReads) -> OfBytes:
+        """Return the operation that reads the feed for a stream, even of a deleted table."""
+        host = self._host
+
+        def read(body: bytes) -> bytes:
+            assert hosted.state is not None
+            try:
+                found = read_changes(host.store, hosted.state, body, disk)
+            except ChangeDamaged as error:
+                logger.error("partition %d: %s", hosted.partition_id, error)
+                raise StorageError(DAMAGED, damaged=True) from None
+            except StorageFailed as error:
+                raise for_client(error, (hosted.state.table,)) from None
+            if found.position is not None:
+                self._read_positions.note(hosted.partition_id, found.position)
+            return found.answer
+
+        return read
+
+
+def _of_json(operation: ItemOperation) -> OfBytes:
+    """Make an operation on parsed JSON take the body's bytes."""
+    return lambda body: operation(from_gateway(orjson.loads(body)))
+
+
+def served_table(hosted: HostedReplica) -> Callable[[], Table]:
+    """Return a getter of the table, which raises ResourceNotFoundException if it is not served."""
+
+    def table() -> Table:
+        state = hosted.state
+        if state is not None and state.table.is_served:
+            return state.table
+        raise ResourceNotFoundException("Requested resource not found")
+
+    return table
+
+
+def _serving(hosted: HostedReplica) -> Callable[[str], Table]:
+    table_of = served_table(hosted)
+
+    def serving(name: str) -> Table:
+        table = table_of()
+        if name in (table.name, table.arn):
+            return table
+        raise ResourceNotFoundException("Requested resource not found")
+
+    return serving

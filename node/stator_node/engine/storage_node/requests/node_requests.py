@@ -1,0 +1,193 @@
+"""Receives all of a pod's frames, and answers the requests for its report and its members.
+
+The supervisor, `stator cluster` and peers send the codes from 32 up, and get JSON. Each request is
+safe to repeat: it names the wanted state, and succeeds if that holds already. The pod obeys only
+what fits its own log, so nobody outside decides a range or a member (`partitions/changes.py`).
+
+Other kinds of request `register` here, in `node.py`. The rest go to `partition_requests.py`.
+"""
+
+from __future__ import annotations
+
+import logging
+import socket
+from collections.abc import Callable, Mapping
+from typing import Any
+
+import orjson
+
+from stator_core import problems
+from stator_core.raft.refusals import NotLeader, Refusal
+from stator_node.engine.cluster_client.members import ClusterMembers
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.cluster_client.problem_notes import NOTE, NOTES, ProblemNotes
+from stator_node.engine.cluster_client.view import SUPERVISORS
+from stator_node.engine.feeds.cluster_expiries import ClusterExpiries
+from stator_node.engine.feeds.index_feeder import IndexFeeder
+from stator_node.engine.replicas.replica_host import ReplicaHost
+from stator_node.engine.replicas.snapshot_transfer import ChunkRefused
+from stator_node.engine.storage_node.held_reports import HeldReports
+from stator_node.engine.storage_node.partition_load import PartitionLoads
+from stator_node.engine.storage_node.replica_reports import ReplicaReports, known_version
+from stator_node.engine.storage_node.requests.control_requests import OK, Handler
+from stator_node.engine.storage_node.requests.epoch_requests import EpochRequests
+from stator_node.engine.storage_node.requests.partition_requests import PartitionRequests, redirect
+from stator_node.engine.system_partition.epochs import COMMANDS
+from stator_node.engine.transport.frame_format import Hello, Status
+from stator_node.engine.transport.links import Answer
+from stator_node.engine.transport.server import OwnRequest, Request
+from stator_node.movable_clock import MovableClock
+from stator_node.pending import Pending
+
+logger = logging.getLogger(__name__)
+
+
+class NodeRequests:
+    """The `transport.server.Inbound` of a storage pod."""
+
+    def __init__(
+        self,
+        host: ReplicaHost,
+        items: PartitionRequests,
+        loads: PartitionLoads,
+        members: ClusterMembers,
+        feeder: IndexFeeder,
+        expiries: ClusterExpiries,
+    ) -> None:
+        self._reports = ReplicaReports(host, loads, items.read_positions, feeder, expiries)
+        self._held_reports = HeldReports(host, self._reports)
+        self._members = members
+        self._host = host
+        self._items = items
+        self._loads = loads
+        self._epochs = EpochRequests(host)
+        self._notes = ProblemNotes(host.clock)
+        # Further members of every report.
+        self.reported: dict[str, Callable[[], Any]] = {SUPERVISORS: self._epochs.report}
+        # Called with the nodes that this one cannot reach, but the asker of a report can.
+        self.on_reached: Callable[[list[str]], None] = lambda _: None
+        self._handlers: dict[int, Handler] = {}
+        self.register(
+            {
+                OperationCode.REPORT: self._report,
+                OperationCode.JOIN: self._join,
+                OperationCode.TELL_ADDRESSES: self._tell_addresses,
+                OperationCode.WITH_EPOCH: self._with_epoch,
+                OperationCode.PROPOSE_SYSTEM: self._epochs.propose,
+                OperationCode.MOVE_CLOCK: self._move_clock,
+                # `traced_requests.py` takes it before, where tracing is on.
+                OperationCode.TRACE: lambda request: request.answer(Status.UNAVAILABLE, b""),
+            }
+        )
+
+    def register(self, handlers: Mapping[int, Handler]) -> None:
+        """Have requests with these codes answered. Raises ValueError if one is taken."""
+        self._items.claim(handlers)
+        self._handlers.update(handlers)
+
+    def raft_received(self, sender: Hello, partition_id: int, message: bytes) -> None:
+        self._host.raft_received(sender, partition_id, message)
+
+    def request_received(self, _sender: Hello, request: Request) -> None:
+        operation = request.operation
+        if operation in COMMANDS and not self._epochs.admits(request):
+            return
+        if operation in self._handlers:
+            self._handle(request)
+        else:
+            self._items.handle(request)
+
+    def _with_epoch(self, request: Request) -> None:
+        if (command := self._epochs.unwrapped(request)) is not None:
+            (self._handle if command.operation in self._handlers else self._items.handle)(command)
+
+    def _handle(self, request: Request) -> None:
+        try:
+            self._handlers[request.operation](request)
+        except NotLeader:
+            hosted = self._host.partitions[request.partition_id]
+            if hosted.state is None:  # Without a state it knows no leader to redirect to.
+                request.answer(Status.UNAVAILABLE, orjson.dumps({"reason": "no state here yet"}))
+            else:
+                request.answer(Status.REDIRECT, redirect(hosted))
+        except (Refusal, ChunkRefused, ValueError, KeyError) as error:
+            reason = orjson.dumps({"reason": str(error)})
+            request.answer(Status.UNAVAILABLE, reason)
+
+    def own(self, partition_id: int, operation: int, flags: int, body: bytes) -> Pending[Answer]:
+        """Answer a request of this pod to itself."""
+        pending: Pending[Answer] = Pending()
+
+        def settle(status: Status, answer: bytes) -> None:
+            if not pending.done:
+                pending.resolve(Answer(status, answer))
+
+        request = OwnRequest(partition_id, operation, flags, body, settle)
+        self.request_received(self._host.links.hello, request)
+        return pending
+
+    def _report(self, request: Request) -> None:
+        """Answer with what has changed since the version that the asker knows."""
+        known = known_version(request.body)
+        asked = {} if known is None else orjson.loads(request.body)
+        if reached := asked.get("reached"):
+            self.on_reached(reached)
+        if NOTE in asked:
+            self._notes.take(asked[NOTE])
+
+        def answer() -> None:
+            news = self._pod() | self._reports.since(known)
+            if known is None or asked.get("members"):
+                news["members"] = self._members.known  # a starting process must know whom to ask
+            request.answer(Status.RESULT, orjson.dumps(news))
+
+        if known is not None and isinstance(seconds := asked.get("hold"), int | float):
+            self._held_reports.hold(known, seconds, answer)
+        else:
+            self._reports.look(known)
+            answer()
+
+    def report(self) -> dict[str, Any]:
+        """What this pod holds, for its own metrics."""
+        return {**self._pod(), "partitions": self._reports.all()}
+
+    def _pod(self) -> dict[str, Any]:
+        """Return the report's part on the pod itself. `life` is its monotonic milliseconds."""
+        copied = [
+            each for each in self._host.partitions.values() if each.rebuilding or each.state is None
+        ]
+        empty = [each for each in copied if each.state is None]
+        return {
+            **{name: told() for name, told in self.reported.items()},
+            "node_id": self._host.node_id,
+            "zone": self._host.links.hello.zone,
+            "pod": socket.gethostname(),
+            "ending": self._host.is_ending,
+            "problems": problems.to_json(self._host.problems),
+            NOTES: self._notes.report(),
+            "free_bytes": self._loads.free_bytes(),
+            "life": self._host.now(),
+            "rebuilding": [hosted.partition_id for hosted in copied],
+            "empty": [
+                {"partition_id": hosted.partition_id, "replica_id": hosted.replica_id}
+                for hosted in empty
+            ],
+        }
+
+    def _join(self, request: Request) -> None:
+        """Store the cluster's members and their addresses."""
+        self._members.learn(orjson.loads(request.body))
+        request.answer(Status.RESULT, OK)
+
+    def _tell_addresses(self, request: Request) -> None:
+        """Add addresses, so that the system partition's replicas meet before a supervisor leads."""
+        self._members.learn(self._members.known | orjson.loads(request.body))
+        request.answer(Status.RESULT, OK)
+
+    def _move_clock(self, request: Request) -> None:
+        """Move the test clock ahead. A pod that was started without --test-clock refuses."""
+        clock = self._host.clock
+        if not isinstance(clock, MovableClock):
+            raise ValueError("this pod's clock is not moved: it runs without --test-clock")
+        clock.follow(float(orjson.loads(request.body)))
+        request.answer(Status.RESULT, OK)

@@ -1,0 +1,111 @@
+"""Handles the supervisor's requests that split a partition, describe its table, or merge it.
+
+Each becomes one log entry. The core's `partitions/merge_steps.py` orders a merge's steps, and
+`replicas/lifecycle.py` explains why splits and merges are safe.
+"""
+
+from __future__ import annotations
+
+from functools import partial
+
+import orjson
+
+from stator_core.engine.partitions import changes as partition_changes
+from stator_core.engine.partitions import merge as partition_merge
+from stator_core.engine.partitions import state as partition_state
+from stator_core.model.formats.entry_format import EntryKind
+from stator_core.model.tables import table
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.feeds.feed_maintenance import has_delivered, is_archive_late
+from stator_node.engine.replicas.replica_host import ReplicaHost
+from stator_node.engine.storage_node.requests.control_requests import (
+    OK,
+    Handler,
+    led,
+    open_to_change,
+)
+from stator_node.engine.transport.frame_format import Status
+from stator_node.engine.transport.server import Request
+
+
+def handlers(host: ReplicaHost) -> dict[int, Handler]:
+    """For `NodeRequests.register`."""
+    return {
+        OperationCode.SPLIT: partial(_split, host),
+        OperationCode.DESCRIBE: partial(_describe, host),
+        OperationCode.FREEZE: partial(_freeze, host),
+        OperationCode.TAKE_OVER: partial(_take_over, host),
+        OperationCode.REFUSE_MERGE: partial(_refuse_merge, host),
+        OperationCode.THAW: partial(_thaw, host),
+    }
+
+
+def _split(host: ReplicaHost, request: Request) -> None:
+    members = orjson.loads(request.body)
+    body = partition_changes.split_body(int(members["at_hash"], 16), members["child_id"])
+    open_to_change(host, request, members).propose_change(EntryKind.SPLIT, body)
+    request.answer(Status.RESULT, OK)
+
+
+def _describe(host: ReplicaHost, request: Request) -> None:
+    members = orjson.loads(request.body)
+    description, epoch = table.from_json(members["table"]), int(members["epoch"])
+    hosted = open_to_change(host, request)
+    assert hosted.state is not None
+    hosted.state.check_table(description.table_id)
+    present = hosted.state.description_epoch
+    if hosted.state.table != description:
+        if epoch != present:
+            raise ValueError(f"meant for description {epoch}, this is {present}")
+        body = partition_changes.describe_body(description, epoch)
+        hosted.propose_change(EntryKind.DESCRIBE, body)
+    request.answer(Status.RESULT, OK)
+
+
+def _freeze(host: ReplicaHost, request: Request) -> None:
+    """Freeze the partition, so that its left neighbour can take it over."""
+    members = orjson.loads(request.body)
+    left = partition_state.generation_of(members["left"])
+    hosted = open_to_change(host, request, members)
+    assert hosted.state is not None
+    epoch = hosted.state.descriptor.range_epoch
+    partition_merge.frozen(hosted.state, left, epoch)
+    if is_archive_late(hosted, host.now_milliseconds()):
+        raise ValueError("its archive is late, and clients would wait for it")
+    hosted.propose_change(EntryKind.FREEZE, partition_merge.freeze_body(left, epoch))
+    request.answer(Status.RESULT, OK)
+
+
+def _take_over(host: ReplicaHost, request: Request) -> None:
+    """Merge the right neighbour into this partition. Its replica here must be frozen for it."""
+    members = orjson.loads(request.body)
+    hosted = open_to_change(host, request)
+    assert hosted.state is not None
+    right = host.partitions[members["right_id"]]
+    if right.state is None or right.rebuilding:
+        raise ValueError(f"partition {right.partition_id} has no state on this node")
+    partition_merge.merged(hosted.state, right.state, 0)
+    if right.state.archived is not None and not has_delivered(host.store, right.state):
+        raise ValueError("the archive goes on from a cursor that this node has not applied yet")
+    hosted.propose_change(EntryKind.MERGE, partition_merge.merge_body(right.state))
+    request.answer(Status.RESULT, OK)
+
+
+def _refuse_merge(host: ReplicaHost, request: Request) -> None:
+    """Raise the range epoch, so that a merge planned for the old one can never apply."""
+    epoch = int(orjson.loads(request.body)["range_epoch"])
+    hosted = led(host, request)
+    assert hosted.state is not None
+    partition_merge.refused(hosted.state, epoch)
+    hosted.propose_change(EntryKind.REFUSE_MERGE, partition_merge.refuse_body(epoch))
+    request.answer(Status.RESULT, OK)
+
+
+def _thaw(host: ReplicaHost, request: Request) -> None:
+    """Let a frozen partition serve again, because its neighbour will never take it over."""
+    left = partition_state.generation_of(orjson.loads(request.body)["left"])
+    hosted = led(host, request)
+    assert hosted.state is not None
+    partition_merge.thawed(hosted.state, left)
+    hosted.propose_change(EntryKind.THAW, partition_merge.thaw_body(left))
+    request.answer(Status.RESULT, OK)

@@ -1,0 +1,143 @@
+"""Handles requests that create, scrub, rebuild and destroy this pod's replicas, and snapshots.
+
+The supervisor and peers send them. Creation and destruction are answered once they are durable.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import partial
+
+import orjson
+
+from stator_core.engine.full_disk import Space
+from stator_core.engine.partitions import state as partition_state
+from stator_core.model.formats.entry_format import EntryKind
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.replicas.replica_host import ReplicaHost
+from stator_node.engine.replicas.snapshot_parts import Offer
+from stator_node.engine.replicas.snapshot_transfer import (
+    ALL_HERE,
+    CHUNK_SECONDS_MAX,
+    ChunkRefused,
+    decode_chunk,
+)
+from stator_node.engine.storage_node.requests.control_requests import OK, Handler, led
+from stator_node.engine.transport.frame_format import Status
+from stator_node.engine.transport.server import Request
+
+UNSYNCED_CHUNK_BYTES_MAX = 4 * 1024 * 1024
+ANSWER_SECONDS_MAX = CHUNK_SECONDS_MAX / 2  # the longest that the byte limit delays an answer
+
+
+def handlers(host: ReplicaHost) -> dict[int, Handler]:
+    """For `NodeRequests.register`."""
+    source = host.snapshots.source
+    return {
+        OperationCode.SNAPSHOT_CHUNK: _Chunks(host).receive,
+        OperationCode.OFFER_SNAPSHOT: partial(_offer_snapshot, host),
+        OperationCode.SNAPSHOT_FILE: source.file_asked,
+        OperationCode.SNAPSHOT_END: source.end_asked,
+        OperationCode.SNAPSHOT_LOG: source.log_asked,
+        OperationCode.KEEP_LOG: partial(_keep_log, host),
+        OperationCode.FILE_CHUNK: host.snapshot_resources.files.chunk_asked,
+        OperationCode.CREATE_PARTITION: partial(_create_partition, host),
+        OperationCode.DESTROY_REPLICA: partial(_destroy_replica, host),
+        OperationCode.SCRUB: partial(_scrub, host),
+        OperationCode.REBUILD: partial(_rebuild, host),
+        OperationCode.SEND_STATE: partial(_send_state, host),
+    }
+
+
+def _create_partition(host: ReplicaHost, request: Request) -> None:
+    state = partition_state.from_json(request.body)
+    host.adopt_secret(state, orjson.loads(request.body).get("secret", ""))
+    host.lifecycle.create(state, lambda: request.answer(Status.RESULT, OK))
+
+
+def _destroy_replica(host: ReplicaHost, request: Request) -> None:
+    members = orjson.loads(request.body)
+    replica_id, hosted = members["replica_id"], host.partitions.get(request.partition_id)
+    if hosted is not None and hosted.state is not None and "table_id" in members:
+        hosted.state.check_table(members["table_id"])
+    host.lifecycle.destroy(
+        request.partition_id, replica_id, lambda: request.answer(Status.RESULT, OK)
+    )
+
+
+def _scrub(host: ReplicaHost, request: Request) -> None:
+    """Have every replica take a digest of what it holds, at one index."""
+    led(host, request).propose_change(EntryKind.SCRUB, OK)
+    request.answer(Status.RESULT, OK)
+
+
+def _rebuild(host: ReplicaHost, request: Request) -> None:
+    """Rebuild the replica here from its peers, because a scrub found that it differs."""
+    host.rebuild(host.partitions[request.partition_id])
+    request.answer(Status.RESULT, OK)
+
+
+def _send_state(host: ReplicaHost, request: Request) -> None:
+    """Send a snapshot to a replica that has lost its state."""
+    members = orjson.loads(request.body)
+    replica_id, hosted = members["replica_id"], led(host, request)
+    message = hosted.snapshot_message(replica_id)
+    if message is None or hosted.node_of(replica_id) is None:
+        raise ValueError(f"replica {replica_id} gets no state from here")
+    host.snapshots.send(hosted, message, has_files="has_files" in members)
+    request.answer(Status.RESULT, OK)
+
+
+def _offer_snapshot(host: ReplicaHost, request: Request) -> None:
+    _refuse_if_overdue(host)
+    offer = Offer.from_json(orjson.loads(request.body))
+    applied = host.snapshots.offered(request.partition_id, offer)
+    request.answer(Status.RESULT, orjson.dumps({"applied": applied}))
+
+
+def _keep_log(host: ReplicaHost, request: Request) -> None:
+    """Keep the log entries that a peer needs after the snapshot that it fetches as files."""
+    members = orjson.loads(request.body)
+    if members["has_ended"]:
+        host.snapshots.source.forget(request.partition_id, members["replica_id"])
+    kept = members["replica_id"], int(members["since"]), float(members["seconds"])
+    host.partitions[request.partition_id].applying.keep_log(*kept)
+    request.answer(Status.RESULT, OK)
+
+
+def _refuse_if_overdue(host: ReplicaHost) -> None:
+    if host.sync.times.is_overdue:
+        raise ChunkRefused("a sync of this node's disk is overdue")
+
+
+class _Chunks:
+    """The chunks of all snapshots that arrive here."""
+
+    def __init__(self, host: ReplicaHost) -> None:
+        self._host = host
+        self._unsynced_chunk_bytes = 0
+
+    def receive(self, request: Request) -> None:
+        """Store a chunk. Some answers wait for a sync, so that no sender outruns this disk."""
+        host, chunk = self._host, decode_chunk(request.body)
+        _refuse_if_overdue(host)
+        # The first chunk deletes what the replica held, which may be what fills the disk.
+        if host.space is Space.EXHAUSTED and chunk.sequence > 0:
+            raise ChunkRefused("this node's disk is full")
+        wanted = host.snapshots.chunk_received(request.partition_id, chunk)
+        answer: Callable[[], object]
+        answer = partial(request.answer, Status.RESULT, OK if wanted else ALL_HERE)
+        if seconds := min(
+            host.snapshot_resources.limit.charge(len(request.body)), ANSWER_SECONDS_MAX
+        ):
+            answer = partial(host.loop.call_at, host.loop.time() + seconds, answer)
+        self._unsynced_chunk_bytes += len(request.body)
+        if self._unsynced_chunk_bytes <= UNSYNCED_CHUNK_BYTES_MAX:
+            answer()
+            return
+
+        def durable() -> None:
+            self._unsynced_chunk_bytes = 0
+            answer()
+
+        self._host.sync.append((), durable)

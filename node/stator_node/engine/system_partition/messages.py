@@ -1,0 +1,34 @@
+"""The bodies of requests to the system partition, and of their answers.
+
+    JSON | a newline | stored keys and values, as a log entry of writes has them
+
+    SYSTEM_LEASE   {"epoch", "releases", "candidate"}           -> {"head", "is_free", "renewals",
+                                                                    "candidates", "gateway_waits"}
+    SYSTEM_CLAIM   {"supervisor", "after", "epoch", "at_once"}  -> {"head"}
+    SYSTEM_WRITE   {"epoch", "revision", "is_whole"}, writes    -> {"head"}
+    SYSTEM_READ    {"section", "start", "known", "by"}          -> {"head", "next"}, records
+
+Each may be sent twice. The head that comes back says whether it was done. Releases lack the last
+member of both requests, and the last two of the lease's answer (`system_partition/candidates.py`).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+import orjson
+
+from stator_core.model.formats.entry_format import StoredWrite, decode_writes, encode_writes
+
+Members = dict[str, Any]
+
+
+def encode(members: Members, writes: Sequence[StoredWrite] = ()) -> bytes:
+    return orjson.dumps(members) + b"\n" + encode_writes(0, writes)
+
+
+def decode(body: bytes) -> tuple[Members, list[StoredWrite]]:
+    """Raises ValueError."""
+    members, _, writes = body.partition(b"\n")
+    return orjson.loads(members), decode_writes(writes)

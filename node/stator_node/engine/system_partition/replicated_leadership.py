@@ -1,0 +1,125 @@
+"""A supervisor's time as the leader, where its control store is in the system partition.
+
+Invariant: no client hears an answer before the writes that it reveals are committed.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import logging
+from typing import TYPE_CHECKING, Any, Final
+
+from stator_core.errors import DynamoDBError, InternalServerError
+from stator_node.engine.operations.streams import StreamOperation
+from stator_node.engine.system_partition.client import StoreAway, SystemClient
+from stator_node.engine.system_partition.leadership import LOOK_SECONDS, Leadership, Unconfirmed
+from stator_node.interfaces import Caller, StorageFailed
+from stator_node.pending import Pending, Tasks, as_pending, wait
+
+if TYPE_CHECKING:
+    from stator_node.engine.system_partition.folder_copy import FolderCopy
+    from stator_node.engine.system_partition.replicated_store import ReplicatedStore
+
+logger = logging.getLogger(__name__)
+
+STOP_SECONDS: Final = 2.0
+UNKNOWN_OUTCOME: Final = (
+    "The request may or may not have taken effect: the control store did not answer."
+)
+
+
+class ReplicatedLeadership(Leadership):
+    """Without `has_rivals` no other supervisor can lead, so a read needs no confirmation."""
+
+    store: ReplicatedStore
+
+    def __init__(
+        self, store: ReplicatedStore, copy: FolderCopy, client: SystemClient, *, has_rivals: bool
+    ) -> None:
+        super().__init__(store, lambda: client.view.epoch > store.epoch)
+        self.epoch = store.epoch
+        self._copy = copy
+        self._client = client
+        self._has_rivals = has_rivals
+        self._answers = Tasks()
+
+    def start(self) -> None:
+        super().start()
+        self._tasks.start(self.store.run()).listen(self._end)
+        self._tasks.start(self._load_minutes())
+
+    async def stop(self) -> None:
+        """Commit the last writes, and let the next supervisor lead at once."""
+        with contextlib.suppress(StoreAway, TimeoutError):
+            async with asyncio.timeout(STOP_SECONDS):
+                await self.store.confirm()
+                self._tasks.cancel()
+                await self._client.lease(self.epoch, releases=True)
+        self._tasks.cancel()
+        self.store.close()
+
+    def why_away(self) -> str | None:
+        return self.store.why_away()
+
+    async def confirm(self) -> None:
+        await (self.store.confirm() if self._has_rivals else self.store.committed())
+
+    async def minutes_loaded(self) -> None:
+        await self.store.has_minutes.wait()
+
+    def confirmed(self, operation: StreamOperation) -> StreamOperation:
+        store = self.store
+
+        def answer(body: dict[str, Any], caller: Caller) -> bytes | Pending[bytes]:
+            if self._has_rivals and (why := store.why_away()) is not None:
+                raise StoreAway(why)
+            before = store.synced_writes
+            try:
+                outcome = as_pending(operation(body, caller))
+            except (DynamoDBError, StorageFailed) as error:
+                outcome = Pending()
+                outcome.fail(error)
+            is_at_once = outcome.done and store.is_committed and not self._has_rivals
+            if is_at_once and outcome.error is None:
+                return outcome.result()
+            # An operation that has not ended yet may still write.
+            has_written = (store.synced_writes > before) if outcome.done else None
+            return self._answers.start(self._when_confirmed(outcome, before, has_written))
+
+        return answer
+
+    async def _when_confirmed(
+        self, outcome: Pending[bytes], before: int, has_written: bool | None
+    ) -> bytes:
+        with contextlib.suppress(DynamoDBError, StorageFailed):
+            await wait(outcome)
+        if has_written is None:
+            has_written = self.store.synced_writes > before
+        try:
+            # Some operations hide StoreAway behind a general error.
+            has_failed = isinstance(outcome.error, StorageFailed | InternalServerError)
+            if has_failed and (why := self.store.why_away()) is not None:
+                raise StoreAway(why)
+            await self.confirm()
+        except StoreAway:
+            if has_written:
+                raise Unconfirmed(UNKNOWN_OUTCOME) from None
+            raise
+        return outcome.result()
+
+    def _end(self, ran: Pending[None]) -> None:
+        if ran.error is not None:
+            logger.error("the control store has failed", exc_info=ran.error)
+        self.ended.set()
+
+    async def _load_minutes(self) -> None:
+        while not self.store.has_minutes.is_set():
+            try:
+                await self._copy.load_minutes()
+                self.store.has_minutes.set()
+            except StoreAway:
+                await asyncio.sleep(LOOK_SECONDS)
+            except Exception:
+                logger.exception("CloudWatch's minutes are not loaded yet")
+                await asyncio.sleep(STOP_SECONDS)

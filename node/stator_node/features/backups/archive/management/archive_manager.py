@@ -1,0 +1,458 @@
+"""The archive manager: opens and ends timelines, and retains points in time on them.
+
+A table's descriptor names the timeline that the table *feeds*. Each round collects the partitions'
+progress and tells them how far to checkpoint. `timeline_maintenance.py` does the work on the store.
+Invariants: a timeline is recorded before a descriptor names it; a timeline is fed as long as
+recovery is on or a retained point waits for it, unless its feed must be given up.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import uuid
+from collections import defaultdict
+from collections.abc import AsyncIterator, Callable, Iterator, Mapping
+from contextlib import asynccontextmanager, suppress
+from typing import Any
+
+from stator_core.errors import ServiceUnavailable
+from stator_core.exposition import Family
+from stator_core.features.backups.archive import unsure_times
+from stator_core.features.backups.archive.timelines import Moment, RetainedPoint, Window
+from stator_core.model.formats.object_format import NotRestorable
+from stator_core.model.tables import status as table_status
+from stator_core.model.tables.table import Table
+from stator_core.problems import Cause, PartProblem
+from stator_node.engine.object_store.bucket import StoreFailed
+from stator_node.features.backups.archive.management.compaction import Compaction
+from stator_node.features.backups.archive.management.record import TimelineRecord
+from stator_node.features.backups.archive.management.record_recovery import find_all
+from stator_node.features.backups.archive.management.removal import CLAIM_SECONDS
+from stator_node.features.backups.archive.management.timeline_maintenance import (
+    DAY,
+    RETRY_SECONDS,
+    TimelineContext,
+    TimelineMaintenance,
+)
+from stator_node.features.backups.archive.partitions import Progress
+from stator_node.features.backups.archive.problems import NoArchive, Problem
+from stator_node.features.backups.archive.writing.pool_watermark import PoolWatermark
+from stator_node.pending import Tasks, rest
+
+logger = logging.getLogger(__name__)
+
+ROUND_SECONDS = 1.0
+HURRIED_SECONDS = 0.05
+IDLE_SECONDS = 60.0
+PROBE_SECONDS = 300.0
+PROBE_BESIDE_CLAIMS_SECONDS = 3600.0  # Claims already test the store every minute.
+ANSWER_SECONDS = 3.5
+PROBES = "probes/"
+OVERWRITES = "the store ignores If-None-Match: use one that can create an object only if absent"
+NO_ANSWER = "Not all partitions of the table have answered: try again."
+BEING_FOUND = "The record of backups is being read from the archive: try again."
+NOT_PROBED = "the object store has not answered the supervisor yet"
+NOT_REPORTED = "the storage nodes have not reported on the archive yet"
+GIVEN_UP = "the table's changes could not be kept for the archive without a gap"
+
+
+class ArchiveManager:
+    """Implements `ArchiveInterface`. With `probes` it tests the store even if no table needs it."""
+
+    def __init__(self, shared: TimelineContext, *, probes: bool) -> None:
+        self.shared = shared
+        self._record = shared.record
+        self._catalog = shared.catalog
+        self._partitions = shared.partitions
+        self._points = shared.retained_points
+        self._probes = probes
+        self._tasks = Tasks()
+        self._works: dict[str, TimelineMaintenance] = {}
+        self.watermark = PoolWatermark(shared, self._works)
+        self.compaction = Compaction(shared, self._works)
+        self._held: list[str] = []  # timelines that a request uses, which must not end
+        self._passes_on = False  # an extra round tells partitions that a sibling has moved
+        self._reported_problem: Problem | None = None
+        self.pool_problems: Callable[[], list[PartProblem]] = list  # those of all processes
+        self._has_probed = False
+        self._has_reports = False  # whether some round had reports on all fed timelines
+
+    # `interface.ArchiveInterface`.
+
+    @property
+    def retained_points(self) -> Mapping[str, RetainedPoint]:
+        return self._record.retained_points
+
+    @property
+    def known_owner(self) -> str:
+        return self._record.owner
+
+    def window(self, table: Table) -> Window | None:
+        present = self._present(table)
+        if present is None or present.archive_line is None or not present.recovery_days:
+            return None
+        timeline, days, now = present.archive_line, present.recovery_days, self.shared.now()
+        kept, work = self._record.lines.get(timeline), self._works.get(timeline)
+        if kept is None or not kept.began:
+            return Window(timeline, now, now, days)
+        latest = max(kept.earliest, work.latest if work else 0)
+        # The clock may have been set back since the last round.
+        unsure = unsure_times.with_future(self._record.unsure.get(timeline, ()), latest, now)
+        if work and any(each.is_open for each in unsure):
+            latest = max(latest, work.newest)  # The least stamp would leave out writes of others.
+        earliest = min(max(kept.earliest, now - days * DAY), latest)
+        return Window(timeline, earliest, latest, days, unsure, now if latest > now else 0)
+
+    async def set_recovery(self, table: Table, days: int) -> None:
+        if days and not self._existing(table).recovery_days:
+            async with self._fed(table) as (fed, timeline):
+                stamp = await self._moment(fed)
+                if not self._existing(table).recovery_days:
+                    now = self.shared.now()
+                    self._record.change_line(timeline, days=days, earliest=stamp, aged=now)
+        present = self._existing(table)
+        if present.recovery_days != days:
+            self._catalog.save(present.changed(recovery_days=days))
+            self.shared.news.set()
+
+    async def retain_now(self, name: str, table: Table, note: dict[str, Any]) -> RetainedPoint:
+        if name in self.retained_points:
+            return self.retained_points[name]
+        async with self._fed(table) as (fed, timeline):
+            return self.retain(name, table, Moment(timeline, await self._moment(fed)), note)
+
+    def retain(
+        self, name: str, table: Table, moment: Moment, note: dict[str, Any], since: int = 0
+    ) -> RetainedPoint:
+        if name not in self.retained_points:
+            self.check_found()
+            self._points.add(
+                RetainedPoint(name, moment, since or moment.stamp, table.unarchived(), note)
+            )
+            self._take_on(self.retained_points[name])
+        return self.retained_points[name]
+
+    async def until_whole(self, name: str) -> RetainedPoint:
+        return await self._points.until_whole(name)
+
+    def failure_of(self, name: str) -> str | None:
+        return self._points.failure_of(name)
+
+    def fail(self, point: RetainedPoint, why: str) -> None:
+        self._points.fail(point, why)
+        self._tidy(point.moment.line)
+
+    def release(self, name: str) -> None:
+        if (point := self.retained_points.get(name)) is not None:
+            self._points.remove(name)
+            self._tidy(point.moment.line)
+
+    async def before_deletion(self, table: Table) -> None:
+        while (present := self._present(table)) and (timeline := present.archive_line):
+            if waiting := self._points.waiting_on(timeline):
+                with suppress(NotRestorable):
+                    await self.until_whole(waiting[0].name)
+            elif timeline in self._held:
+                await asyncio.sleep(HURRIED_SECONDS)
+            else:
+                self._end(present, timeline)
+
+    def status(self) -> dict[str, Any]:
+        failed = next(iter(self.shared.problems.present.values()), self._reported_problem)
+        return {
+            "trouble": failed or self._silent_store(),
+            "awaited": self._awaited_evidence(),
+            "tables": {
+                table.name: {"lag_seconds": round(work.lag_seconds, 3)}
+                for table in self._catalog.tables.values()
+                if (work := self._works.get(table.archive_line or ""))
+            },
+        }
+
+    def _silent_store(self) -> Problem | None:
+        """Return a problem if some process cannot use the store, though no work has failed yet."""
+        found = [it for it in self.pool_problems() if it.cause == Cause.OBJECT_STORE_FAILING.value]
+        if not found:
+            return None
+        more = f" and {len(found) - 1} more" if found[1:] else ""
+        message = f"at {found[0].where}{more}, {found[0].detail}"
+        return Problem(reason=StoreFailed.reason, message=message)
+
+    def _awaited_evidence(self) -> str | None:
+        """Return what must still answer before the lack of a problem means that all is well.
+
+        A store whose packets are dropped causes no problem until a request has timed out.
+        """
+        if self._probes and (not self._has_probed or self.shared.problems.outage.is_set()):
+            return NOT_PROBED
+        try:
+            self._partitions.check_able()
+        except ServiceUnavailable as unable:
+            return unable.message
+        is_fed = any(each.archive_line for each in self._catalog.tables.values())
+        return NOT_REPORTED if is_fed and not self._has_reports else None
+
+    def families(self) -> Iterator[Family]:
+        yield self.shared.problems.family()
+
+    # Timelines.
+
+    def _present(self, table: Table) -> Table | None:
+        present = self._catalog.tables.get(table.name)
+        return present if present and present.identifier == table.identifier else None
+
+    def _existing(self, table: Table) -> Table:
+        present = self._present(table)
+        if present is None:
+            raise table_status.not_found(table.name)
+        return present
+
+    def _is_lost(self) -> bool:
+        """Return whether the record was lost, and is not yet rebuilt from the store.
+
+        A loss shows when tables or storage nodes know an owner and the record has none.
+        """
+        if not self._record.owner:
+            timelines = (each.archive_line for each in self._catalog.tables.values())
+            named = next(filter(None, timelines), "").partition("/")[0]
+            if owner := named or self._partitions.known_owner():
+                self._record.save_owner(owner, is_lost=True)
+        return self._record.is_lost
+
+    def check_found(self) -> None:
+        if self._is_lost():
+            self.shared.news.set()
+            raise ServiceUnavailable(BEING_FOUND)
+
+    @asynccontextmanager
+    async def _fed(self, table: Table) -> AsyncIterator[tuple[Table, str]]:
+        """Yield the table and a timeline that all its partitions feed, opening one if needed.
+
+        The timeline does not end during the block. Raises ServiceUnavailable after
+        `ANSWER_SECONDS`.
+        """
+        self.check_found()
+        timeline = self._existing(table).archive_line
+        if timeline is None or timeline not in self._record.lines:
+            self._partitions.check_able()
+            timeline = self._open(self._existing(table))
+        fed = self._existing(table)
+        self._held.append(timeline)
+        try:
+            async with asyncio.timeout(ANSWER_SECONDS):
+                if fed.status == "DELETING":
+                    await self._partitions.close(fed)
+                await self._work(timeline).begin(fed)
+                yield fed, timeline
+        except TimeoutError:
+            raise ServiceUnavailable(NO_ANSWER) from None
+        finally:
+            self._held.remove(timeline)
+            self.shared.news.set()
+
+    async def _moment(self, table: Table) -> int:
+        """Return a stamp above every answered write, and below every write that begins later.
+
+        An answered transaction may still be a lock here, with a commit time from another table's
+        clock. So the locks that are open now must end first.
+        """
+        checkpoint = self._partitions.checkpoint
+        asked_at, _ = await checkpoint(table, 0)
+        while (settled := await checkpoint(table, asked_at)).vouched < asked_at:  # noqa: ASYNC110
+            await asyncio.sleep(HURRIED_SECONDS)
+        # Otherwise a partition with a slower clock could stamp a later write below the result.
+        await checkpoint(table, settled.stamp)
+        return settled.stamp
+
+    def owner(self) -> str:
+        """Return the owner, picking a random one at the first call.
+
+        Raises ServiceUnavailable while storage nodes may know an earlier one.
+        """
+        self.check_found()
+        if not self._record.owner:
+            self._partitions.check_able()
+            self._record.save_owner(uuid.uuid4().hex)
+            self.shared.news.set()
+        return self._record.owner
+
+    def _open(self, table: Table) -> str:
+        timeline = f"{self._record.owner or self.owner()}/{uuid.uuid4().hex}"
+        self._record.save_timeline(
+            TimelineRecord(timeline, table.unarchived(), aged=self.shared.now())
+        )
+        self._catalog.save(table.changed(archive_line=timeline))
+        return timeline
+
+    def _end(self, table: Table, timeline: str) -> None:
+        if timeline in self._record.lines:
+            self._record.change_line(timeline, days=0)
+        self._catalog.save(table.unarchived())
+        self.compaction.news.set()
+        self._tidy(timeline)
+
+    def _give_up(self, table: Table, timeline: str) -> None:
+        """Open a new timeline, so the feed can be trimmed. The old one is kept for its days."""
+        logger.error("the archive of table %s begins anew: %s", table.name, GIVEN_UP)
+        for point in self._points.waiting_on(timeline):
+            self._points.fail(point, GIVEN_UP)
+        self._record.change_line(timeline, ended=self.shared.now())
+        self._open(table)
+        self._tidy(timeline)
+
+    def _work(self, timeline: str) -> TimelineMaintenance:
+        if timeline not in self._works:
+            work = self._works[timeline] = TimelineMaintenance(timeline, self.shared)
+            self._tasks.start(work.keep()).listen(lambda _: self._forget(timeline))
+        return self._works[timeline]
+
+    def _forget(self, timeline: str) -> None:
+        del self._works[timeline]
+
+    def _tidy(self, timeline: str) -> None:
+        if (work := self._works.get(timeline)) is not None:
+            work.is_untidy = True
+            work.news.set()
+        self.shared.news.set()
+
+    def _take_on(self, point: RetainedPoint) -> None:
+        if point.moment.line in self._record.lines:
+            self._work(point.moment.line).news.set()
+            self.shared.news.set()
+        else:
+            self._tasks.start(self._check_foreign(point))
+
+    # Background work.
+
+    async def run(self) -> None:
+        """Run rounds and the background tasks until cancelled."""
+        shared, is_taken_up = self.shared, False
+        self._tasks.start(self._claim())
+        self._tasks.start(self.watermark.run())
+        if not isinstance(shared.archive, NoArchive):
+            self._tasks.start(self.compaction.run())
+        if self._probes:
+            self._tasks.start(self._probe())
+        try:
+            while True:
+                pause = RETRY_SECONDS
+                with shared.problems.noted("keeping the archive"):
+                    if self._is_lost():
+                        is_taken_up = False
+                        await find_all(self._record, shared.archive, shared.now())
+                    if not is_taken_up:
+                        self._take_up()
+                        is_taken_up = True
+                    pause = await self._round() if self._record.owner else IDLE_SECONDS
+                await rest(shared.news, pause)
+        finally:
+            self._tasks.cancel()
+            self._partitions.stop()
+
+    def _take_up(self) -> None:
+        self._tasks.start(self._take_up_timelines())
+        for point in self._points.waiting.values():
+            self._take_on(point)
+
+    async def _take_up_timelines(self) -> None:
+        while not self._points.are_found:
+            with self.shared.problems.noted("reading the pins"):
+                await self._points.sweep(self.shared.now())
+                break
+            await asyncio.sleep(RETRY_SECONDS)
+        self.shared.problems.forget("reading the pins")
+        for timeline in self._record.lines:
+            self._work(timeline)
+
+    async def _round(self) -> float:
+        """Collect the partitions' progress, and return the seconds until the next round."""
+        for table in tuple(self._catalog.tables.values()):
+            if table.archive_line is not None and table.archive_line not in self._record.lines:
+                self._open(table)  # The record was lost before the store had the timeline.
+        timelines = (each.archive_line for each in self._catalog.tables.values())
+        works = [self._work(timeline) for timeline in timelines if timeline is not None]
+        # Only segments reveal a copy's changes, and nodes of older releases write no bundles.
+        by_segments = bool(self._record.wary_seconds) or not self._partitions.all_bundle()
+        requests = {each.name: each.checkpoint(by_segments=by_segments) for each in works}
+        reports = await self._partitions.progress(self._record.owner, requests)
+        self._reported_problem = next((each.trouble for each in reports if each.trouble), None)
+        by_timeline = defaultdict(list)
+        for each in reports:
+            by_timeline[each.line].append(each)
+        self._has_reports |= all(by_timeline[work.name] for work in works)
+        for work in works:
+            self._look_after(work, by_timeline[work.name])
+        self._passes_on = not self._passes_on and any(
+            len(by_timeline[each.name]) > 1
+            and each.checkpoint(by_segments=by_segments) != requests[each.name]
+            for each in works
+        )
+        if self._reported_problem is None and (
+            self._passes_on or any(w.is_awaited() for w in works)
+        ):
+            return HURRIED_SECONDS
+        return ROUND_SECONDS if works else IDLE_SECONDS
+
+    def _look_after(self, work: TimelineMaintenance, reports: list[Progress]) -> None:
+        table, timeline = work.table(), work.name
+        if table is None:
+            return
+        self._record.change_line(
+            timeline, table=table.unarchived(), days=table.recovery_days, ended=0
+        )
+        moved = work.moved
+        work.receive(reports)
+        if work.moved > moved:
+            self.watermark.advance()
+            self.compaction.has_changes = True
+        # The feed of a table that is being deleted grows no more, and its last backup needs it.
+        if timeline in self._held or table.status == "DELETING":
+            return
+        if not table.recovery_days and not self._points.waiting_on(timeline):
+            self._end(table, timeline)
+        elif work.kept.is_broken or any(each.gives_up for each in reports):
+            self._give_up(table, timeline)
+
+    async def _check_foreign(self, point: RetainedPoint) -> None:
+        """Check that the store can restore a point of another owner, whose data we cannot keep."""
+        work = f"reading {point.moment.line}"
+        while self._points.waiting.get(point.name) is point:
+            with self.shared.problems.noted(work):
+                await self._points.make_whole(point)
+            await asyncio.sleep(RETRY_SECONDS)
+        self.shared.problems.forget(work)
+
+    async def _claim(self) -> None:
+        """Renew the claim every minute. The first call of `Claims.is_alone` may make one sooner."""
+        problems, work = self.shared.problems, "claiming the archive"
+        while True:
+            await asyncio.sleep(RETRY_SECONDS if work in problems.present else CLAIM_SECONDS)
+            with problems.noted(work) as attempt:
+                attempt.was_idle = not self._record.lines
+                await self.shared.claims.keep_up()
+            with problems.noted("removing from the archive"):
+                self.shared.claims.check_unshared()
+            for timeline in self._record.lines if self._points.are_found else ():
+                # A timeline may have come with a retained point that another manager has left.
+                self._work(timeline)
+
+    async def _probe(self) -> None:
+        archive, problems, work = self.shared.archive, self.shared.problems, "trying the archive"
+        name = PROBES + uuid.uuid4().hex
+        while True:
+            with problems.noted(work):
+                await archive.put(name, b"")
+                overwrites = await archive.create(name, b"")
+                await archive.get(name)
+                await archive.listed(PROBES)
+                await archive.delete([name])
+                if overwrites:
+                    raise StoreFailed(OVERWRITES)
+                self._has_probed = True
+                problems.outage.clear()
+            seconds = PROBE_BESIDE_CLAIMS_SECONDS if self._record.lines else PROBE_SECONDS
+            await asyncio.sleep(RETRY_SECONDS)
+            if work not in problems.present:
+                with suppress(TimeoutError):
+                    await asyncio.wait_for(problems.outage.wait(), seconds - RETRY_SECONDS)

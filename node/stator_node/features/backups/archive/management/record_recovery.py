@@ -1,0 +1,71 @@
+"""Rebuilds the archive manager's record from the object store, if it was lost or is outdated.
+
+Everything raises StoreFailed, NotRestorable, StorageFailed. Invariant: nothing is removed until
+every retained point of the owner has been read.
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+
+from stator_core.features.backups.archive import objects
+from stator_core.model.formats.object_format import NotRestorable
+from stator_node.engine.object_store.bucket import NoSuchObject, ObjectDamaged, Objects
+from stator_node.features.backups.archive.management.record import ArchiveRecord, TimelineRecord
+
+
+async def find_all(record: ArchiveRecord, archive: Objects, now: int) -> None:
+    for name, _ in await archive.listed(f"{objects.TIMELINES}{record.owner}/"):
+        await _find_timeline(record, archive, name, now)
+    await find_retained_points(record, archive, now)
+    record.save_owner(record.owner)
+
+
+async def find_retained_points(record: ArchiveRecord, archive: Objects, now: int) -> None:
+    """Add the store's retained points that the record lacks, with their timelines."""
+    folder = f"{objects.RETAINED_POINTS}{record.owner}/"
+    for name, _ in await archive.listed(folder):
+        if name[len(folder) :] not in record.retained_points and name not in record.unpinned:
+            with suppress(NoSuchObject):  # Without its timeline it is a put that came too late.
+                point = objects.read_retained_point(name, await archive.get(name))
+                if point.moment.line not in record.lines:
+                    await _find_timeline(
+                        record, archive, objects.TIMELINES + point.moment.line, now
+                    )
+                if point.name not in record.retained_points:
+                    record.save_retained_point(point)
+
+
+async def compare_timeline(record: ArchiveRecord, archive: Objects, timeline: str) -> None:
+    """Mark a timeline broken if the store has lost it, or has less of it than the record says."""
+    name = objects.TIMELINES + timeline
+    try:
+        stored = objects.read_timeline(name, await archive.get(name))
+    except (NoSuchObject, ObjectDamaged, NotRestorable):
+        if not await archive.listed(objects.bases_of(timeline)):
+            record.change_line(timeline, is_broken=True)
+    else:
+        kept = record.lines[timeline]
+        has_ended = stored.earliest == kept.earliest and kept.days and not stored.days
+        if stored.earliest > kept.earliest or has_ended:
+            record.change_line(timeline, earliest=stored.earliest, is_broken=True)
+
+
+async def _find_timeline(record: ArchiveRecord, archive: Objects, name: str, now: int) -> None:
+    timeline = objects.read_timeline(name, await archive.get(name))
+    listed = await archive.listed(objects.bases_of(timeline.name))
+    ends = [ended for _, ended in objects.numbers_in(each.name for each in listed)]
+    found = TimelineRecord(
+        timeline.name,
+        timeline.table,
+        timeline.days,
+        began=timeline.earliest,
+        earliest=timeline.earliest,
+        aged=max([timeline.earliest, *ends]),
+        ended=now,  # unless a table turns out to feed it
+        whole_from=min(ends, default=0),
+        based=max(ends, default=0),
+        has_changed=True,
+    )
+    record.save_unsure(timeline.name, timeline.unsure)
+    record.save_timeline(found)

@@ -1,0 +1,163 @@
+"""Deletes a timeline's unneeded objects from the store. Safe to interrupt and run again.
+
+Everything raises StoreFailed. Invariants: a base is deleted before the slices that it lists;
+nothing is deleted while `Claims` has signs of a second archive manager, whose needs are unknown.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import math
+import secrets
+
+from stator_core.features.backups.archive import objects, retention
+from stator_node.engine.object_store.bucket import Objects, StoreFailed
+from stator_node.features.backups.archive.management.record import ArchiveRecord
+from stator_node.features.backups.archive.reading.listing import Names, Segments
+from stator_node.interfaces import Clock
+
+logger = logging.getLogger(__name__)
+
+CLAIM_SECONDS = 60.0
+CLAIMS_PER_LOOK = 15  # Claims are also read before a removal, and each time while wary.
+SAID_SECONDS = 3 * CLAIM_SECONDS
+WARY_SECONDS = 3600.0
+RUNS_KEPT = 32
+SHARED = (
+    "a server that began as a copy of this one's data, or its original, uses the same archive, "
+    "so nothing is removed from it: stop the copy, or give it another archive"
+)
+
+
+class ArchiveShared(StoreFailed):
+    reason = "ArchiveShared"
+
+
+class Claims:
+    """Lets a copy of the data and its original, which share an owner, detect each other.
+
+    A claim is recorded before it is stored, so a stored claim that the record lacks is another
+    archive manager's. That manager may be gone, as when a folder was put back from a copy. So
+    removal resumes after `WARY_SECONDS` without a further foreign claim. Also raises StorageFailed.
+    """
+
+    def __init__(self, record: ArchiveRecord, archive: Objects, clock: Clock) -> None:
+        self.sightings = 0
+        self._record = record
+        self._archive = archive
+        self._clock = clock
+        self._run, self._count = secrets.randbits(63), 0
+        self._has_claimed = False
+        self._renewed_at: float | None = None
+        self._met_at = -math.inf
+        self._renewing = asyncio.Lock()
+
+    async def is_alone(self) -> bool:
+        async with self._renewing:
+            if self._record.lines and not self._has_claimed:
+                await self._renew()
+        if not self._record.wary_seconds:
+            await self._look()
+        return not self._record.wary_seconds
+
+    async def keep_up(self) -> None:
+        """Renew the claim, or withdraw it if there are no timelines. Call every `CLAIM_SECONDS`."""
+        async with self._renewing:
+            if self._record.lines:
+                await self._renew()
+            elif self._record.claims:
+                self._has_claimed, self._renewed_at = False, None
+                await self._archive.delete(await self._look())
+                self._record.save_claims([], self._record.wary_seconds)
+
+    def check_unshared(self) -> None:
+        if self._clock.monotonic() - self._met_at < SAID_SECONDS:
+            raise ArchiveShared(SHARED)
+
+    async def _renew(self) -> None:
+        record, sightings, now = self._record, self.sightings, self._clock.monotonic()
+        last, self._renewed_at = self._renewed_at, None
+        is_due = record.wary_seconds or last is None or self._count % CLAIMS_PER_LOOK == 0
+        older = await self._look() if is_due else []
+        # Time in which the store failed does not count: the other manager could not claim either.
+        calm = now - last if last is not None and sightings == self.sightings else 0
+        self._count += 1
+        claims = list((dict(record.claims) | {self._run: self._count}).items())
+        record.save_claims(claims[-RUNS_KEPT:], max(0, record.wary_seconds - calm))
+        await self._archive.put(objects.claim_name(record.owner, self._run, self._count), b"")
+        await self._archive.delete(older)
+        self._has_claimed, self._renewed_at = True, now
+
+    async def _look(self) -> list[str]:
+        """Return the names of all claims. A foreign one is recorded before it can be deleted."""
+        record = self._record
+        names = [each.name for each in await self._archive.listed(objects.claims_of(record.owner))]
+        own = dict(record.claims) | {self._run: self._count}
+        if any(count > own.get(run, 0) for run, count in objects.numbers_in(names)):
+            if not record.wary_seconds:
+                logger.info("the archive was used with other data: removal waits for an hour")
+            self.sightings += 1
+            record.save_claims(record.claims, WARY_SECONDS)
+            if self._has_claimed:
+                self._met_at = self._clock.monotonic()
+        return names
+
+
+async def remove_unneeded(
+    archive: Objects, timeline: str, kept: list[tuple[int, int]], taken_from: int
+) -> None:
+    """Delete the objects that `kept` does not need; see `retention.stretches` for its form.
+
+    Slices of a base that began at `taken_from` or later stay, because it may still be growing.
+    """
+    bases = objects.numbers_in(
+        each.name for each in await archive.listed(objects.bases_of(timeline))
+    )
+    needed = retention.stretches(bases, kept)
+    staying = {began for began, _ in bases if retention.touched(needed, began, began)}
+    await archive.delete([objects.base_name(timeline, *b) for b in bases if b[0] not in staying])
+    await _remove_slices(archive, timeline, staying, taken_from)
+    await _remove_segments(archive, timeline, needed)
+
+
+async def remove_timeline(archive: Objects, timeline: str) -> None:
+    """Delete a whole timeline, its own object last: a rebuilt record finds the rest by that."""
+    for folder in (objects.bases_of(timeline), objects.data_of(timeline)):
+        names, after = Names(archive, folder), ""
+        while found := (await names.after(after)).names:
+            await archive.delete(found)
+            after = found[-1]
+    await archive.delete([objects.TIMELINES + timeline])
+
+
+async def _remove_slices(
+    archive: Objects, timeline: str, staying: set[int], taken_from: int
+) -> None:
+    folders = {objects.slices_of(timeline, began) for began in staying}
+    first, growing = objects.slices_of(timeline, 0), objects.slices_of(timeline, taken_from)
+    names, after = Names(archive, objects.all_slices_of(timeline)), ""
+    while after < growing and (found := (await names.after(after)).names):
+        slices = [name for name in found if first <= name < growing]
+        await archive.delete([name for name in slices if name[: len(first)] not in folders])
+        after = found[-1]
+        if (folder := after[: len(first)]) in folders:
+            after = max(after, folder + "z")  # past the rest of that base
+
+
+async def _remove_segments(
+    archive: Objects, timeline: str, needed: list[retention.Stretch]
+) -> None:
+    """Delete unneeded segments, without listing the needed stretches between them.
+
+    The last segment of a page is judged again with the next page, which shows where it ends.
+    """
+    segments, place = Segments(archive, timeline), None
+    undecided: list[retention.Segment] = []
+    while found := (await segments.after(place))[0]:
+        old = retention.unneeded(undecided + found, needed)
+        await archive.delete([objects.segment_name(timeline, *each) for each in old])
+        partition, begins = found[-1]
+        stretch = retention.touched(needed, begins, begins)
+        place = partition, min(stretch[1], retention.LAST_STAMP) if stretch else begins
+        undecided = found[-1:]

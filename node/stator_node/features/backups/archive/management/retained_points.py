@@ -1,0 +1,112 @@
+"""Tracks retained points until the store has all their data, and keeps a copy of each there.
+
+Invariants: a retained point is *whole* only after a reader has found every change that it needs;
+its copy is deleted from the store before any object that it retained.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from dataclasses import replace
+
+from stator_core.features.backups.archive import objects
+from stator_core.features.backups.archive.timelines import RetainedPoint
+from stator_core.model.formats.object_format import NotRestorable
+from stator_node.engine.object_store.bucket import KeyMissing, Objects
+from stator_node.features.backups.archive.management.record import ArchiveRecord
+from stator_node.features.backups.archive.management.record_recovery import find_retained_points
+from stator_node.features.backups.archive.management.removal import Claims
+from stator_node.features.backups.archive.reading.reader import Reader
+
+
+class RetainedPoints:
+    """Failures are kept only in memory, so a failed point is tried again after a restart."""
+
+    def __init__(self, record: ArchiveRecord, archive: Objects, claims: Claims) -> None:
+        self._claims = claims
+        self._sightings = 0  # of another archive manager, when the retained points were last read
+        self._record = record
+        self._archive = archive
+        self.waiting = {
+            name: point for name, point in record.retained_points.items() if not point.whole_at
+        }
+        self._failed: dict[str, str] = {}
+        self._update = asyncio.Event()
+        self._copying = asyncio.Lock()
+        self.are_found = not record.owner
+
+    def failure_of(self, name: str) -> str | None:
+        return self._failed.get(name)
+
+    def waiting_on(self, timeline: str | None) -> list[RetainedPoint]:
+        return [each for each in self.waiting.values() if each.moment.line == timeline]
+
+    def add(self, point: RetainedPoint) -> None:
+        self._record.save_retained_point(point)
+        self.waiting[point.name] = point
+
+    def remove(self, name: str) -> None:
+        self._record.remove_retained_point(name)
+        self._failed.pop(name, None)
+        self._settle(name)
+
+    def fail(self, point: RetainedPoint, why: str) -> None:
+        if self.waiting.get(point.name) is point:
+            self._failed[point.name] = why
+            self._settle(point.name)
+
+    async def until_whole(self, name: str) -> RetainedPoint:
+        while name in self.waiting:
+            await self._update.wait()
+        if name in self._failed or name not in self._record.retained_points:
+            raise NotRestorable(self._failed.get(name, f"{name} is no longer kept"))
+        return self._record.retained_points[name]
+
+    async def make_whole(self, point: RetainedPoint) -> bool:
+        """Verify a point in the store and record it as whole. Return False if it has failed.
+
+        Call this once the partitions have archived up to the point. Raises StoreFailed.
+        """
+        try:
+            # Bundles are deleted soon, so a point of our own must be whole by segments alone.
+            reader = Reader(
+                self._archive, by_watermarks=point.moment.line not in self._record.lines
+            )
+            whole = replace(point, whole_at=await reader.whole_at(point.moment))
+        except NotRestorable as error:
+            if isinstance(error.__cause__, KeyMissing):  # A new key reaches one pod after another.
+                raise error.__cause__ from None
+            self.fail(point, str(error))
+            return False
+        async with self._copying:
+            if self.waiting.get(point.name) is point and point.moment.line in self._record.lines:
+                await self._archive.put(
+                    objects.retained_point_name(whole), objects.encode_retained_point(whole)
+                )
+            if self.waiting.get(point.name) is point:
+                self._record.save_retained_point(whole)
+                self._settle(point.name)
+        return True
+
+    async def sweep(self, now: int) -> bool:
+        """Delete the copies of released points, and adopt those that another manager has left.
+
+        Returns whether removal may go ahead: every copy in the store is on record, and there is no
+        sign of another archive manager. Raises as `find_retained_points` does.
+        """
+        is_alone = await self._claims.is_alone()
+        async with self._copying:
+            sightings = self._claims.sightings
+            if not self.are_found or (is_alone and sightings != self._sightings):
+                await find_retained_points(self._record, self._archive, now)
+                self.are_found = True
+                self._sightings = sightings if is_alone else -1
+            while is_alone and (copy := next(iter(self._record.unpinned), None)):
+                await self._archive.delete([copy])
+                self._record.forget_copy(copy)
+        return is_alone
+
+    def _settle(self, name: str) -> None:
+        self.waiting.pop(name, None)
+        self._update.set()
+        self._update.clear()

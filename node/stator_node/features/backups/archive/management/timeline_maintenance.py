@@ -1,0 +1,366 @@
+"""Maintains one timeline in the store: takes bases, completes retained points, removes old data.
+
+`archive_manager.py` passes in the partitions' progress. Invariants: a window is shortened in the
+record and in the store before any of its objects is removed; aging never moves its beginning past
+the segments' watermark.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import math
+from dataclasses import dataclass, field
+
+from stator_core.clock import stamp_at
+from stator_core.engine.partitions.archive_coverage import Cover, reach
+from stator_core.engine.partitions.state import place_key
+from stator_core.features.backups.archive import objects, retention, unsure_times
+from stator_core.features.backups.archive.objects import Slice
+from stator_core.features.backups.archive.timelines import Timeline
+from stator_core.model.formats.object_format import NotRestorable
+from stator_core.model.keys.key_format import HASH_SPACE
+from stator_core.model.tables.table import Table
+from stator_node.engine.object_store.bucket import Objects
+from stator_node.engine.object_store.retries import RetriedObjects
+from stator_node.engine.tables.catalog import Catalog
+from stator_node.features.backups.archive.management import removal
+from stator_node.features.backups.archive.management.missing_segments import write_missing_segments
+from stator_node.features.backups.archive.management.record import ArchiveRecord, TimelineRecord
+from stator_node.features.backups.archive.management.record_recovery import compare_timeline
+from stator_node.features.backups.archive.management.retained_points import RetainedPoints
+from stator_node.features.backups.archive.partitions import CheckpointRequest, Partitions, Progress
+from stator_node.features.backups.archive.problems import Problems
+from stator_node.features.backups.archive.reading.bundle_index import BundleIndex
+from stator_node.features.backups.archive.reading.reader import Reader
+from stator_node.interfaces import Clock
+from stator_node.pending import rest
+
+logger = logging.getLogger(__name__)
+
+DAY = stamp_at(86_400_000)
+RETRY_SECONDS = 2.0
+SILENT_SECONDS = 10.0  # After this long without all reports, the window is read from the store.
+TIDY_SECONDS = 3600.0
+STORED_SECONDS = 5.0  # A store that works has every change by then.
+# Removal follows a clock that has jumped, or a long stop, only this much faster than time passes.
+AGING_RATE_MAX = 1.1
+BASE_WEIGHT_MIN = 64 << 20
+DAILY_BASE_SHARE = 0.1  # With less change, a table gets one base in the length of its window.
+REQUESTS_AT_ONCE = 4
+
+
+@dataclass
+class TimelineContext:
+    """Shared by all timelines. Setting `news` has the archive manager poll partitions at once."""
+
+    record: ArchiveRecord
+    catalog: Catalog
+    partitions: Partitions
+    archive: Objects
+    retained_points: RetainedPoints
+    claims: removal.Claims
+    clock: Clock
+    problems: Problems = field(default_factory=Problems)
+    news: asyncio.Event = field(default_factory=asyncio.Event)
+    slicing: asyncio.Semaphore = field(default_factory=lambda: asyncio.Semaphore(REQUESTS_AT_ONCE))
+    tidying: asyncio.Semaphore = field(default_factory=lambda: asyncio.Semaphore(REQUESTS_AT_ONCE))
+    _bundles: BundleIndex | None = None
+
+    def bundles(self) -> BundleIndex:
+        self._bundles = self._bundles or BundleIndex(
+            RetriedObjects(self.archive), self.record.owner
+        )
+        return self._bundles
+
+    def forget_bundles(self) -> None:
+        self._bundles = None
+
+    def now(self) -> int:
+        return stamp_at(int(self.clock.now() * 1000))
+
+
+@dataclass
+class GrowingBase:
+    began: int
+    ended: int
+    slices: list[Slice] = field(default_factory=list)
+
+
+class TimelineMaintenance:
+    def __init__(self, name: str, shared: TimelineContext) -> None:
+        self.name = name
+        self.latest = 0
+        self.newest = 0  # the greatest stamp that any of its partitions has reported
+        self.watermark = 0  # of its segments
+        self.moved = 0  # the stamp up to which all its partitions should be archived
+        self.moved_at = -math.inf
+        self.asked_at = self.covered_at = -math.inf  # when idle covers were asked for, and given
+        self.partitions = 0
+        self.lag_seconds = 0.0
+        self.news = asyncio.Event()
+        self.is_untidy = True
+        self._shared = shared
+        self._record = shared.record
+        self._weight = self.kept.weight
+        self._base: GrowingBase | None = None
+        self._proved = 0  # Its segments must reach here before a base is stored.
+        self._base_due = asyncio.Event()
+        self._copied: Timeline | None = None
+        self._aged_at = self._received_at = shared.clock.monotonic()
+        self._clock_watch = unsure_times.ClockWatch(shared.now(), self._aged_at)
+        self._unsure_at = self._aged_at  # when a span without a beginning was last added
+        self._has_read_window = False
+        self._emptied_at: float | None = None
+
+    @property
+    def kept(self) -> TimelineRecord:
+        return self._record.lines[self.name]
+
+    def table(self) -> Table | None:
+        """Return the table, or None if it no longer feeds this timeline."""
+        table = self._shared.catalog.tables.get(self.kept.table.name)
+        return table if table is not None and table.archive_line == self.name else None
+
+    def checkpoint(self, *, by_segments: bool = False) -> CheckpointRequest:
+        """Return the watermark that the partitions' segments should reach.
+
+        With `by_segments`, idle partitions keep up with busy ones by writing empty segments.
+        """
+        retained = [
+            each.moment.stamp for each in self._shared.retained_points.waiting_on(self.name)
+        ]
+        at_once = max([self.kept.based, self.kept.earliest, self._proved, *retained])
+        return CheckpointRequest(self.moved if by_segments else 0, at_once)
+
+    def is_awaited(self) -> bool:
+        """Return whether something waits for a higher watermark, and the partitions keep up."""
+        return self.watermark < self.checkpoint().at_once and self.lag_seconds < 2 * RETRY_SECONDS
+
+    def receive(self, reports: list[Progress]) -> None:
+        """Take in the partitions' reports, of which some may be missing. Raises StorageFailed."""
+        kept, now = self.kept, self._shared.clock.monotonic()
+        latest, watermark = reach(
+            [Cover(p.first, p.last + 1, 0, p.latest, p.vouched) for p in reports], 0
+        )
+        self.watermark = max(self.watermark, watermark)
+        if latest:
+            self._received_at, self._has_read_window = now, False
+        if kept.whole_from:
+            self.latest = max(self.latest, latest)
+        self.lag_seconds = max([now - self._received_at, *(each.lag_seconds for each in reports)])
+        self.partitions = len(reports)
+        self._watch_clock(reports)
+        if (moved := max((each.moved for each in reports), default=0)) > self.moved:
+            self.moved, self.moved_at = moved, now
+        self._weight += sum(each.size for each in reports)
+        if any(each.size for each in reports):
+            self._record.change_line(self.name, has_changed=True)
+        is_heavy = self._weight > max(kept.base_bytes, BASE_WEIGHT_MIN)
+        days = 1 if self._weight >= kept.base_bytes * DAILY_BASE_SHARE else kept.days
+        is_old = kept.has_changed and self.latest - kept.based > days * DAY
+        if not kept.based or (kept.days and (is_heavy or is_old)):
+            self._base_due.set()
+        self.news.set()
+
+    @property
+    def unsure(self) -> unsure_times.Spans:
+        return self._record.unsure.get(self.name, ())
+
+    def _watch_clock(self, reports: list[Progress]) -> None:
+        """Record the times that stamps from the future make unsure. Raises StorageFailed."""
+        shared, now = self._shared, self._shared.clock.monotonic()
+        stamps = (max(each.latest, each.moved) for each in reports)
+        self.newest = max(self.newest, self.kept.earliest, *stamps)
+        spans = self._clock_watch.look(self.unsure, self.newest, shared.now(), now)
+        if len(spans) > len(self.unsure):
+            logger.warning(
+                "a clock is or was wrong: table %s cannot be restored to times among the writes "
+                "that it has misdated",
+                self.kept.table.name,
+            )
+        is_held_up = any(each.trouble for each in reports)
+        if is_held_up or sum(not s.since for s in spans) > sum(not s.since for s in self.unsure):
+            self._unsure_at = now
+        self._record.save_unsure(self.name, unsure_times.joined(spans, self.kept.earliest))
+
+    async def _find_beginnings(self) -> None:
+        """Find where new unsure spans begin. Until then, restores to all earlier times fail too."""
+        lacking = tuple(each for each in self.unsure if not each.since)
+        if lacking and self._shared.clock.monotonic() - self._unsure_at >= STORED_SECONDS:
+            found = await Reader(self._shared.archive).with_beginnings(self.name, lacking)
+            since = {each.noticed: each.since for each in found}
+            spans = (s._replace(since=s.since or since.get(s.noticed, 0)) for s in self.unsure)
+            self._record.save_unsure(self.name, unsure_times.joined(spans, self.kept.earliest))
+
+    async def begin(self, table: Table) -> None:
+        """Record from which stamp all partitions feed it. Raises DynamoDBError, StorageFailed."""
+        if not self.kept.began:
+            stamp, _ = await self._shared.partitions.checkpoint(table, 0)
+            if not self.kept.began:
+                self._record.change_line(self.name, began=stamp, earliest=stamp)
+
+    async def keep(self) -> None:
+        """Maintain the timeline until it is removed from the record."""
+        problems, work = self._shared.problems, f"keeping {self.name}"
+        bases = asyncio.create_task(self._take_bases())
+        try:
+            while self.name in self._record.lines:
+                if self.table() is None:
+                    bases.cancel()
+                with problems.noted(work):
+                    await self._step()
+                if work in problems.present:
+                    await asyncio.sleep(RETRY_SECONDS)
+                elif self.name in self._record.lines:
+                    await rest(self.news, TIDY_SECONDS)
+        finally:
+            bases.cancel()
+
+    async def _step(self) -> None:
+        shared = self._shared
+        if self._copied is None and self.kept.based and self.table() is not None:
+            await compare_timeline(self._record, shared.archive, self.name)
+        if self.kept.is_broken and self.table() is not None:
+            return
+        if shared.clock.monotonic() - self._aged_at >= TIDY_SECONDS:
+            self._age()
+        await self._copy()
+        if (
+            self.table() is not None
+            and shared.clock.monotonic() - self._received_at > SILENT_SECONDS
+        ):
+            await self._read_window()
+        for point in shared.retained_points.waiting_on(self.name):
+            first = self.kept.whole_from
+            is_stored = first and self.watermark >= max(first, point.moment.stamp)
+            if is_stored or self.table() is None:
+                if not is_stored and self.kept.days:
+                    await write_missing_segments(shared.archive, shared.bundles(), self.name)
+                if not await shared.retained_points.make_whole(point):
+                    self._base_due.set()  # A new base frees later moments from the damaged object.
+                shared.news.set()
+        if self.is_untidy or self._emptied_at is not None:
+            try:
+                self.is_untidy = False
+                async with shared.tidying:
+                    await self._tidy()
+            except Exception:
+                self.is_untidy = True
+                raise
+        await self._find_beginnings()
+
+    async def _read_window(self) -> None:
+        if self._copied is not None and not self._has_read_window:
+            archive = self._shared.archive
+            await write_missing_segments(archive, self._shared.bundles(), self.name)
+            window = await Reader(archive, by_watermarks=False).window(self._copied)
+            self.watermark = max(self.watermark, window.latest if window else 0)
+            if self._shared.clock.monotonic() - self._received_at > SILENT_SECONDS:
+                self.latest, self._has_read_window = self.watermark, True
+
+    def _age(self) -> None:
+        """Move the window's beginning forward, and close an ended timeline's expired window."""
+        kept, now = self.kept, self._shared.clock.monotonic()
+        passed, self._aged_at = now - self._aged_at, now
+        if not kept.days:
+            return
+        aged = min(self._shared.now(), kept.aged + stamp_at(int(passed * AGING_RATE_MAX * 1000)))
+        horizon = 0 if self._record.wary_seconds else aged - kept.days * DAY
+        earliest = max(kept.earliest, min(horizon, self.watermark))
+        days = 0 if 0 < kept.ended < horizon else kept.days
+        change = {"aged": aged, "earliest": earliest, "days": days, "weight": self._weight}
+        self._record.change_line(self.name, **change)
+        self.is_untidy |= (earliest, days) != (kept.earliest, kept.days)
+
+    async def _copy(self) -> None:
+        """Write the timeline's object to the store, if it has changed."""
+        kept = self.kept
+        timeline = Timeline(self.name, kept.table, kept.earliest, kept.days, self.unsure)
+        if kept.began and timeline != self._copied:
+            shared, name = self._shared, objects.TIMELINES + self.name
+            async with shared.tidying:
+                if self.table() is None and not await shared.claims.is_alone():
+                    await shared.archive.create(name, objects.encode_timeline(timeline))
+                    return  # Another manager may still feed it, so its object is not overwritten.
+                await shared.archive.put(name, objects.encode_timeline(timeline))
+            self._copied = timeline
+
+    async def _tidy(self) -> None:
+        shared = self._shared
+        if not await shared.retained_points.sweep(shared.now()):
+            self.is_untidy = True
+            return
+        kept, is_fed = self.kept, self.table() is not None
+        needed = [
+            (point.since, point.whole_at or retention.FOREVER)
+            for point in self._record.retained_points.values()
+            if point.moment.line == self.name
+        ]
+        if kept.days or is_fed:
+            needed.append((self._copied.earliest if self._copied else 0, retention.FOREVER))
+        if needed:
+            taken_from = kept.based if is_fed else retention.FOREVER - 1
+            await removal.remove_unneeded(shared.archive, self.name, needed, taken_from)
+            return
+        await removal.remove_timeline(shared.archive, self.name)
+        # Remove it again later: a partition that has not heard of the end may still write.
+        now = asyncio.get_running_loop().time()
+        if self._emptied_at is None:
+            self._emptied_at = now
+        elif now - self._emptied_at > TIDY_SECONDS / 2:
+            self._record.remove_timeline(self.name)
+
+    async def _take_bases(self) -> None:
+        shared, work = self._shared, f"taking a base of {self.name}"
+        try:
+            while await self._base_due.wait() and (table := self.table()) is not None:
+                with shared.problems.noted(work):
+                    try:
+                        await self._take_base(table)
+                    except NotRestorable as error:
+                        for point in (
+                            () if self.kept.based else shared.retained_points.waiting_on(self.name)
+                        ):
+                            shared.retained_points.fail(point, str(error))
+                        raise
+                    self._base_due.clear()
+                    shared.news.set()
+                await asyncio.sleep(RETRY_SECONDS)
+        finally:
+            shared.problems.forget(work)
+
+    async def _take_base(self, table: Table) -> None:
+        """Take a base, resuming after the slices that an earlier try has written."""
+        shared = self._shared
+        if self._base is None:
+            await self.begin(table)
+            began = self.kept.began
+            if self.kept.based:
+                began, _ = await shared.partitions.checkpoint(table, self.kept.based)
+            self._base = GrowingBase(began, began)
+        base, weight = self._base, self._weight
+        first, end = (place_key(table.identifier, each) for each in (0, HASH_SPACE))
+        while (start := base.slices[-1].end if base.slices else first) < end:
+            async with shared.slicing:
+                written, stamp = await shared.partitions.write_slice(table, base.began, start)
+            base.slices.append(written)
+            base.ended = max(base.ended, stamp)
+        if self.kept.based and not await shared.claims.is_alone():
+            # Only its own segments prove that the timeline has not gone on with another's changes.
+            self._proved = base.ended
+            while self.watermark < base.ended:  # noqa: ASYNC110  # The partitions do it.
+                await asyncio.sleep(RETRY_SECONDS)
+        if self.table() is None:  # A deletion may have removed items while the slices were read.
+            return
+        name = objects.base_name(self.name, base.began, base.ended)
+        await shared.archive.put(name, objects.encode_base(name, base.slices))
+        self._record.change_line(
+            self.name,
+            whole_from=self.kept.whole_from or base.ended,
+            based=base.ended,
+            base_bytes=sum(each.size for each in base.slices),
+            weight=0,
+            has_changed=self.moved > base.began,
+        )
+        self._base, self._weight = None, self._weight - weight

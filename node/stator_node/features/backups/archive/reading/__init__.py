@@ -1,0 +1,1 @@
+"""Reads a table as of any moment, from the object store alone."""

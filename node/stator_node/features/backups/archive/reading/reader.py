@@ -1,0 +1,238 @@
+"""Reads a table as of any moment of any timeline, from the object store alone.
+
+A base is taken while writes go on, so it may be older or newer than the moment. An item is
+therefore the new image of its last change up to the moment; failing that, the old image of its
+first later change; failing that, what the base has. All changes of a transaction count at its
+commit time. Invariant: no item is returned before the covers are known to leave no gap.
+
+Everything here raises NotRestorable, StoreFailed, and OSError for the scratch folder.
+"""
+
+from __future__ import annotations
+
+import io
+import shutil
+import tempfile
+from collections.abc import AsyncIterator, Callable, Iterator
+from contextlib import ExitStack, asynccontextmanager, closing, contextmanager
+from functools import partial
+from pathlib import Path
+from typing import IO, TypeVar
+
+from stator_core.clock import stamp_at
+from stator_core.engine.full_disk import RESERVE_BYTES_MAX, SPARED_MEBIBYTES
+from stator_core.engine.partitions.archive_coverage import ALL_HASHES, Cover, Hashes, Reach
+from stator_core.features.backups.archive import objects, retention, unsure_times
+from stator_core.features.backups.archive.timelines import Moment, RetainedPoint, Timeline, Window
+from stator_core.features.backups.archive.unsure_times import Spans, SureUntil
+from stator_core.model.formats.change_format import Change, partition_of, stamp_of
+from stator_core.model.formats.object_format import NotRestorable
+from stator_core.model.keys.key_format import segment_bounds
+from stator_node.engine.object_store.bucket import ReadableObjects
+from stator_node.engine.object_store.retries import RetriedObjects
+from stator_node.features.backups.archive.reading.changed_items import (
+    Changed,
+    ChangedItems,
+    EncryptedChangedItems,
+)
+from stator_node.features.backups.archive.reading.state import State
+from stator_node.features.backups.archive.reading.walk import Known, Walk, get_object
+from stator_node.interfaces import ScratchCipher
+
+T = TypeVar("T")
+
+
+class Reader:
+    """Reads the archive, and repeats requests that fail or stall.
+
+    Changes are sorted in the folder `scratch`, or in memory if it is None. With `by_watermarks`,
+    the pool's bundles and watermark count too; without it, only segments do.
+    """
+
+    def __init__(
+        self,
+        store: ReadableObjects,
+        scratch: Path | None = None,
+        scratch_cipher: ScratchCipher | None = None,
+        *,
+        by_watermarks: bool = True,
+    ) -> None:
+        self._by_watermarks = by_watermarks
+        self.scratch_cipher = scratch_cipher
+        self._store = RetriedObjects(store)
+        self._known = Known(self._store)
+        self._scratch = scratch
+
+    def of(self, store: ReadableObjects) -> Reader:
+        """Return such a reader for another Region's store, which shows only one timeline."""
+        return Reader(store, self._scratch, self.scratch_cipher, by_watermarks=False)
+
+    async def lines(self, prefix: str = "") -> tuple[list[Timeline], list[str]]:
+        """Return the timelines with this prefix, and the errors of those that are unreadable."""
+        return await self._all(objects.TIMELINES + prefix, objects.read_timeline)
+
+    async def retained_points(self, prefix: str = "") -> tuple[list[RetainedPoint], list[str]]:
+        """Return the retained points with this prefix, and the errors of unreadable ones."""
+        return await self._all(objects.RETAINED_POINTS + prefix, objects.read_retained_point)
+
+    async def window(self, timeline: Timeline) -> Window | None:
+        """Return the window that the store can restore, or None if no moment is complete."""
+        return (await self._window_and_newest(timeline))[0]
+
+    async def dated_window(self, timeline: Timeline, seconds: float) -> Window | None:
+        """Return the window at the time `seconds`, with unrecorded future stamps marked unsure."""
+        window, newest = await self._window_and_newest(timeline)
+        if window is None:
+            return None
+        now = stamp_at(int(seconds * 1000))
+        spans = unsure_times.with_future(timeline.unsure, newest, now)
+        unsure = await self.with_beginnings(timeline.name, spans)
+        return window._replace(unsure=unsure, present=now if window.latest > now else 0)
+
+    async def with_beginnings(self, timeline: str, spans: Spans) -> Spans:
+        """Find where each unsure span begins, if that is not known yet."""
+        return tuple(
+            [
+                each._replace(since=each.since or await self._sure_until(timeline, each.noticed))
+                for each in spans
+            ]
+        )
+
+    async def _sure_until(self, timeline: str, noticed: int) -> int:
+        bases = await self._numbers(objects.bases_of(timeline))
+        sure = max((began for began, _ in bases if began <= noticed), default=0)
+        if not sure:
+            return 1  # All of the timeline has stamps from the future.
+        found, goal = SureUntil(sure, noticed), Reach(0, retention.FOREVER)
+
+        def take_key(key: bytes) -> None:
+            found.note(partition_of(key), stamp_of(key))
+
+        await Walk(self._known, timeline, sure, goal, take_key=take_key).run(
+            by_watermarks=self._by_watermarks
+        )
+        return found.result()
+
+    async def _window_and_newest(self, timeline: Timeline) -> tuple[Window | None, int]:
+        for began, ended in reversed(await self._numbers(objects.bases_of(timeline.name))):
+            walk = Walk(self._known, timeline.name, began, Reach(0, retention.FOREVER))
+            await walk.run(by_watermarks=self._by_watermarks)
+            until, watermark = walk.reached()
+            if walk.damage and any(each.after > until for each in walk.covers):
+                raise NotRestorable(walk.damage)
+            if until >= ended and watermark >= max(began, timeline.earliest):
+                return timeline.window_until(watermark), max(each.until for each in walk.covers)
+        return None, 0
+
+    async def whole_at(self, moment: Moment) -> int:
+        """Check that the store has all changes of a moment, and return the last stamp needed."""
+        began, ended = await self._base_for(moment)
+        return max(each.until for each in await self._whole(moment, began, ended))
+
+    async def try_base(self, moment: Moment) -> None:
+        """Read a base's first and last objects, whose encryption keys may differ, as a check."""
+        name = objects.base_name(moment.line, *await self._base_for(moment))
+        await get_object(
+            self._store, objects.read_base(name, await get_object(self._store, name))[0].name
+        )
+
+    async def base_size(self, moment: Moment) -> tuple[int, int]:
+        """Return the items and bytes of a moment's base, as an estimate of the table's size."""
+        name = objects.base_name(moment.line, *await self._base_for(moment))
+        slices = objects.read_base(name, await get_object(self._store, name))
+        return sum(each.items for each in slices), sum(each.size for each in slices)
+
+    @asynccontextmanager
+    async def state(self, moment: Moment, share: int = 0, shares: int = 1) -> AsyncIterator[State]:
+        """Yield the items at a moment, for one of `shares` equal parts of the table's hashes."""
+        began, ended = await self._base_for(moment)
+        name, get = objects.base_name(moment.line, began, ended), partial(get_object, self._store)
+        with self._changed_items() as done, self._changed_items() as undone:
+            of = share, shares
+            state = State(get, objects.read_base(name, await get(name)), of, done, undone)
+
+            def take(changes: list[Change]) -> None:
+                own = [each for each in changes if state.start <= each.item_key < state.end]
+                done.note(c._replace(before=b"") for c in own if _time(c) <= moment.stamp)
+                # A change after the base's end cannot be in the base, so it needs no undoing.
+                undone.note(c for c in own if _time(c) > moment.stamp and c.stamp <= ended)
+
+            await self._whole(moment, began, ended, take, segment_bounds(share, shares))
+            yield state
+
+    @asynccontextmanager
+    async def changes(self, since: int, moment: Moment) -> AsyncIterator[Iterator[Changed]]:
+        """Yield each item written after `since` and up to the moment, even if it ends unchanged."""
+        with self._changed_items() as changed:
+
+            def take(changes: list[Change]) -> None:
+                changed.note(each for each in changes if since < _time(each) <= moment.stamp)
+
+            await self._whole(moment, since, since, take)
+            yield changed.between(b"", b"\xff" * 5)
+
+    def scratch_file(self) -> IO[bytes]:
+        """Return a temporary file, deleted on closing, for what a caller cannot hold in memory."""
+        if self._scratch is None:
+            return io.BytesIO()
+        self._scratch.mkdir(parents=True, exist_ok=True)
+        return tempfile.TemporaryFile(dir=self._scratch)
+
+    def has_scratch_room(self, size: int) -> bool:
+        """Return whether the scratch disk has `size` bytes free beyond the tables' reserve."""
+        needed = size + RESERVE_BYTES_MAX + (SPARED_MEBIBYTES << 20)
+        return self._scratch is None or shutil.disk_usage(self._scratch).free >= needed
+
+    async def _base_for(self, moment: Moment) -> retention.Base:
+        base = retention.base_for(await self._numbers(objects.bases_of(moment.line)), moment.stamp)
+        if base is None:
+            raise NotRestorable(f"{objects.bases_of(moment.line)} has no base for that time")
+        return base
+
+    async def _whole(
+        self,
+        moment: Moment,
+        after: int,
+        until: int,
+        take: Callable[[list[Change]], None] | None = None,
+        hashes: Hashes = ALL_HASHES,
+    ) -> list[Cover]:
+        """Walk the changes after `after`, and return the covers. Raises NotRestorable at a gap."""
+        walk = Walk(self._known, moment.line, after, Reach(until, moment.stamp), take, hashes)
+        await walk.run(by_watermarks=self._by_watermarks)
+        if not walk.is_enough():
+            where = objects.segments_of(moment.line)
+            lacks = f"{where} lacks the segment after {walk.reached().until:016x}"
+            raise NotRestorable(walk.damage or lacks)
+        return walk.covers
+
+    async def _numbers(self, prefix: str) -> list[tuple[int, int]]:
+        return objects.numbers_in(each.name for each in await self._store.listed(prefix))
+
+    async def _all(self, prefix: str, read: Callable[[str, bytes], T]) -> tuple[list[T], list[str]]:
+        found, unreadable = [], []
+        for name, _ in await self._store.listed(prefix):
+            try:
+                found.append(read(name, await get_object(self._store, name)))
+            except NotRestorable as error:
+                unreadable.append(str(error))
+        return found, unreadable
+
+    @contextmanager
+    def _changed_items(self) -> Iterator[ChangedItems]:
+        with ExitStack() as stack:
+            file = None
+            if self._scratch is not None:
+                self._scratch.mkdir(parents=True, exist_ok=True)
+                folder = stack.enter_context(tempfile.TemporaryDirectory(dir=self._scratch))
+                file = Path(folder, "changes")
+            items = (
+                EncryptedChangedItems(file, self.scratch_cipher)
+                if file and self.scratch_cipher
+                else ChangedItems(file)
+            )
+            yield stack.enter_context(closing(items))
+
+
+def _time(change: Change) -> int:
+    return change.commit_time or change.stamp

@@ -1,0 +1,1 @@
+"""Writes changes, bases and the pool's records to the object store."""

@@ -1,0 +1,228 @@
+"""Runs the archivers of one process in rounds, each of which writes one bundle if there is work.
+
+It also limits the backlog that their feeds may hold.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import math
+from collections.abc import Awaitable, Callable, Collection, Iterator, Mapping, Sequence
+from contextlib import suppress
+from functools import partial
+
+from stator_core.engine.partitions.archive_coverage import Cover
+from stator_core.errors import DynamoDBError
+from stator_core.exposition import Family, one
+from stator_core.features.backups.archive.bundles import Part
+from stator_core.features.backups.archive.schedule import BUNDLE_SECONDS
+from stator_node.engine.commit.raft_commit import NotLeading
+from stator_node.engine.object_store.bucket import Objects
+from stator_node.features.backups.archive.partitions import (
+    CheckpointRequest,
+    CoversByTimeline,
+    Progress,
+)
+from stator_node.features.backups.archive.problems import Problems
+from stator_node.features.backups.archive.writing.archiver import Archiver
+from stator_node.features.backups.archive.writing.bundle_writer import BundleWriter, Save
+from stator_node.features.backups.archive.writing.timeline_feed import TimelineFeed
+from stator_node.interfaces import Clock, ItemStore, StorageFailed
+from stator_node.pending import Tasks, rest
+
+SEGMENTS_AT_ONCE = 16
+CHECKPOINT_SECONDS = 0.5  # The bundle does not wait longer for a slow partition.
+SETTLE_SECONDS = 100.0
+# Idle partitions checkpoint this often if no archive manager asks them.
+ALONE_SECONDS = 60.0
+# The first bundle waits at most this long to hear that no other node is a copy.
+BEGIN_SECONDS = 10.0
+WORK = "writing a bundle"
+
+
+class Archivers:
+    """The archivers of one process.
+
+    When the waiting changes exceed the disk's free space, the largest backlog is given up.
+    """
+
+    def __init__(
+        self,
+        archive: Objects,
+        store: ItemStore,
+        save: Save,
+        clock: Clock,
+        free_bytes: Callable[[], int],
+    ) -> None:
+        self.archive = archive
+        self.problems = Problems()
+        self.tasks = Tasks()
+        self._clock = clock
+        self._free_bytes = free_bytes
+        self._writer = BundleWriter(archive, store, save, self._timelines)
+        self._slots = asyncio.Semaphore(SEGMENTS_AT_ONCE)
+        self._hurry = asyncio.Event()
+        self._running: dict[int, Archiver] = {}
+        self._requested: Collection[str] = ()
+        self._is_started = False
+        self._asked_at = clock.monotonic()
+        self._begins_at = math.inf
+
+    @property
+    def is_original(self) -> bool:
+        """Whether the check for a copy's bundles is done, and has left no timeline lost."""
+        return self._writer.is_checked and not self._writer.lost
+
+    def of(self, partition_id: int) -> Archiver | None:
+        found = self._running.get(partition_id)
+        return found if found is not None and found.feed.is_led() else None
+
+    def start(self, feed: TimelineFeed) -> None:
+        self._forget(feed.partition_id)
+        parts = self.archive, self._clock, self.problems, self._slots, self._hurry.set
+        self._running[feed.partition_id] = Archiver(feed, *parts)
+        self._begin_within(BEGIN_SECONDS)
+        self._hurry.set()
+
+    def progress(
+        self, requests: Mapping[str, CheckpointRequest], *, may_begin: bool = True
+    ) -> list[Progress]:
+        """Report on each archiver. `may_begin` says that `is_original` is true on all nodes."""
+        if requests and not self._requested:
+            self._hurry.set()
+        self._asked_at, self._requested = self._clock.monotonic(), requests.keys()
+        self._begin_within(0 if may_begin else BEGIN_SECONDS)
+        led = self._led()
+        reports = [Progress.of_lost(line) for line in self._writer.lost]
+        waiting = [each.waiting_bytes for each in led]
+        too_large = max(waiting) if any(waiting) and sum(waiting) > self._free_bytes() else None
+        for each in led:
+            request = requests.get(each.feed.line, CheckpointRequest())
+            with suppress(StorageFailed):  # The archiver meets it too, and says so.
+                reports.append(each.progress(request, is_too_large=each.waiting_bytes == too_large))
+        return reports
+
+    def is_about_to_write(self) -> bool:
+        return any(each.has_work() for each in self._led())
+
+    async def idle_covers(
+        self, lines: Collection[str], above: int
+    ) -> tuple[CoversByTimeline, list[str]]:
+        """Return the idle covers of the partitions led here, and the timelines to ask again.
+
+        A timeline must be asked again if a partition has failed, or its watermark is below `above`.
+        """
+        ask = partial(Archiver.idle_cover, above=above)
+        covers, failed = await self._covers(lines, ask, CHECKPOINT_SECONDS)
+        locked = (line for line, its in covers.items() if any(it.vouched < above for it in its))
+        return covers, [*failed, *locked]
+
+    async def settled_covers(self, lines: Collection[str]) -> CoversByTimeline:
+        """Return idle covers once segments have all changes before them. Some may be missing."""
+        return (await self._covers(lines, Archiver.settled_cover, SETTLE_SECONDS))[0]
+
+    def relay(self, covers: Mapping[str, Sequence[Cover]]) -> None:
+        """Put these covers into the next bundle. They may be of other nodes' partitions."""
+        self._writer.add_covers(Part(line, each) for line, its in covers.items() for each in its)
+
+    def families(self) -> Iterator[Family]:
+        led = self._led()
+        with suppress(StorageFailed):
+            lag = max((each.lag_seconds() for each in led), default=0)
+            said = "age of the oldest change that the archive lacks"
+            yield Family("stator_archive_lag_seconds", "gauge", said, one(lag))
+        waiting = sum(each.waiting_bytes for each in led)
+        said = "changes that are kept for an archive which is late"
+        yield Family("stator_archive_waiting_bytes", "gauge", said, one(waiting))
+        yield self.problems.family()
+
+    def _led(self) -> list[Archiver]:
+        return [each for each in self._running.values() if each.feed.is_led()]
+
+    def _timelines(self) -> list[str]:
+        return list(dict.fromkeys([*self._requested, *(each.feed.line for each in self._led())]))
+
+    def _forget(self, partition_id: int) -> None:
+        if (ended := self._running.pop(partition_id, None)) is not None:
+            self.problems.forget(ended.work)
+
+    def _begin_within(self, seconds: float) -> None:
+        now = self._clock.monotonic()
+        if now + seconds < self._begins_at and now < self._begins_at:
+            self._begins_at = now + seconds
+            self._hurry.set()
+        if not self._is_started:
+            self._is_started = True
+            self.tasks.start(self._run())
+
+    async def _run(self) -> None:
+        loop = asyncio.get_running_loop()
+        while True:
+            due = loop.time() + BUNDLE_SECONDS
+            self._hurry.clear()
+            with self.problems.noted(WORK) as attempt:
+                attempt.was_idle = not await self._round()
+            if WORK in self.problems.present:
+                await asyncio.sleep(BUNDLE_SECONDS)
+            is_needed = self._running or not self.is_original
+            await rest(self._hurry, due - loop.time() if is_needed else ALONE_SECONDS)
+
+    async def _round(self) -> bool:
+        """Give each archiver with work a turn, and return whether a bundle was written."""
+        for partition_id, each in tuple(self._running.items()):
+            if not (each.is_busy or each.feed.is_led()):
+                self._forget(partition_id)
+        if self._clock.monotonic() - self._asked_at >= ALONE_SECONDS:
+            self._asked_at = self._clock.monotonic()
+            self.relay((await self.idle_covers(set(self._timelines()), 0))[0])
+        turns = [
+            self._start_turn(each)
+            for each in self._led()
+            if not each.is_busy and each.feed.line not in self._writer.lost and each.has_work()
+        ]
+        if turns:
+            await asyncio.wait(turns, timeout=CHECKPOINT_SECONDS)
+        return await self._writer.flush(may_write=self._clock.monotonic() >= self._begins_at)
+
+    def _start_turn(self, archiver: Archiver) -> asyncio.Future[None]:
+        """Start a turn. The future is done once the archiver has joined the bundle, or ended."""
+        ready: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+
+        async def join(part: Part | None, has_changes: bool) -> None:
+            stored = self._writer.add(archiver.feed.line, part, has_changes=has_changes)
+            ready.set_result(None)
+            await stored
+
+        def ended(_: object) -> None:
+            archiver.is_busy = False
+            if not ready.done():
+                ready.set_result(None)
+            if not archiver.feed.is_led():
+                self.problems.forget(archiver.work)
+
+        archiver.is_busy = True
+        self.tasks.start(archiver.take_turn(join)).listen(ended)
+        return ready
+
+    async def _covers(
+        self,
+        lines: Collection[str],
+        ask: Callable[[Archiver], Awaitable[Cover | None]],
+        seconds: float,
+    ) -> tuple[CoversByTimeline, list[str]]:
+        """Ask these timelines' archivers for covers. Also return the timelines where one failed."""
+        found: CoversByTimeline = {}
+        failed: list[str] = []
+
+        async def of(archiver: Archiver) -> None:
+            try:
+                async with asyncio.timeout(seconds):
+                    if (cover := await ask(archiver)) is not None:
+                        found.setdefault(archiver.feed.line, []).append(cover)
+            except (NotLeading, DynamoDBError, StorageFailed, TimeoutError):
+                failed.append(archiver.feed.line)
+
+        lost = self._writer.lost
+        asked = [it for it in self._led() if it.feed.line in lines and it.feed.line not in lost]
+        await asyncio.gather(*map(of, asked))
+        return found, failed

@@ -1,0 +1,1 @@
+"""The jobs that read the archive into new tables: restores and rehearsals."""

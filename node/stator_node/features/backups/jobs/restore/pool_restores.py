@@ -1,0 +1,301 @@
+"""StatorRestoreAll: a job that restores each table of another pool, and its control records.
+
+The job is named by that pool's owner, and has the plan among its facts. So a repeated request finds
+it, and the instant stays. Each table is a job of `restores.py`. Invariants: nothing is made before
+all is known to be feasible; nothing that is there is replaced; the records are restored once.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import uuid
+from collections import Counter
+from typing import Any
+
+from stator_core.engine.scheduling import WorkClass
+from stator_core.errors import DynamoDBError, LimitExceededException, ValidationException
+from stator_core.features.backups.archive import pool_plan
+from stator_core.features.backups.archive.pool_objects import PoolRecord
+from stator_core.features.backups.archive.pool_plan import PoolPlan, TablePlan, seconds_of
+from stator_core.features.backups.archive.timelines import Moment
+from stator_core.features.backups.requests import overrides, restore_all
+from stator_core.features.backups.requests.members import in_milliseconds, shown_time
+from stator_core.features.backups.requests.restore_all import RestoreAll
+from stator_core.limits import TABLES_MAX
+from stator_core.model.formats.object_format import NotRestorable
+from stator_core.model.tables.arn import region_of
+from stator_core.model.tables.table import Table
+from stator_node.engine.storage.pool_key import PoolKeyRefused
+from stator_node.features.backups.archive.writing.pool_records import ControlRecords
+from stator_node.features.backups.jobs.context import BackupContext, Members, Operation
+from stator_node.features.backups.jobs.jobs import FOR_TURN, Job
+from stator_node.features.backups.jobs.lookups import Lookups
+from stator_node.features.backups.jobs.restore import restores
+from stator_node.features.backups.jobs.restore.pool_sources import PoolSources
+from stator_node.features.backups.jobs.restore.sources import Source
+from stator_node.features.backups.jobs.stator_operations import token_of
+from stator_node.interfaces import Caller
+from stator_node.roles.archived_records import ByName
+from stator_node.scheduler import running_scheduler
+
+KIND = "pool-restore"
+LOOK_SECONDS = 0.2
+ACTIVATING_MAX = 100  # tables at once: the lifecycle refuses too many
+NAMED_MAX = 10
+TOKENS_MAX = 100
+
+
+class PoolRestores:
+    def __init__(
+        self, context: BackupContext, tables: restores.Restores, records: ControlRecords
+    ) -> None:
+        self._context = context
+        self._jobs = context.jobs
+        self._tables = tables
+        self._records = records
+        self._sources = PoolSources(context)
+        self._lookups = Lookups()
+        context.jobs.register(KIND, self._work)
+
+    def operations(self) -> dict[str, Operation]:
+        return {"StatorRestoreAll": self._answer}
+
+    async def _answer(self, body: Members, _: Caller) -> Members:
+        request, token = restore_all.parse(body), token_of(body)
+        if (job := self._begun(request, token)) is None:
+            if request.cancels:
+                raise ValidationException("No restore of a pool has begun")
+            asked = None if request.seconds is None else pool_plan.stamp_of(request.seconds)
+            plan, record = await self._lookups.result(self._sources.plan, request.owner, asked)
+            # A repeat of this request may have come while the store was read.
+            if (job := self._begun(request, token)) is None:
+                facts = self._checked(plan, record) | {"asked": asked, "tokens": [token]}
+                if request.is_dry_run:
+                    return {"Restore": _planned(plan.owner, facts) | {"Status": "FEASIBLE"}}
+                job = self._jobs.start(KIND, plan.owner, facts)
+        if request.cancels and job.ended is None:
+            self._jobs.cancel(job)
+        elif not (request.is_dry_run or request.cancels or token in job.facts["tokens"]):
+            job = self._joined(job, token)
+        return {"Restore": self._progress(job)}
+
+    def _begun(self, request: RestoreAll, token: str) -> Job | None:
+        """The job that a request repeats. Raises ValidationException where one is in its way."""
+        jobs = self._jobs.of(KIND)
+        if own := next((each for each in jobs if token in each.facts["tokens"]), None):
+            return own
+        if not (its := [each for each in jobs if request.owner in (None, each.name)]):
+            return None
+        job, seconds = its[-1], request.seconds
+        instant = seconds_of(job.facts["instant"])
+        is_same = seconds is None or in_milliseconds(seconds) == in_milliseconds(instant)
+        made = {each.facts["table_id"] for each in self._children(job)}
+        if job.ended is not None and made.isdisjoint(
+            each.table_id for each in self._context.catalog.tables.values()
+        ):
+            return job if is_same and (job.failure or not made) else None
+        if not is_same:
+            raise ValidationException(
+                f"This pool has been restored as of {shown_time(instant)}, or is being. For "
+                "another time, cancel that and delete its tables, or take an empty pool"
+            )
+        return job
+
+    def _joined(self, job: Job, token: str) -> Job:
+        """A new request takes up one that has failed. Raises StorageFailed."""
+        job.facts["tokens"] = [*job.facts["tokens"], token][-TOKENS_MAX:]
+        if job.ended is not None and job.failure:
+            return self._jobs.start(KIND, job.name, job.facts | {"try": job.facts["try"] + 1})
+        self._jobs.save(job)
+        return job
+
+    # Before anything is made.
+
+    def _checked(self, plan: PoolPlan, record: PoolRecord) -> Members:
+        """The facts of its job. Raises DynamoDBError."""
+        self._check_tables(record)
+        try:
+            opened, warnings = self._opened(record)
+        except PoolKeyRefused as error:
+            raise ValidationException(f"The archive cannot be read: {error}.") from None
+        counts: Counter[str] = Counter()
+        for kind, records in opened.items():
+            if taken := self._records.kinds[kind].conflicts(records):
+                raise ValidationException(
+                    f"This pool has its own {_some(taken)}: delete them, or take an empty pool"
+                )
+            counts.update(self._records.kinds[kind].count(records))
+        own = self._records.region
+        if own is not None and any(region_of(each.arn) != own for each in record.tables):
+            warnings.append(f"The tables get ARNs of {own}. Policies still name the old ones.")
+        return {
+            "record": plan.record,
+            "instant": plan.instant,
+            "tables": [list(each) for each in plan.tables],
+            "warnings": plan.warnings + warnings,
+            "counts": dict(counts),
+            "run": uuid.uuid4().hex,  # in the names of its tables' jobs
+            "try": 1,
+            "has_records": False,
+        }
+
+    def _check_tables(self, record: PoolRecord) -> None:
+        present, life = self._context.catalog.tables, self._context.life
+        if record.account not in ("", self._records.account):
+            raise ValidationException(
+                f"That pool's account is {record.account}, which its policies name, and this one's "
+                f"is {self._records.account}: start this pool with the same"
+            )
+        if taken := [each.name for each in record.tables if each.name in present]:
+            raise ValidationException(
+                f"This pool has tables named {_some(taken)}: delete them, or take an empty pool"
+            )
+        if len(present) + len(record.tables) > TABLES_MAX:
+            raise LimitExceededException(f"A pool has at most {TABLES_MAX} tables")
+        for table in record.tables:
+            if table.key_name and not life.keys.encrypts:
+                raise ValidationException(
+                    f"Table {table.name} needs the encryption key {table.key_name}, and this pool "
+                    "encrypts nothing: give it that key"
+                )
+            try:
+                definition = overrides.definition(table, {"TargetTableName": table.name})
+                self._context.filling.check(definition, self._maker_of(table))
+            except DynamoDBError as error:
+                raise type(error)(f"Table {table.name}: {error.message}") from None
+
+    def _opened(self, record: PoolRecord) -> tuple[dict[str, ByName], list[str]]:
+        """By kind, and what is left out. Raises PoolKeyRefused."""
+        opened, warnings = {}, []
+        for kind, part in record.parts.items():
+            if kind not in self._records.kinds:
+                warnings.append(f"Not restored: {kind}, which this version does not know.")
+            elif (records := self._records.opened(kind, part)) is None:
+                warnings.append(f"Not restored: {kind}, whose pool key is declared lost.")
+            else:
+                opened[kind] = records
+        return opened, warnings
+
+    def _maker_of(self, table: Table) -> Caller:
+        """Policies name a table by its ARN, so that stays."""
+        return Caller("", self._records.account, self._records.region or region_of(table.arn))
+
+    # The job.
+
+    async def _work(self, job: Job) -> None:
+        why = None
+        if job.failure is None:
+            try:
+                await self._begin(job)
+            except (NotRestorable, PoolKeyRefused) as error:
+                why = str(error)
+        job.waits_for = None
+        while running := [each for each in self._children(job) if each.ended is None]:
+            if job.failure is not None:
+                for child in running:
+                    self._jobs.cancel(child)
+            await asyncio.sleep(LOOK_SECONDS)
+        failed = [each for each in self._children(job) if each.failure]
+        if failed and why is None:
+            names = [each.facts["told"]["TargetTableName"] for each in failed]
+            why = f"not restored: {_some(names)}. {names[0]}: {failed[0].failure}"
+        job.failure = job.failure or why
+
+    async def _begin(self, job: Job) -> None:
+        """All tables take their names at once, though they are filled in turn."""
+        facts = job.facts
+        record = (await self._sources.read(job.name, facts["record"], facts["asked"])).record
+        sources = {each.name: each for each in record.tables}
+        for plan in _tables(facts):
+            child = self._jobs.get(restores.KIND, _child_name(job, plan))
+            if child is None or (child.failure and child.facts["try"] < facts["try"]):
+                if plan.name not in sources:
+                    raise NotRestorable(f"the archive no longer has table {plan.name}")
+                await self._start(job, plan, sources[plan.name])
+        if not facts["has_records"]:
+            for kind, records in self._opened(record)[0].items():
+                if taken := self._records.kinds[kind].conflicts(records):
+                    raise NotRestorable(f"this pool has got its own {_some(taken)}: delete them")
+                self._records.kinds[kind].restore(records)
+            facts["has_records"] = True
+            self._jobs.save(job)
+
+    async def _start(self, job: Job, plan: TablePlan, table: Table) -> None:
+        while self._activating() >= ACTIVATING_MAX:  # noqa: ASYNC110  # Other jobs do it.
+            await asyncio.sleep(LOOK_SECONDS)
+        seconds = seconds_of(plan.stamp or job.facts["instant"])
+        source = Source(table, Moment(plan.line, plan.stamp), seconds, plan.backup_arn)
+        name, maker = _child_name(job, plan), self._maker_of(table)
+        self._tables.start_with_settings(source, maker, name, {"try": job.facts["try"]})
+        await running_scheduler().next_slice(WorkClass.JOBS)
+
+    def _activating(self) -> int:
+        return sum(bool(each.facts.get("is_filled")) for each in self._jobs.running())
+
+    def _children(self, job: Job) -> list[Job]:
+        found = (self._jobs.get(restores.KIND, _child_name(job, it)) for it in _tables(job.facts))
+        return [each for each in found if each is not None]
+
+    def _progress(self, job: Job) -> Members:
+        shown = _planned(job.name, job.facts)
+        children = {
+            each["TargetTableName"]: each for each in map(restores.progress, self._children(job))
+        }
+        for table in shown["Tables"]:
+            child = children.get(table["TableName"], {})
+            table |= {"Status": child.get("Status", "WAITING"), "Items": child.get("Items", 0)}
+        done = sum(each["Percent"] for each in children.values())
+        shown |= {
+            "Status": "IN_PROGRESS",
+            "StartTime": job.started,
+            "Items": sum(each["Items"] for each in children.values()),
+            "Bytes": sum(each["Bytes"] for each in children.values()),
+            "Percent": min(99, done // max(len(shown["Tables"]), 1)),
+        }
+        if job.ended is not None:
+            shown["EndTime"] = job.ended
+            shown |= (
+                {"Status": "FAILED"} if job.failure else {"Status": "COMPLETED", "Percent": 100}
+            )
+        waiting = (
+            f"{name}: {each['Message']}"
+            for name, each in children.items()
+            if each.get("Message") not in (None, FOR_TURN)
+        )
+        if message := job.failure or job.waits_for or next(waiting, None):
+            shown["Message"] = message
+        return shown
+
+
+def _tables(facts: dict[str, Any]) -> list[TablePlan]:
+    return [TablePlan(*each) for each in facts["tables"]]
+
+
+def _child_name(job: Job, table: TablePlan) -> str:
+    return f"{job.facts['run']}/{table.name}"
+
+
+def _planned(owner: str, facts: dict[str, Any]) -> Members:
+    return {
+        "Owner": owner,
+        "RestoreDateTime": seconds_of(facts["instant"]),
+        "Tables": [_table_planned(each) for each in _tables(facts)],
+        "Records": facts["counts"],
+        "Warnings": facts["warnings"],
+    }
+
+
+def _table_planned(table: TablePlan) -> Members:
+    shown = {
+        "TableName": table.name,
+        "Source": "BACKUP" if table.backup_arn else "RECOVERY" if table.line else "EMPTY",
+        "RestoreDateTime": seconds_of(table.stamp),
+        "SourceBackupArn": table.backup_arn,
+        "Warning": table.message,
+    }
+    return {name: each for name, each in shown.items() if each}
+
+
+def _some(names: list[str]) -> str:
+    more = f" and {len(names) - NAMED_MAX} more" if len(names) > NAMED_MAX else ""
+    return ", ".join(sorted(names)[:NAMED_MAX]) + more

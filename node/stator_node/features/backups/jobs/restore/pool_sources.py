@@ -1,0 +1,154 @@
+"""Finds another pool in the object store, and plans its restore from what the store alone has.
+
+Everything raises DynamoDBError where that is not feasible, and StoreFailed. Invariants: where
+several pools may be meant, none is guessed; all that a plan needs has been opened with this
+process' keys.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable, Iterable
+from typing import NamedTuple, TypeVar
+
+from stator_core.errors import ValidationException
+from stator_core.features.backups.archive import objects, pool_objects, pool_plan
+from stator_core.features.backups.archive.pool_objects import PoolRecord
+from stator_core.features.backups.archive.pool_plan import PoolPlan, TablePlan
+from stator_core.features.backups.archive.timelines import Moment, Timeline, Window
+from stator_core.features.backups.requests import backup
+from stator_core.features.backups.requests.backup import Backup
+from stator_core.features.backups.requests.members import shown_time
+from stator_core.model.formats.object_format import NotRestorable
+from stator_node.features.backups.archive.reading.walk import get_object
+from stator_node.features.backups.jobs.context import BackupContext
+
+T = TypeVar("T")
+R = TypeVar("R")
+TABLES_AT_ONCE = 4
+
+
+class StoredPool(NamedTuple):
+    record: PoolRecord
+    timelines: list[Timeline]
+    backups: list[Backup]
+
+
+class PoolSources:
+    def __init__(self, context: BackupContext) -> None:
+        self._archive = context.store.archive
+        self._reader = context.reader
+        self._clock = context.clock
+        self._manager = context.archive_manager
+
+    async def plan(self, owner: str | None, asked: int | None) -> tuple[PoolPlan, PoolRecord]:
+        """`asked` None: the latest instant."""
+        try:
+            owner = await self._chosen(owner)
+            record, timelines, backups = await self.read(owner, await self._at(owner, asked), asked)
+            if not (record.tables or record.parts):
+                when = "" if asked is None else f" as of {shown_time(pool_plan.seconds_of(asked))}"
+                raise ValidationException(f"The archive has nothing of the pool {owner}{when}")
+            windows = await self._windows(record, timelines, asked)
+            plan = pool_plan.plan(record, windows, backups, asked)
+            await _each(self._try, [each for each in plan.tables if each.line])
+        except NotRestorable as error:
+            raise ValidationException(f"The archive cannot be read: {error}.") from None
+        return plan, record
+
+    async def read(self, owner: str, stamp: int, asked: int | None) -> StoredPool:
+        """With the record of this stamp; 0: none. Raises NotRestorable."""
+        record = await self._record(owner, stamp) if stamp else None
+        timelines, unreadable = await self._reader.lines(f"{owner}/")
+        points, more = await self._reader.retained_points(f"{owner}/")
+        if unreadable or more:
+            raise NotRestorable([*unreadable, *more][0])
+        backups = backup.among(points)
+        record = record or pool_plan.without_record(owner, timelines, backups, asked)
+        return StoredPool(record, timelines, backups)
+
+    async def _record(self, owner: str, stamp: int) -> PoolRecord:
+        stored = await get_object(self._archive, pool_objects.record_name(owner, stamp))
+        return pool_objects.read_record(owner, stamp, stored)
+
+    async def _at(self, owner: str, asked: int | None) -> int:
+        listed = await self._archive.listed(pool_objects.records_of(owner))
+        return pool_plan.record_at(pool_objects.stamps_in(each.name for each in listed), asked)
+
+    async def _chosen(self, named: str | None) -> str:
+        self._manager.check_found()
+        found = await self._owners(pool_objects.RECORDS) | await self._owners(objects.TIMELINES)
+        others = sorted(found - {self._manager.known_owner})
+        if named in others or (named is None and len(others) == 1):
+            return named or others[0]
+        if not others:
+            raise ValidationException(
+                "The archive has no other pool than this one: give it the lost pool's archive"
+            )
+        pools = dict(zip(others, await _each(self._described, others), strict=True))
+        with_tables = [owner for owner, (_, has_tables) in pools.items() if has_tables]
+        if named is None and len(with_tables) == 1:
+            return with_tables[0]
+        listed = ", ".join(f"{owner} ({text})" for owner, (text, _) in pools.items())
+        begins = f"{len(pools)} other pools" if named is None else f"no other pool {named}"
+        raise ValidationException(f"The archive has {begins}. Choose one by its owner: {listed}")
+
+    async def _owners(self, folder: str) -> set[str]:
+        """Leaps over each one's objects."""
+        owners: set[str] = set()
+        after = ""
+        while names := (await self._archive.page(folder, after)).names:
+            parts = (name.removeprefix(folder).partition("/") for name in names)
+            owners.update(owner for owner, _, rest in parts if rest)
+            after = max(names[-1], f"{folder}{max(owners, default='')}/z")
+        return owners
+
+    async def _described(self, owner: str) -> tuple[str, bool]:
+        """For people, and whether it may have tables."""
+        try:
+            record = (await self.read(owner, await self._at(owner, None), None)).record
+        except NotRestorable as error:
+            return f"cannot be read: {error}", True
+        text = f"tables: {len(record.tables)}"
+        if record.stamp:
+            changed = shown_time(pool_plan.seconds_of(record.stamp))
+            text = f"{record.label}; {text}; settings of {changed}"
+        return text, bool(record.tables)
+
+    async def _windows(
+        self, record: PoolRecord, timelines: list[Timeline], asked: int | None
+    ) -> dict[str, list[Window]]:
+        async def window_of(timeline: Timeline) -> Window | None:
+            try:
+                return await self._reader.dated_window(timeline, self._clock.now())
+            except NotRestorable:
+                if asked is None or asked < timeline.earliest:
+                    raise
+                # Its end cannot be read. `_try` finds out whether that time can.
+                return timeline.window_until(asked)
+
+        windows: dict[str, list[Window]] = {each.table_id: [] for each in record.tables}
+        its = [each for each in timelines if each.days and each.table.table_id in windows]
+        for timeline, window in zip(its, await _each(window_of, its), strict=True):
+            if window is not None:
+                windows[timeline.table.table_id].append(window)
+        return windows
+
+    async def _try(self, table: TablePlan) -> None:
+        await self._reader.try_base(Moment(table.line, table.stamp))
+        await self._reader.whole_at(Moment(table.line, table.stamp))
+
+
+async def _each(work: Callable[[T], Awaitable[R]], things: Iterable[T]) -> list[R]:
+    turns = asyncio.Semaphore(TABLES_AT_ONCE)
+
+    async def in_turn(thing: T) -> R:
+        async with turns:
+            return await work(thing)
+
+    try:
+        async with asyncio.TaskGroup() as group:
+            tasks = [group.create_task(in_turn(each)) for each in things]
+    except ExceptionGroup as errors:
+        raise errors.exceptions[0] from None
+    return [each.result() for each in tasks]

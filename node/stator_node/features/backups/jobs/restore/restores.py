@@ -1,0 +1,305 @@
+"""Restores: a job has tasks copy a moment from the archive, each a share, into a new table.
+
+Each step of a share is on record, so a restart repeats at most one. Invariants: a source of this
+cluster is retained while it is read; a restore that fails leaves no table.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import uuid
+from functools import partial
+from operator import itemgetter
+from typing import Any
+
+from stator_core.errors import (
+    BackupInUseException,
+    ItemCollectionSizeLimitExceededException,
+    ResourceInUseException,
+    TableNotFoundException,
+)
+from stator_core.features.backups.archive.timelines import Moment
+from stator_core.features.backups.requests import backup, overrides, restore, restore_all
+from stator_core.model.formats.object_format import NotRestorable
+from stator_core.model.keys.key_format import HASH_SPACE, hash_of, segment_bounds
+from stator_core.model.tables.arn import region_of
+from stator_core.model.tables.description import description
+from stator_core.model.tables.table import Table, from_json, to_json
+from stator_core.requests.references.resolver import is_foreign
+from stator_node.features.backups.archive.reading.reader import Reader
+from stator_node.features.backups.jobs.context import BackupContext, Members, Operation
+from stator_node.features.backups.jobs.jobs import FOR_ARCHIVE, Job, in_turn
+from stator_node.features.backups.jobs.restore import restore_task
+from stator_node.features.backups.jobs.restore.other_regions import RemoteSources
+from stator_node.features.backups.jobs.restore.sources import Source, Sources, of_backup
+from stator_node.features.backups.jobs.table_backups import TableBackups
+from stator_node.features.backups.jobs.tasks import Step
+from stator_node.features.backups.jobs.workers import Task
+from stator_node.interfaces import Caller
+from stator_node.pending import side_by_side
+
+logger = logging.getLogger(__name__)
+
+KIND = "restore"
+RESTORES_AT_ONCE = 2  # the others wait: their tasks would take the nodes' memory
+# A DescribeTable right after DynamoDB's restores finds the table CREATING, however small it is.
+SHOWN_SECONDS = 1.0
+FINAL = (NotRestorable, ItemCollectionSizeLimitExceededException, ResourceInUseException)
+
+
+class Restores:
+    def __init__(self, context: BackupContext, backups: TableBackups) -> None:
+        self._context = context
+        self._filling = context.filling
+        self._backups = backups
+        self._sources = Sources(context)
+        self.remote: RemoteSources | None = None  # where there are Regions
+        self._turns = asyncio.Semaphore(RESTORES_AT_ONCE)
+        context.jobs.register(KIND, self._work)
+
+    def operations(self) -> dict[str, Operation]:
+        return {
+            "RestoreTableFromBackup": self._from_backup,
+            "RestoreTableToPointInTime": self._to_point,
+        }
+
+    def check(self, source: Source, body: Members, caller: Caller) -> Members:
+        """The CreateTable for a request's target and overrides. Raises DynamoDBError."""
+        definition = overrides.definition(source.table, body)
+        running = sum(job.kind == KIND for job in self._context.jobs.running())
+        restore.check_target(self._context.catalog.tables.get(body["TargetTableName"]), running)
+        self._filling.check(definition, caller)
+        return definition
+
+    def start(
+        self, source: Source, body: Members, caller: Caller, token: str, more: Members
+    ) -> tuple[Job, Table]:
+        """With `more` facts. Raises DynamoDBError, StorageFailed."""
+        facts = self._facts(source, body, self.check(source, body, caller), caller)
+        job = self._context.jobs.start(KIND, token, facts | more)
+        return job, self._begin(job)
+
+    def start_with_settings(self, source: Source, caller: Caller, name: str, more: Members) -> None:
+        """Under its own name, and as it was. A source without a timeline gives an empty table.
+
+        Raises StorageFailed.
+        """
+        body = {"TargetTableName": source.table.name}
+        facts = self._facts(source, body, overrides.definition(source.table, body), caller)
+        self._context.jobs.start(KIND, name, facts | more | {"settings": to_json(source.table)})
+
+    def _facts(self, source: Source, body: Members, definition: Members, caller: Caller) -> Members:
+        logger.info("table %s is restored from %s", body["TargetTableName"], source.table.name)
+        table_id = str(uuid.uuid4())
+        return {
+            "table_id": table_id,
+            "definition": definition,
+            "caller": [caller.account, caller.region],
+            "summary": restore.summary(source.table, source.backup_arn, source.seconds),
+            "told": plan_of(source, body),
+            "moment": list(source.moment),
+            "pin": self._retain(source, f"{KIND}-{table_id}"),
+            "remote_arn": source.remote_arn,
+            "shown_seconds": 0.0,
+            "items_at_most": 0,  # for a supervisor of a release
+            "shares": [],  # of each: items, bytes, whether it is done, its position
+            "is_filled": False,
+        }
+
+    def cancel(self, table_name: str) -> Job:
+        """Raises DynamoDBError, StorageFailed."""
+        table = self._context.catalog.visible(table_name)
+        for job in self._context.jobs.of(KIND):
+            if table and table.is_being_filled and job.facts["table_id"] == table.table_id:
+                self._context.jobs.cancel(job)
+                return job
+        raise TableNotFoundException(f"No restore is filling the table {table_name}")
+
+    async def release_ended(self) -> None:
+        needed = {job.facts["pin"] for job in self._context.jobs.running() if job.kind == KIND}
+        for name, point in list(self._context.archive_manager.retained_points.items()):
+            if KIND in point.note and name not in needed:
+                self._context.archive_manager.release(name)
+
+    async def in_another_region(self, body: Members, caller: Caller) -> Source | None:
+        """None: the request names no source that another Region has. Raises DynamoDBError."""
+        if self.remote is None:
+            return None
+        own, find = self.remote.region, self._context.catalog.tables.get
+        if "BackupArn" in body:
+            arn = restore.parse_from_backup(body)
+            is_here = (
+                region_of(arn) == own
+                or backup.pin_name(arn) in self._context.archive_manager.retained_points
+            )
+            return None if is_here else await self.remote.find(arn)
+        _, seconds = restore.parse_to_point(body, caller.account, caller.region)
+        if "SourceTableArn" not in body or not is_foreign(find, own, body["SourceTableArn"]):
+            return None
+        if source := await self.remote.find(body["SourceTableArn"], seconds):
+            return source
+        raise TableNotFoundException(f"Table not found: {body['SourceTableArn']}")
+
+    async def _from_backup(self, body: Members, caller: Caller) -> Members:
+        find = partial(self._unused_backup, restore.parse_from_backup(body), caller)
+        source = await self.in_another_region(body, caller) or await self._sources.own(find)
+        return self._answer(source, body, caller)
+
+    def _unused_backup(self, arn: str, caller: Caller) -> Source:
+        found = self._backups.find(arn, caller)
+        if self._backups.is_in_use(found.arn):
+            raise BackupInUseException(
+                f"Backup is being used to restore another table: {found.arn}"
+            )
+        return of_backup(found)
+
+    async def _to_point(self, body: Members, caller: Caller) -> Members:
+        name, seconds = restore.parse_to_point(body, caller.account, caller.region)
+        body.pop("BackupArn", None)  # It is no member of this operation.
+        source = await self.in_another_region(body, caller)
+        source = source or await self._sources.of_table(name, seconds, by_rules=True)
+        return self._answer(source, body, caller)
+
+    def _answer(self, source: Source, body: Members, caller: Caller) -> Members:
+        more = {"shown_seconds": SHOWN_SECONDS}
+        _, table = self.start(source, body, caller, str(uuid.uuid4()), more)
+        return {"TableDescription": description(table)}
+
+    def _retain(self, source: Source, name: str) -> str | None:
+        """Retain a source, and name the point. None: it is another cluster's."""
+        archive_manager = self._context.archive_manager
+        if source.remote_arn is not None:
+            return None
+        if source.backup_arn is not None:
+            name = backup.pin_name(source.backup_arn)
+            return name if name in archive_manager.retained_points else None
+        own = self._context.catalog.tables.get(source.table.name)
+        if own is None or own.table_id != source.table.table_id:
+            return None
+        return archive_manager.retain(name, own, source.moment, {KIND: True}).name
+
+    def _begin(self, job: Job) -> Table:
+        caller = Caller("", *job.facts["caller"])
+        return self._filling.begin(job, job.facts["definition"], caller, job.facts["summary"])
+
+    async def _work(self, job: Job) -> None:
+        facts, loop = job.facts, asyncio.get_running_loop()
+        shown_until = loop.time() + facts["shown_seconds"]
+        if not facts["is_filled"] and job.failure is None:
+            try:
+                await self.fill(job, self._filling.table_of(job) or self._begin(job))
+                facts["is_filled"] = True
+            except FINAL as error:
+                name, job.failure = facts["definition"]["TableName"], str(error)
+                logger.error("the restore of table %s has failed: %s", name, error)
+        self._context.jobs.save(job)
+        if self.remote is not None and (arn := facts.get("remote_arn")):
+            await self.remote.release(arn, _remote_point(job))
+        await asyncio.sleep(shown_until - loop.time())
+        if job.failure is not None:
+            await self._filling.abandon(job)
+        elif "settings" in facts:
+            await self._finish_as(job, from_json(facts["settings"]))
+        else:
+            await self._filling.finish(job)
+
+    async def _finish_as(self, job: Job, source: Table) -> None:
+        now = self._context.clock.now
+        await self._filling.finish(job, lambda it: restore_all.with_settings(it, source, now()))
+        table = self._filling.table_of(job)
+        if source.recovery_days and table is not None and table.status != "DELETING":
+            await self._context.archive_manager.set_recovery(table, source.recovery_days)
+
+    async def fill(self, job: Job, table: Table) -> None:
+        """By the facts `moment`, `pin` and `shares`, which a rehearsal's job has too."""
+        facts = job.facts
+        if not Moment(*facts["moment"]).line:
+            self._filling.divide(job, size=0)
+            return
+        reader = await self._reader_of(job)
+        async with in_turn(job, self._turns):
+            items, size = await reader.base_size(Moment(*facts["moment"]))
+            count = self._filling.divide(job, size=size, items=items)
+            facts["items_at_most"] = items
+            if not facts["shares"] or any(len(each) == 3 for each in facts["shares"]):
+                facts["shares"] = [(0, 0, False, "")] * count  # Releases keep no positions.
+            shares = range(len(facts["shares"]))
+            by_files = self._context.workers.suit_files(self._filling.table_of(job) or table, size)
+            await side_by_side(self._copy(job, table, reader, each, by_files) for each in shares)
+
+    async def _reader_of(self, job: Job) -> Reader:
+        """Once the archive has all of the source."""
+        facts, reader = job.facts, self._context.reader
+        if arn := facts.get("remote_arn"):
+            if self.remote is None:
+                raise NotRestorable(f"{arn} is in another Region, and this server knows none")
+            moment, job.waits_for = Moment(*facts["moment"]), job.waits_for or FOR_ARCHIVE
+            reader = reader.of(await self.remote.objects(arn, _remote_point(job), moment))
+            job.waits_for = None
+        elif facts["pin"] is not None:
+            await self._context.until_whole(job, facts["pin"])
+        return reader
+
+    async def _copy(
+        self, job: Job, table: Table, reader: Reader, share: int, by_files: bool
+    ) -> None:
+        shares = job.facts["shares"]
+        of = share, len(shares)
+        facts = {"work": KIND, "table": to_json(table), "moment": job.facts["moment"], "share": of}
+        facts["is_at_full_speed"] = job.facts.get("is_at_full_speed", False)
+        facts["by_files"] = by_files
+        remote = reader if job.facts.get("remote_arn") else None
+        task = Task(share, facts, table.identifier, segment_bounds(*of)[0], remote)
+
+        async def note(step: Step) -> None:
+            shares[share] = itemgetter("items", "size", "is_done", "position")(step.progress)
+            self._context.jobs.save(job)
+
+        await self._context.workers.run(job, task, restore_task.progress_of(*shares[share]), note)
+
+
+def _remote_point(job: Job) -> str:
+    return f"region-{job.facts['table_id']}"
+
+
+def plan_of(source: Source, body: Members) -> Members:
+    """What `stator_operations.py` says of a restore before it begins."""
+    shown = {
+        "TargetTableName": body["TargetTableName"],
+        "SourceTableName": source.table.name,
+        "SourceTableId": source.table.table_id,
+        "RestoreDateTime": source.seconds,
+    }
+    return shown | ({"SourceBackupArn": source.backup_arn} if source.backup_arn else {})
+
+
+def progress(job: Job) -> Members:
+    """The same of one that has begun."""
+    facts = job.facts
+    shown: Members = {
+        **facts["told"],
+        "Status": "IN_PROGRESS",
+        "ClientToken": job.name,
+        "TargetTableId": facts["table_id"],
+        "StartTime": job.started,
+        **copied(facts["shares"]),
+    }
+    if job.ended is not None:
+        shown["EndTime"] = job.ended
+        shown |= {"Status": "FAILED"} if job.failure else {"Status": "COMPLETED", "Percent": 100}
+    if message := job.failure or job.waits_for:
+        shown["Message"] = message
+    return shown
+
+
+def copied(shares: list[Any]) -> Members:
+    """Hashes are spread evenly, so a share's position says how much of it is done."""
+    items, size = (sum(share[column] for share in shares) for column in (0, 1))
+    done = 0.0
+    for number, (_, _, is_done, *position) in enumerate(shares):
+        if is_done:
+            done += 1
+        elif any(position):
+            done += hash_of(bytes.fromhex(position[0])) * len(shares) / HASH_SPACE - number
+    return {"Items": items, "Bytes": size, "Percent": min(99, int(100 * done / (len(shares) or 1)))}

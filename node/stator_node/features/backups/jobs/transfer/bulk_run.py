@@ -1,0 +1,269 @@
+"""Runs one attempt of a bulk put: lists its input, gives it to tasks, and writes its outputs.
+
+    facts    objects, total_bytes: of the input; shares: a `Share` each; is_cancelled;
+             plan: a random name of this division into shares; stepped_at: when each last saved
+    parts    listed-N: [name, size, ETag] of a thousand objects; read-N: [status, records] of one
+
+The input is listed once. A share is a range of that list, whose objects are read in order, each by
+a task (`bulk_task.py`). Invariant: a step is saved only after its rows are in the output, under a
+name that the step's repeat would replace.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import gzip
+import uuid
+from collections import Counter
+from contextlib import suppress
+from dataclasses import asdict, dataclass, field
+from functools import partial
+from itertools import accumulate, pairwise
+from typing import Final
+
+from stator_core.engine.scheduling import WorkClass
+from stator_core.engine.transactions import series
+from stator_core.errors import ServiceUnavailable
+from stator_core.features.backups.bulk_put import outputs, writes
+from stator_core.features.backups.bulk_put.requests import INPUT, OUTPUT, WRITE_UNITS_MIN
+from stator_core.model.keys.key_format import HASH_SPACE
+from stator_core.model.tables.table import Table, to_json
+from stator_node.engine.object_store.bucket import Listed, Tagged
+from stator_node.features.backups.jobs.context import BackupContext
+from stator_node.features.backups.jobs.item_sinks import BULK_PUTS, NAMES_ALL_RECORDS
+from stator_node.features.backups.jobs.jobs import Job
+from stator_node.features.backups.jobs.tasks import Json, Step
+from stator_node.features.backups.jobs.transfer import bulk_task, import_run
+from stator_node.features.backups.jobs.transfer.transfers import (
+    KMS_FAILURE,
+    TransferFailed,
+    check_allowed,
+    requester_of,
+)
+from stator_node.features.backups.jobs.workers import Task
+from stator_node.pending import side_by_side
+from stator_node.scheduler import running_scheduler
+
+OBJECT_BYTES_MAX = 5 << 30
+SHARE_BYTES_MIN = 256 << 10
+OBJECTS_IN_A_PART: Final = 1_000
+EVEN_PART: Final = 0.1  # of a rate is divided evenly among shares, the rest by their bytes
+OLDER_NODE: Final = "a storage node is of a release without bulk puts: finish the upgrade"
+MODIFIED: Final = "ObjectModifiedInS3DuringImport"
+STANDSTILL_DAYS_MAX: Final = series.KEPT_SECONDS // 86_400 - 1  # A day is left for wrong clocks.
+
+
+@dataclass(slots=True)
+class Share:
+    """It has come to the object `at`, and ends before `end`. `files` counts those of its output.
+
+    `progress` is that of the task of `at`. `before` sums up the objects before it.
+    """
+
+    at: int
+    end: int
+    rate: float | None
+    progress: Json = field(default_factory=lambda: bulk_task.BEGINNING)
+    before: Json = field(default_factory=lambda: bulk_task.BEGINNING)
+    files: dict[str, int] = field(default_factory=dict)
+    unread: str = ""  # the first object that was stopped before all its bytes were read
+    is_modified: bool = False  # the object `at`
+
+
+def shares_of(job: Job) -> list[Share]:
+    return [Share(**each) for each in job.facts.get("shares", ())]
+
+
+def check_repeatable(job: Job, now: float) -> None:
+    """Raises TransferFailed if the memos of a share's unsaved step may be gone soon."""
+    for share, stepped_at in zip(shares_of(job), job.facts.get("stepped_at", ()), strict=False):
+        if share.at < share.end and now - stepped_at > STANDSTILL_DAYS_MAX * 86_400:
+            raise TransferFailed(
+                "TimedOut",
+                f"It stood still for more than {STANDSTILL_DAYS_MAX} days, so going on could write "
+                "some records twice. Start a new bulk put for what the manifest lacks",
+            )
+
+
+def final_marks(job: Job) -> list[bytes]:
+    """The marks that release all memos of a job that has ended, and stop its late writes."""
+    named = [writes.series_of(job.name)]
+    if plan := job.facts.get("plan"):
+        named += (writes.series_of(plan, share) for share in range(len(job.facts["shares"])))
+    return [series.position_of(each, series.NUMBER_MAX) for each in named]
+
+
+def total_of(progresses: list[Json]) -> Json:
+    counts = {name: sum(e[name] for e in progresses) for name in ("rows", "errors", "bytes_read")}
+    return counts | {"usage": dict(sum((Counter(e["usage"]) for e in progresses), Counter()))}
+
+
+def divided(objects: list[Tagged], workers: int, rate: int | None) -> list[Share]:
+    """Their rates add up to `rate`, and are such that they end at about the same time."""
+    sizes = [0, *accumulate(each.size for each in objects)]
+    count = min(workers, 1 + sizes[-1] // SHARE_BYTES_MIN)
+    if rate is not None:
+        count = min(count, rate // WRITE_UNITS_MIN)
+    firsts = set(import_run.first_names([Listed(*each[:2]) for each in objects], count))
+    bounds = [0, *(n for n, each in enumerate(objects) if n and each.name in firsts), len(objects)]
+    shares = []
+    for at, end in pairwise(bounds):
+        part = (sizes[end] - sizes[at]) / sizes[-1] if sizes[-1] else 1
+        part = (1 - EVEN_PART) * part + EVEN_PART / (len(bounds) - 1)
+        shares.append(Share(at, end, rate and rate * part))
+    return shares
+
+
+class _Cancelled(Exception):
+    """Ends a share between two steps, so that its progress tells all that it has written."""
+
+
+class BulkRun:
+    """Raises TransferFailed, StoreFailed, StorageFailed and DynamoDBError."""
+
+    def __init__(self, context: BackupContext, job: Job) -> None:
+        self._context = context
+        self._job = job
+        self._input, self._output = job.facts["shown"][INPUT], job.facts["shown"][OUTPUT]
+        self._names = outputs.Names.of(self._output, job.name)
+        self._requester = requester_of(job)
+        self._shares = shares_of(job)
+
+    async def run(self, table: Table) -> None:
+        if (view := self._context.workers.view) is not None and not view.all_know(BULK_PUTS):
+            raise ServiceUnavailable(OLDER_NODE)
+        if "objects" not in self._job.facts:
+            await self._plan()
+        if "plan" not in self._job.facts:
+            # If a plan is lost before it is durable, the next may give a share other objects. The
+            # marks of the lost one must not count for those, so the series have a random part.
+            began = [self._context.clock.now()] * len(self._shares)
+            self._job.facts |= {"plan": uuid.uuid4().hex, "stepped_at": began}
+            self._save()
+        check_repeatable(self._job, self._context.clock.now())
+        objects = await self._objects()
+        await side_by_side(self._read(table, objects, n) for n in range(len(self._shares)))
+        if self._job.facts.get("is_cancelled"):
+            return
+        if unread := next((each.unread for each in self._shares if each.unread), None):
+            why = f"{unread} has a record that cannot be read, and the rest of it was not processed"
+            raise TransferFailed("ValidationException", why)
+
+    async def write_manifest(self) -> None:
+        """There is none if nothing had begun."""
+        if "objects" not in self._job.facts:
+            return
+        objects, lines = await self._objects(), list[bytes]()
+        for share in self._shares:
+            for number in range(len(lines), share.end):
+                source = outputs.source_arn(self._input["S3Bucket"], objects[number].name)
+                status = self._status(share, number)
+                lines.append(outputs.manifest_line(source, objects[number].etag, *status))
+                if len(lines) % import_run.AUTHORIZED_IN_A_TURN == 0:
+                    await running_scheduler().next_slice(WorkClass.JOBS)
+        await self._upload(self._names.manifest, b"".join(lines))
+
+    def _status(self, share: Share, number: int) -> tuple[str, int]:
+        if number < share.at:
+            status, rows = self._context.jobs.part(self._job, f"read-{number}")
+            return status, rows
+        rows = share.progress["rows"] if number == share.at else 0
+        if number == share.at and share.is_modified:
+            return outputs.NOT_AVAILABLE, rows
+        return outputs.PARTIALLY_PROCESSED if rows else outputs.NOT_PROCESSED, rows
+
+    async def _plan(self) -> None:
+        """Whatever can be known to fail does so here, before an item is written."""
+        job, jobs = self._job, self._context.jobs
+        for place in (self._input, self._output):
+            if place.get("S3BucketOwner") not in (None, job.name.split(":")[4]):
+                check_allowed(f"{place['S3Bucket']} is not of account {place['S3BucketOwner']}")
+        if "S3SseKmsKeyId" in self._output:
+            why = "A bulk put takes no S3SseKmsKeyId: leave it out, and set the key on the bucket"
+            raise TransferFailed(KMS_FAILURE, why)
+        found, output = await self._listed(), self._output["S3Bucket"]
+        check_allowed(self._requester.refusal("PutObject", output, self._names.manifest))
+        await self._context.store.bucket(output).listed(self._names.beginning)
+        for at in range(0, len(found), OBJECTS_IN_A_PART):
+            some = found[at : at + OBJECTS_IN_A_PART]
+            jobs.save_part(job, f"listed-{at // OBJECTS_IN_A_PART}", [*map(tuple, some)])
+            await running_scheduler().next_slice(WorkClass.JOBS)
+        rate = job.facts["shown"].get("MaxWriteRequestUnits")
+        self._shares = divided(found, self._context.workers.count, rate)
+        job.facts |= {"objects": len(found), "total_bytes": sum(each.size for each in found)}
+        self._save()
+
+    async def _listed(self) -> list[Tagged]:
+        bucket, prefix = self._input["S3Bucket"], self._input.get("S3KeyPrefix", "")
+        check_allowed(self._requester.denial_of_listing(bucket, prefix))
+        found = await self._context.store.bucket(bucket).tagged(prefix)
+        if len(found) > (most := import_run.OBJECTS_MAX):
+            why = f"The prefix has {len(found)} objects, and a bulk put takes {most}"
+            raise TransferFailed("LimitExceeded", why)
+        if large := next((each for each in found if each.size > OBJECT_BYTES_MAX), None):
+            raise TransferFailed("LimitExceeded", f"{large.name} is larger than 5 GB: divide it")
+        await import_run.authorize_reading(self._requester, bucket, (e.name for e in found))
+        return found
+
+    async def _objects(self) -> list[Tagged]:
+        objects: list[Tagged] = []
+        while len(objects) < self._job.facts["objects"]:
+            part = self._context.jobs.part(self._job, f"listed-{len(objects) // OBJECTS_IN_A_PART}")
+            objects += (Tagged(*each) for each in part)
+            await running_scheduler().next_slice(WorkClass.JOBS)
+        return objects
+
+    async def _read(self, table: Table, objects: list[Tagged], number: int) -> None:
+        share, job = self._shares[number], self._job
+        facts = {"work": job.kind, "shown": job.facts["shown"], "table": to_json(table)}
+        place = number * HASH_SPACE // len(self._shares)  # So tasks run where clients are served.
+        own_series = writes.series_of(job.facts["plan"], number).hex()
+        with suppress(_Cancelled):
+            while share.at < share.end and not job.facts.get("is_cancelled"):
+                listed = objects[share.at]
+                note = partial(self._note, number, listed)
+                if not listed.size:  # Such as the mark of a folder, which no store lets one read.
+                    await note(Step(bulk_task.BEGINNING | {"is_done": True}, {}))
+                    await running_scheduler().next_slice(WorkClass.JOBS)
+                    continue
+                own = {"object": list(listed), "rate": share.rate, "series": [own_series, share.at]}
+                task = Task(number, facts | own, table.identifier, place, needs=NAMES_ALL_RECORDS)
+                try:
+                    await self._context.workers.run(job, task, share.progress, note)
+                except TransferFailed as failed:
+                    if failed.outcome["FailureCode"] not in ("S3ObjectChanged", "S3NoSuchKey"):
+                        raise
+                    share.is_modified = True
+                    self._save()
+                    why = f"{listed.name} was changed or deleted after the operation had begun"
+                    raise TransferFailed(MODIFIED, why) from None
+
+    async def _note(self, number: int, listed: Tagged, step: Step) -> None:
+        share, reached = self._shares[number], step.progress
+        for kind, rows in step.found.items():
+            content = await asyncio.to_thread(gzip.compress, "\n".join([*rows, ""]).encode(), 3)
+            await self._upload(self._names.rows(number, kind, share.files.get(kind, 0)), content)
+        share.files |= {kind: share.files.get(kind, 0) + 1 for kind in step.found}
+        share.progress = reached
+        self._job.facts["stepped_at"][number] = self._context.clock.now()
+        if reached["is_done"]:
+            is_stopped = reached["is_stopped"]
+            status = outputs.PARTIALLY_PROCESSED if is_stopped else outputs.FULLY_PROCESSED
+            read = status, reached["rows"] - is_stopped
+            self._context.jobs.save_part(self._job, f"read-{share.at}", read)
+            if is_stopped and reached["bytes_read"] < listed.size:
+                share.unread = share.unread or listed.name
+            share.before = total_of([share.before, reached])
+            share.at, share.progress = share.at + 1, bulk_task.BEGINNING
+        self._save()
+        if self._job.facts.get("is_cancelled"):
+            raise _Cancelled
+
+    def _save(self) -> None:
+        self._job.facts["shares"] = [*map(asdict, self._shares)]
+        self._context.jobs.save(self._job)
+
+    async def _upload(self, name: str, content: bytes) -> None:
+        bucket = self._output["S3Bucket"]
+        check_allowed(self._requester.refusal("PutObject", bucket, name))
+        await self._context.store.bucket(bucket).upload(name, content)

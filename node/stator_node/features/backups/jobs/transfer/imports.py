@@ -1,0 +1,138 @@
+"""Imports: a new table from the files in a client's bucket, which `import_run.py` reads.
+
+Wrong rows fail the import and leave the table with the good ones, as in DynamoDB. Any other failure
+leaves no table.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import uuid
+from typing import Final
+
+from stator_core.errors import (
+    ImportConflictException,
+    ImportNotFoundException,
+    ResourceInUseException,
+)
+from stator_core.features.access.authorization import requester
+from stator_core.features.backups.transfers import import_table, lookups
+from stator_core.features.backups.transfers.import_table import TABLE
+from stator_core.model.tables.arn import dated_arn
+from stator_core.model.tables.table import Table
+from stator_node.features.backups.jobs.context import BackupContext, Members, Operation
+from stator_node.features.backups.jobs.jobs import Job, in_turn
+from stator_node.features.backups.jobs.transfer import transfers
+from stator_node.features.backups.jobs.transfer.import_run import (
+    ImportRun,
+    Progress,
+    processed_bytes,
+)
+from stator_node.features.backups.jobs.transfer.transfers import TransferFailed
+from stator_node.interfaces import Caller
+
+KIND: Final = "import"
+IMPORTS_MAX: Final = 50
+WRONG_ROWS: Final = {
+    "FailureCode": "ItemValidationError",
+    "FailureMessage": "Some of the items failed validation checks and were not imported. "
+    "Please check CloudWatch error logs for more details.",
+}
+
+
+class Imports:
+    def __init__(self, context: BackupContext) -> None:
+        self._context = context
+        self._turn = asyncio.Semaphore(transfers.WORKING_AT_ONCE)
+        context.jobs.register(KIND, self._work)
+
+    def operations(self) -> dict[str, Operation]:
+        return {
+            "ImportTable": self._start,
+            "DescribeImport": self._describe,
+            "StatorCancelImport": self._cancel,
+            "ListImports": self._list,
+        }
+
+    async def _start(self, body: Members, caller: Caller) -> Members:
+        context, asked = self._context, import_table.parse(body)
+        name, now = asked[TABLE]["TableName"], round(context.clock.now(), 3)
+        others = context.jobs.of(KIND)
+        job = transfers.with_token(others, asked.setdefault("ClientToken", str(uuid.uuid4())), now)
+        if job is None:
+            if name in context.catalog.tables:
+                raise ResourceInUseException(f"Table already exists: {name}")
+            transfers.check_job_limit(others, IMPORTS_MAX)
+            table_arn, table_id = context.filling.check(asked[TABLE], caller).arn, str(uuid.uuid4())
+            shown = import_table.description(asked, table_arn, table_id, now)
+            arn = dated_arn(table_arn, KIND, now, uuid.uuid4().hex)
+            facts = {"shown": shown, "table_id": table_id, **requester.facts_of(body)}
+            job = context.jobs.start(KIND, arn, facts)
+            self._begin(job)
+        elif _compared(job.facts["shown"]) != _compared(asked):
+            raise ImportConflictException(
+                "Import conflict: Duplicate request detected with conflicting parameters"
+            )
+        return {"ImportTableDescription": _described(job)}
+
+    async def _describe(self, body: Members, caller: Caller) -> Members:
+        return {"ImportTableDescription": _described(self._named(body, caller))}
+
+    async def _cancel(self, body: Members, caller: Caller) -> Members:
+        job = self._named(body, caller)
+        table = self._context.filling.table_of(job)
+        is_filled = "outcome" in job.facts and not (table and table.is_being_filled)
+        transfers.cancel(self._context.jobs, job, is_too_late=is_filled)
+        return {"ImportTableDescription": _described(job)}
+
+    def _named(self, body: Members, caller: Caller) -> Job:
+        arn = lookups.described_arn(body, KIND, caller.account)
+        if (job := self._context.jobs.get(KIND, arn)) is None:
+            raise ImportNotFoundException(f"Import not found: Import with arn: {arn} doesn't exist")
+        return job
+
+    async def _list(self, body: Members, caller: Caller) -> Members:
+        imports = map(transfers.described, self._context.jobs.of(KIND))
+        return lookups.list_imports(body, imports, caller.account)
+
+    def _begin(self, job: Job) -> Table:
+        _, _, _, region, account, _ = job.name.split(":")
+        caller = Caller("", account, region)
+        for stale in ("progress", "shares"):
+            job.facts.pop(stale, None)
+        try:
+            return self._context.filling.begin(job, job.facts["shown"][TABLE], caller)
+        except ResourceInUseException as error:  # Taken since a crash just after the job's start.
+            raise TransferFailed("TableAlreadyExists", str(error)) from None
+
+    async def _work(self, job: Job) -> None:
+        filling = self._context.filling
+        if "outcome" not in job.facts and job.failure is None:
+            try:
+                table = filling.table_of(job) or self._begin(job)
+                async with in_turn(job, self._turn):
+                    with transfers.asking_a_clients_bucket():
+                        await ImportRun(self._context, job, table).run()
+                job.facts["outcome"] = WRONG_ROWS if any(e.errors for e in Progress.of(job)) else {}
+            except TransferFailed as failed:
+                job.facts["outcome"] = failed.outcome
+        self._context.jobs.save(job)
+        is_kept = job.failure is None and job.facts["outcome"] in ({}, WRONG_ROWS)
+        await (filling.finish if is_kept else filling.abandon)(job)
+
+
+def _compared(asked: Members) -> list[object]:
+    """What a repeat may not change. DynamoDB overlooks another prefix (captured 2026-10)."""
+    members = (TABLE, "InputFormat", "InputFormatOptions", "InputCompressionType")
+    return [asked["S3BucketSource"]["S3Bucket"], *map(asked.get, members)]
+
+
+def _described(job: Job) -> Members:
+    shares = Progress.of(job)
+    imported, errors = sum(e.imported for e in shares), sum(e.errors for e in shares)
+    return transfers.described(job) | {
+        "ProcessedSizeBytes": processed_bytes(job),
+        "ProcessedItemCount": imported + errors,
+        "ImportedItemCount": imported,
+        "ErrorCount": errors,
+    }

@@ -1,0 +1,105 @@
+"""Plans a pool's supervisors: a Deployment of two, or one with a volume until its record has moved.
+
+In: a `Pool` and what is there. Out: actions into the plan of `plan.py`. A supervisor of an earlier
+release keeps the control records on its volume. With a newer image it moves them to the storage
+pods, and then tells an epoch. Only that tells what an image can do, so a pool that names its own
+image begins with a volume too.
+
+    StatefulSet -(an epoch)-> StatefulSet and Deployment -(one of its pods is ready)-> Deployment
+
+Invariants: the objects alone say how far it is; no Deployment is made beside a claim whose record
+has not moved; such a claim is replaced only when a storage pod's would be, and never while the
+storage pods of two zones do not serve, for the catalog is rebuilt from them.
+"""
+
+from __future__ import annotations
+
+from stator_operator import naming
+from stator_operator.objects.supervisor import supervisor_deployment, supervisor_set
+from stator_operator.pools.observation import ObservedClaim, ObservedPod, ObservedPool
+from stator_operator.pools.planning.actions import (
+    Apply,
+    DeleteClaim,
+    DeleteSet,
+    Draft,
+    Reason,
+    RestartPod,
+)
+from stator_operator.pools.planning.disruption import volume_that_goes
+from stator_operator.resources.storage_pool import Pool
+
+
+def plan_supervisors(pool: Pool, observed: ObservedPool, draft: Draft) -> bool:
+    """The next steps. True: a volume is being replaced, so nothing else goes now."""
+    found = observed.supervisors
+    may_need_volume = found.set_uid or found.claim or pool.image != pool.settings.image
+    if may_need_volume and not (found.has_deployment or found.epoch):
+        draft.do(Apply(supervisor_set(pool)))
+        if found.epoch == 0:
+            text = "the supervisor's record moves to the storage pods when all run the new image"
+            draft.wait(Reason.RECORD_MOVES, text)
+        return not pool.is_suspended and _plan_replacement(pool, observed, draft)
+    draft.do(Apply(supervisor_deployment(pool)))
+    _plan_removal(pool, observed, draft)
+    asked = [each for each in found.pods if _needs_new_folder(each) and not each.is_ending]
+    draft.do(*(RestartPod(each.name, each.uid) for each in asked[:1]))
+    return False
+
+
+def _needs_new_folder(pod: ObservedPod) -> bool:
+    """A new pod has an empty folder, and loads its copy of the records from the storage pods."""
+    return pod.is_to_be_replaced or (bool(pod.damage) and not pod.is_in_maintenance)
+
+
+def _plan_removal(pool: Pool, observed: ObservedPool, draft: Draft) -> None:
+    """The StatefulSet and its claim go once another supervisor can lead."""
+    found = observed.supervisors
+    pod, claim = found.pod_with_volume, found.claim
+    if found.epoch and any(each.serves for each in found.pods):
+        if found.set_uid is not None:
+            draft.do(DeleteSet(naming.supervisor_name(pool.name), found.set_uid))
+        if claim is not None and not claim.is_ending:
+            draft.do(DeleteClaim(claim.name, claim.uid))
+        if pod is not None and pod.lost_seconds is not None:
+            draft.do(RestartPod(pod.name, pod.uid, at_once=True))  # It would hold its claim.
+    elif found.set_uid is not None:
+        draft.do(Apply(supervisor_set(pool)))
+        if not pool.is_suspended:
+            text = "the supervisor's volume goes when a supervisor without one is ready"
+            draft.wait(Reason.RECORD_MOVES, text)
+
+
+def _plan_replacement(pool: Pool, observed: ObservedPool, draft: Draft) -> bool:
+    """The next step, if the volume is lost before its record has moved. True: one is taken."""
+    pod, claim = observed.supervisors.pod_with_volume, observed.supervisors.claim
+    if pod is None or claim is None or not _is_wanted(pool, pod, claim):
+        return False
+    obstacle = _obstacle(pool, pod, observed)
+    if obstacle is not None:
+        text = f"pod {pod.name} is to get another volume: {obstacle}"
+        draft.wait(Reason.REPLACEMENT_WAITS, text)
+        return False
+    if not claim.is_ending:
+        draft.do(DeleteClaim(claim.name, claim.uid))
+    if not pod.is_ending or pod.lost_seconds is not None:
+        draft.do(RestartPod(pod.name, pod.uid, at_once=pod.lost_seconds is not None))
+    return True
+
+
+def _is_wanted(pool: Pool, pod: ObservedPod, claim: ObservedClaim) -> bool:
+    """Whether the volume is to go. The supervisor cannot be fenced."""
+    if pod.is_in_maintenance:
+        return False
+    if claim.is_ending or pod.is_to_be_replaced:
+        return True
+    return pod.lost_seconds is not None and pod.lost_seconds >= pool.replace_after_seconds
+
+
+def _obstacle(pool: Pool, pod: ObservedPod, observed: ObservedPool) -> str | None:
+    """Why the volume may not go now."""
+    serving = {zone: [e.serves for e in observed.pods if e.zone == zone] for zone in pool.zones}
+    away = [zone for zone, pods in serving.items() if not pods or not all(pods)]
+    if len(away) > 1:
+        return f"storage pods of zones {', '.join(away)} do not serve, and could not tell it all"
+    # One that has gone has nobody to wait for: without it no volume of a storage pod goes either.
+    return volume_that_goes(observed, pod.name) if pod.serves else None

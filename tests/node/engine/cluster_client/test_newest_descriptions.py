@@ -1,0 +1,128 @@
+"""A gateway's view never goes back to an older policy, and knows when it may have missed one."""
+
+import pytest
+
+from stator_core.model.keys.key_format import HASH_SPACE
+from stator_core.model.tables import table
+from stator_core.model.tables.status import DELETED
+from stator_core.model.tables.table import ResourcePolicy
+from stator_node.engine.cluster_client.view import FIRST_REPORTS_SECONDS, ClusterView
+from stator_node.engine.transport.links import Address
+from stator_node.memory import ManualClock
+from support.scripted_links import NODES, ScriptedLinks, music, partition, replica, reports
+from support.virtual_time import run
+
+OPEN = music()
+SHUT = OPEN.changed(policies=(ResourcePolicy("a Deny", "1"),)).succeeding(OPEN)
+OPEN_AGAIN = SHUT.changed(policies=()).succeeding(SHUT)
+WHOLE = partition(OPEN)
+LEFT = partition(OPEN, 1, 0, HASH_SPACE // 2)
+RIGHT = partition(OPEN, 2, HASH_SPACE // 2, HASH_SPACE)
+
+
+class Gateway:
+    def __init__(self):
+        self.links, self.clock = ScriptedLinks(), ManualClock()
+        self.view = ClusterView(self.links, self.clock, "z1")
+        for number, node_id in enumerate(NODES, 1):
+            self.view.join(node_id, f"z{number}", Address("127.0.0.1", number))
+
+    def hears(self, **by_node):
+        self.links.answer = reports(by_node)
+        run(self.view.poll())
+        return self.view.tables.get("Music")
+
+
+def held(described, epoch, of=WHOLE, *, leads=False, leader=None):
+    more = {"description_epoch": epoch, "serves": leads, "leader": "itself" if leads else leader}
+    return replica(described, of, leads=leads) | more
+
+
+@pytest.mark.parametrize("claims_to_lead", [False, True])
+def test_a_replica_that_was_away_does_not_bring_its_policy_back(claims_to_lead):
+    gateway = Gateway()
+
+    assert gateway.hears(n1=[held(OPEN, 1, leads=claims_to_lead)], n2=[held(SHUT, 2)]) == SHUT
+    assert gateway.view.with_policies == {"Music"}
+
+
+def test_nor_do_replicas_that_apply_their_logs_again_after_a_power_cut():
+    gateway = Gateway()
+    gateway.hears(n1=[held(SHUT, 2, leads=True)], n2=[held(SHUT, 2)])
+
+    assert gateway.hears(n1=[held(OPEN, 1)], n2=[held(OPEN, 1)]) == SHUT
+    assert gateway.hears(n1=[held(OPEN_AGAIN, 3)]) == OPEN_AGAIN
+
+
+def test_nor_does_the_leader_of_a_partition_that_was_not_told():
+    gateway = Gateway()
+
+    assert gateway.hears(n1=[held(OPEN, 7, LEFT, leads=True), held(SHUT, 2, RIGHT)]) == SHUT
+
+
+def test_nor_does_it_bring_a_deleted_table_back():
+    assert not Gateway().hears(n1=[held(OPEN, 1)], n2=[held(SHUT.changed(status=DELETED), 3)])
+
+
+def test_a_table_is_confirmed_by_a_majority_that_follows_a_leader_and_stays_so():
+    gateway = Gateway()
+    gateway.hears(n1=[held(OPEN, 1, leader="n3")])
+    assert gateway.view.unconfirmed == {"Music"}
+    gateway.hears(n2=[held(OPEN, 1)])  # It has just started, and not applied all of its log.
+    assert gateway.view.unconfirmed == {"Music"}
+
+    gateway.hears(n2=[held(OPEN, 1, leader="n3")])
+    assert not gateway.view.unconfirmed
+    gateway.hears(n1=[held(SHUT, 2)], n2=[held(SHUT, 2)])
+    assert not gateway.view.unconfirmed
+
+
+def test_only_a_table_in_a_nodes_first_report_is_unconfirmed_since_the_start():
+    started, running = Gateway(), Gateway()
+    running.hears(n1=[])
+    for each in (started, running):
+        each.hears(n1=[held(OPEN, 1)])
+
+    assert started.view.unconfirmed == running.view.unconfirmed == {"Music"}
+    assert started.view.unconfirmed_since_start == {"Music"}
+    assert not running.view.unconfirmed_since_start
+    started.hears(n1=[held(OPEN, 1, leader="n3")], n2=[held(OPEN, 1, leader="n3")])
+    assert not started.view.unconfirmed_since_start
+
+
+def test_a_leader_alone_confirms_it_once_it_would_have_stepped_down():
+    gateway = Gateway()
+    gateway.hears(n1=[held(OPEN, 1, leads=True)])
+    assert gateway.view.unconfirmed == {"Music"}
+
+    gateway.clock.advance(FIRST_REPORTS_SECONDS + 0.1)
+    gateway.hears(n1=[held(OPEN, 1, leads=True)])
+    assert not gateway.view.unconfirmed
+
+
+def test_only_policies_and_tags_count():
+    assert SHUT.changed(deletion_protection=True).succeeding(SHUT).access_revision == 1
+    tagged = SHUT.changed(tags=(("team", "a"),)).succeeding(SHUT)
+
+    assert tagged.access_revision == 2
+    assert table.from_json(table.to_json(tagged)) == tagged
+
+
+@pytest.mark.parametrize("unchecked", [None, "", '{"Statement": []}\n', "aws:access 7"])
+def test_the_count_is_stored_where_a_release_hands_it_on_unread(unchecked):
+    before = OPEN.changed(resource_policy=unchecked)
+    tagged = before.changed(tags=(("a", "1"),)).succeeding(before)
+    stored = table.to_json(tagged)
+    assert stored["tags"] == [["a", "1"]] and stored.keys() == table.to_json(OPEN).keys()
+    assert table.from_json(stored) == tagged
+
+    stored["tags"].append(["b", "2"])  # A supervisor of a release waits until nodes report this.
+    assert table.to_json(table.from_json(stored)) == stored
+
+
+def test_one_zone_cannot_say_that_no_supervisor_has_an_epoch():
+    gateway = Gateway()
+    gateway.hears(n1=[])
+    assert not gateway.view.knows_epoch()
+    gateway.hears(n2=[])
+    assert gateway.view.knows_epoch()

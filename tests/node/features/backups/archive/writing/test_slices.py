@@ -1,0 +1,125 @@
+"""Which slices of a base are large work, and that none counts whose replica changed meanwhile."""
+
+from __future__ import annotations
+
+import asyncio
+
+import pytest
+
+from stator_core.engine.partitions.changes import split_body
+from stator_core.engine.partitions.state import place_key
+from stator_core.errors import DynamoDBError
+from stator_core.features.backups.archive import objects
+from stator_core.model.formats import item_format
+from stator_core.model.formats.entry_format import EntryKind
+from stator_node.engine.storage.worker.range_walks import Walker
+from stator_node.features.backups.archive.writing import slices
+from stator_node.features.backups.archive.writing.slices import Slices
+from stator_node.memory import MemoryItemStore
+from support import virtual_hosts, virtual_time
+from support.archived_table import ArchivedTable
+from support.one_node import Node, table_body
+from support.scripted_links import LoopClock
+from support.small_cluster import SmallCluster
+
+KEYS = "abcdefgh"
+
+
+class Noting(Walker):
+    def __init__(self, store):
+        super().__init__(store)
+        self.marks, self.asked = 0, []
+
+    def mark(self):
+        self.marks += 1
+        return self.marks
+
+    def read(self, portion, since, job_bytes, work_class):
+        self.asked.append((since, job_bytes))
+        return super().read(portion, since, job_bytes, work_class)
+
+
+def test_the_first_slice_tells_the_size_and_another_base_or_version_needs_a_new_view(monkeypatch):
+    monkeypatch.setattr(slices, "OBJECT_BYTES", 10_000)
+    store, end = MemoryItemStore(), place_key(2, 0)
+    keys = [place_key(1, number * 2**64 // 1000) for number in range(1000)]
+    entries = [(key, item_format.encode(key, bytes(100), 100, 0)) for key in keys]
+    store.write([("items", *each) for each in entries], sync=False)
+    walker, found = Noting(store), []
+
+    async def story():
+        maker, start = Slices(walker), keys[0]
+        await maker.make("earlier/", start, end, 1)
+        while start < end:
+            made, content = await maker.make("base/", start, end, 1 if start < keys[500] else 2)
+            found.extend(objects.read_slice(made.name, content))
+            start = made.end
+
+    virtual_time.run(story())
+
+    assert found == entries
+    marks, sizes = zip(*walker.asked, strict=True)
+    assert marks == (1, *[2] * 7, *[3] * 7)
+    assert sizes[1] == 0 and sizes[2:8] == pytest.approx([144_000] * 6, rel=0.05)
+
+
+def with_first_view(patch, opened):
+    """The first slice is read from the store that `opened` gives for its walker."""
+    read = Walker.read
+
+    async def once(walker, *arguments):
+        patch.setattr(Walker, "read", read)
+        return await read(Walker(await opened(walker)), *arguments)
+
+    patch.setattr(Walker, "read", once)
+
+
+@pytest.mark.parametrize("event", ["split", "snapshot"])
+def test_a_slice_is_dropped_if_its_replica_has_changed_meanwhile(monkeypatch, event):
+    async def story():
+        async def opened(walker):
+            """A view amid such a change may lack any item."""
+            if event == "split":
+                cluster.leader().partitions[1].propose_change(EntryKind.SPLIT, split_body(2**63, 9))
+                await cluster.until(lambda: all(9 in pod.partitions for pod in cluster.pods))
+            else:
+                (host,) = (pod.node.host for pod in cluster.pods if pod.node.walker is walker)
+                host.rebuild(host.partitions[1])
+                assert host.partitions[1].rebuilding
+                await cluster.until(lambda: not host.partitions[1].rebuilding)
+            return MemoryItemStore()
+
+        async with SmallCluster() as cluster:
+            await cluster.create_table()
+            it = ArchivedTable(cluster)
+            await it.put(KEYS, "first")
+            with_first_view(monkeypatch, opened)
+            assert await it.restored((await it.backup("whole")).moment) == it.items
+
+    virtual_hosts.run(story())
+
+
+def test_one_process_drops_a_slice_that_may_have_a_write_which_was_lost(monkeypatch):
+    async def story():
+        async def opened(_):
+            await asyncio.sleep(0.5)  # The backup's own checkpoint passes.
+            process.store.sync_error = "the disk is full"
+            with pytest.raises(DynamoDBError):  # A write that comes alone is synced in place.
+                await asyncio.gather(it.put("y", "lost"), it.put("z", "lost"))
+            view = MemoryItemStore()
+            unsynced = process.store.cursor("items", b"", b"\xff")
+            view.write([("items", *each) for each in unsynced], sync=False)
+            process.store.lose_power()
+            process.store.sync_error = None
+            await asyncio.sleep(3)
+            assert process.commit.reopenings == 1
+            return view
+
+        process = Node(clock=LoopClock())
+        await process.create(table_body())
+        it = ArchivedTable(process)
+        await it.put(KEYS, "first")
+        with_first_view(monkeypatch, opened)
+        assert await it.restored((await it.backup("whole")).moment) == it.items
+
+    virtual_time.run(story())

@@ -1,0 +1,200 @@
+"""What an import leaves, also after crashes and outages."""
+
+import json
+
+import pytest
+
+from stator_core import errors
+from stator_core.features.access.authorization.requester import with_requester
+from stator_node.engine.object_store.bucket import (
+    AccessRefused,
+    Listed,
+    RequestRefused,
+    StoreFailed,
+)
+from stator_node.features.backups.jobs.jobs import WAIT_SECONDS_MAX
+from stator_node.features.backups.jobs.transfer import import_task
+from stator_node.features.backups.jobs.transfer.import_run import LOGS, first_names
+from support.access_policies import allow, deny, user
+from support.file_rows import BOATS
+from support.memory_store import at_once
+from support.transferring import in_a_harbour
+
+# Progress is saved once within the first.
+FILES = {
+    "a.csv": b"name\nwrong,1\n" + b"".join(b"%d\n" % (n // 50) for n in range(4100)) + b"wrong,2",
+    "b.csv": b"name\nPip",
+}
+
+
+@pytest.fixture(autouse=True)
+def _shorter_steps(monkeypatch):
+    monkeypatch.setattr(import_task, "STEP_ROWS", 3_000)
+
+
+def start(harbour, name="boats", **more):
+    return harbour.described(
+        "ImportTable",
+        S3BucketSource={"S3Bucket": "harbour"},
+        InputFormat="CSV",
+        TableCreationParameters=BOATS | {"TableName": name},
+        **more,
+    )
+
+
+async def count(harbour):
+    return (await harbour.node.call("Scan", TableName="boats"))["Count"]
+
+
+def failing(error, only):
+    async def fail(verb, _name):
+        if verb == only:
+            raise error("no")
+
+    return fail
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("requests", [0, 2, 3, 4, 5])
+def test_after_a_crash_each_row_is_counted_and_logged_once(requests):
+    @in_a_harbour
+    async def _(harbour):
+        harbour.bucket.objects |= FILES
+        begun = await start(harbour)
+        await harbour.crash_after(requests)
+        done = await harbour.ended(begun)
+
+        assert (done["ImportedItemCount"], done["ErrorCount"]) == (4101, 2)
+        assert done["ProcessedSizeBytes"] == sum(map(len, FILES.values()))
+        assert await count(harbour) == 83
+        log = b"".join(text for name, text in harbour.bucket.objects.items() if LOGS in name)
+        assert [json.loads(each)["itemS3Pointer"]["line"] for each in log.splitlines()] == [2, 4103]
+
+
+def test_a_file_that_changes_halfway_leaves_no_table():
+    @in_a_harbour
+    async def _(harbour):
+        harbour.bucket.objects |= FILES
+        begun = await start(harbour)
+        await harbour.crash_after(4)
+        harbour.bucket.objects["a.csv"] = b"name\nother"
+
+        assert (await harbour.ended(begun))["FailureCode"] == "S3ObjectChanged"
+        assert not harbour.node.catalog.tables
+
+
+def test_while_it_waits_for_the_store_its_table_and_token_are_taken():
+    @in_a_harbour
+    async def _(harbour):
+        harbour.bucket.before = failing(StoreFailed, "list")
+        begun = await start(harbour, ClientToken="t")
+        await harbour.let_pass(60)
+
+        assert await start(harbour, ClientToken="t") == begun | {"FailureMessage": "Waiting: no"}
+        with pytest.raises(errors.ImportConflictException):
+            await start(harbour, "other", ClientToken="t")
+        with pytest.raises(errors.ResourceNotFoundException):
+            await count(harbour)
+        with pytest.raises(errors.ResourceInUseException):
+            await harbour.node.call("DeleteTable", TableName="boats")
+        harbour.bucket.before = at_once
+        assert (await harbour.ended(begun))["ImportStatus"] == "COMPLETED"
+        assert await count(harbour) == 0
+        await harbour.crash_after(0)
+        assert (await start(harbour, ClientToken="t"))["ImportArn"] == begun["ImportArn"]
+        await harbour.let_pass(8 * 3600)
+        with pytest.raises(errors.ResourceInUseException, match="Table already exists: boats"):
+            await start(harbour, ClientToken="t")
+
+
+def test_the_servers_log_has_the_places_of_wrong_rows_and_none_of_their_values(caplog):
+    @in_a_harbour
+    async def _(harbour):
+        harbour.bucket.objects["a.csv"] = b'name,berth\nPip,1\nLena,secret\n"a"secret'
+        harbour.bucket.before = failing(AccessRefused, "put")
+
+        assert (await harbour.ended(await start(harbour)))["FailureCode"] == "ItemValidationError"
+        assert "'a.csv', line 3 is a wrong row" in caplog.text
+        assert "'a.csv', line 4 cannot be read" in caplog.text and "secret" not in caplog.text
+
+
+def test_limits_on_objects_and_imports():
+    @in_a_harbour
+    async def _(harbour):
+        harbour.bucket.objects = dict.fromkeys(map(str, range(50_001)), b"name")
+        assert (await harbour.ended(await start(harbour)))["FailureCode"] == "LimitExceeded"
+
+        harbour.bucket.before = failing(StoreFailed, "list")
+        for number in range(50):
+            await start(harbour, f"boats{number}")
+        with pytest.raises(errors.LimitExceededException):
+            await start(harbour)
+
+
+def test_a_denied_object_that_appears_before_a_restart_is_not_read():
+    @in_a_harbour
+    async def _(harbour):
+        ann = user("123456789012", allow(), deny("s3:GetObject", "arn:aws:s3:::harbour/theirs/*"))
+        harbour.bucket.objects |= FILES
+        begun = await start(harbour, **with_requester({}, ann, {}))
+        await harbour.crash_after(2)
+        harbour.bucket.objects["theirs/c.csv"] = b"name\nLena"
+
+        assert (await harbour.ended(begun))["FailureCode"] == "S3AccessDenied"
+        assert not harbour.node.catalog.tables
+
+
+def test_no_log_is_written_where_that_is_denied():
+    @in_a_harbour
+    async def _(harbour):
+        ann = user("123456789012", allow(), deny("s3:PutObject"))
+        harbour.bucket.objects["a.csv"] = b"name\nwrong,1"
+        done = await harbour.ended(await start(harbour, **with_requester({}, ann, {})))
+
+        assert (done["ErrorCount"], list(harbour.bucket.objects)) == (1, ["a.csv"])
+
+
+@pytest.mark.parametrize(
+    "error,seconds,code",
+    [(StoreFailed, WAIT_SECONDS_MAX, "TimedOut"), (RequestRefused, 0, "S3RequestRefused")],
+)
+def test_it_does_not_wait_for_ever(error, seconds, code):
+    @in_a_harbour
+    async def _(harbour):
+        harbour.bucket.before = failing(error, "list")
+        begun = await start(harbour)
+        await harbour.let_pass(20)
+        await harbour.let_pass(seconds)
+        done = await harbour.ended(begun)
+
+        assert done["FailureCode"] == code and done["FailureMessage"].endswith("no")
+        assert not harbour.node.catalog.tables
+
+
+@pytest.mark.parametrize("crashes", [False, True])
+def test_a_cancelled_import_leaves_no_table(crashes):
+    @in_a_harbour
+    async def _(harbour):
+        done = await harbour.ended(await start(harbour, "kept"))
+        harbour.bucket.before = failing(StoreFailed, "list")
+        arn = (begun := await start(harbour))["ImportArn"]
+        await harbour.let_pass(1)
+        (job,) = (await harbour.node.call("StatorDescribeArchive"))["Jobs"]
+        assert (job["Id"], job["TableName"], job["Message"]) == (arn, "boats", "no")
+
+        shown = await harbour.described("StatorCancelImport", ImportArn=arn)
+        if crashes:
+            await harbour.crash_after(0)
+        assert shown["ImportStatus"] == "CANCELLING"
+        assert (await harbour.ended(begun))["ImportStatus"] == "CANCELLED"
+        with pytest.raises(errors.ValidationException, match="has ended"):
+            await harbour.node.call("StatorCancelImport", ImportArn=done["ImportArn"])
+        assert list(harbour.node.catalog.tables) == ["kept"]
+
+
+@pytest.mark.parametrize(
+    "sizes, firsts",
+    [([5], [""]), ([1] * 8, ["", "2", "4", "6"]), ([90, 1, 1, 1], ["", "1", "2", "3"])],
+)
+def test_objects_are_shared_by_their_sizes(sizes, firsts):
+    assert first_names([Listed(str(n), size) for n, size in enumerate(sizes)], 4) == firsts
