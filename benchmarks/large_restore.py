@@ -116,8 +116,8 @@ def main() -> None:
                         print(program, *rows[-1], sep=" | ", flush=True)
                         if not options.no_verify:
                             verify(server, case, count)
-                if megabytes == min(sizes) and not options.no_beside and case.adds != "region":
-                    with started(parent, case, program) as server:
+                if megabytes == min(sizes) and not options.no_beside:
+                    with started_regions(parent, case, program) as (server, *_):
                         beside.append([case.shown, *beside_others(server, case, count)])
                     print(program, *beside[-1], sep=" | ", flush=True)
     is_part = options.no_beside or options.only_beside or options.no_verify
@@ -150,6 +150,16 @@ def started(parent: Path, case: Case, program: Path = STATOR, *flags: str) -> It
             yield server
         finally:
             server.stop()
+
+
+@contextlib.contextmanager
+def started_regions(parent: Path, case: Case, program: Path) -> Iterator[list[Server]]:
+    """The case's server, and then that of a second Region if the case adds a replica."""
+    names = [SIGNER.region, FAR_REGION] if case.adds == "region" else []
+    addresses = ",".join(f"{name}=127.0.0.1:{free_port()}" for name in names)
+    flags = [[f"--region={name}", f"--regions={addresses}"] for name in names] or [[]]
+    with contextlib.ExitStack() as stack:
+        yield [stack.enter_context(started(parent, case, program, *each)) for each in flags]
 
 
 def make_sources(parent: Path, count: int, cases: list[Case]) -> None:
@@ -290,11 +300,7 @@ def check_samples(server: Server, count: int) -> None:
 
 def added(parent: Path, case: Case, program: Path) -> list[str]:
     """From the UpdateTable until all is ACTIVE. The index has all attributes of every item."""
-    names = [SIGNER.region, FAR_REGION] if case.adds == "region" else []
-    addresses = ",".join(f"{name}=127.0.0.1:{free_port()}" for name in names)
-    flags = [[f"--region={name}", f"--regions={addresses}"] for name in names] or [[]]
-    with contextlib.ExitStack() as stack:
-        servers = [stack.enter_context(started(parent, case, program, *each)) for each in flags]
+    with started_regions(parent, case, program) as servers:
         count = restore(near := servers[0], case, "filled")
         pids = [each.process.pid for each in servers if each.process]
         before, began = sum(map(processor_seconds, pids)), time.perf_counter()
