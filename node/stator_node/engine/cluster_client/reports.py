@@ -6,7 +6,7 @@ Its cached properties are the types that the planner and the steps of a merge wo
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
@@ -18,6 +18,7 @@ from stator_core.engine.partitions.merge_steps import ReplicaSeen
 from stator_core.engine.placement.types import Receiving, ReplicaReport
 from stator_core.model.feeds import stream_shards
 from stator_core.model.feeds.stream_shards import Shards
+from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables import table
 from stator_core.model.tables.table import Table
 
@@ -130,6 +131,16 @@ def parse_replica(
     else:
         described = table.from_json(said["table"])
     return ReportedReplica(node_id, said, descriptor, described, started_at)
+
+
+def holds_everywhere(leaders: Sequence[ReportedReplica], holds: Callable[[Members], bool]) -> bool:
+    """Return whether these leaders, in order, cover all hashes, and `holds` is true of each."""
+    place = 0
+    for replica in leaders:
+        if replica.descriptor.range.start != place or not holds(replica.said):
+            return False
+        place = replica.descriptor.range.end
+    return place == HASH_SPACE
 
 
 def _place(text: str | None) -> int | None:

@@ -16,7 +16,6 @@ Without tombstones, a delayed put that came after its item's removal would stay 
 good. `tombstone_sweep.py` therefore keeps them for longer than a batch may be under way. A batch
 counts as under way from a moment at which its sender is confirmed to have led. Otherwise a leader
 that was paused for an hour could send a put that its successor has delivered and removed since.
-The promise still fails if a split's left half delivers a put an hour after the right's removal.
 """
 
 from __future__ import annotations
@@ -121,11 +120,14 @@ class IndexFeeder:
         return None
 
     def lags(self, partition_id: int, table: Table) -> dict[str, IndexLag]:
-        """How far each index is behind a partition that is led here, by the index's name."""
+        """How far each index is behind a partition that is led here, by the index's name.
+
+        An index is left out until its feed has been read, since its lag is not known before that.
+        """
         lags = {}
         for index in table.global_indexes:
             feed = self._feeds.get(partition_id, index_consumer(index.identifier))
-            if feed is not None:
+            if feed is not None and feed.has_read:
                 lags[index.name] = IndexLag(feed.lag_seconds(), feed.waiting)
         return lags
 
@@ -205,6 +207,10 @@ class Feed(BatchConsumer):
         self._filled: tuple[Filled, int] | None = None
         # How long changes have waited for a round, also a former leader's. That throttles no write.
         self._excused_seconds = 0.0 if cursor.filled is None else math.inf
+
+    @property
+    def has_read(self) -> bool:
+        return self._seen_clear or bool(self._oldest)
 
     def is_late(self, seconds_max: float) -> bool:
         """Whether a change has waited for longer than this, and the index has had its chance."""

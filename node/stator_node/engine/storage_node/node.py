@@ -202,7 +202,7 @@ def build(
     if isinstance(clock, MovableClock):
         clock.on_moved = expiries.wake
     background = [
-        *_housekeeping(host, loads, expiries),
+        *_housekeeping(host, view, loads, expiries),
         *transaction_requests.register(host, items, requests, lock_resolver),
     ]
     server = _server(host, requests, contact.contacts, tls, background)
@@ -217,12 +217,12 @@ def build(
 
 
 def _housekeeping(
-    host: ReplicaHost, loads: PartitionLoads, expiries: ClusterExpiries
+    host: ReplicaHost, view: ClusterView, loads: PartitionLoads, expiries: ClusterExpiries
 ) -> list[asyncio.Task[None]]:
     partitions, clock, loop = host.partitions, host.clock, host.loop
     return [
         loop.create_task(loads.run(partitions)),
-        loop.create_task(tombstone_sweep.run(partitions, clock)),
+        loop.create_task(tombstone_sweep.run(partitions, view, clock)),
         loop.create_task(FeedMaintenance(partitions, clock).run()),
         loop.create_task(expiries.run()),
     ]

@@ -12,10 +12,9 @@ from typing import Any
 
 from stator_core.engine.partitions import state as partition_state
 from stator_core.model.feeds.index_entries import LAG_SECONDS_MAX
-from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Index, Table
-from stator_node.engine.cluster_client.reports import identifiers_of
+from stator_node.engine.cluster_client.reports import holds_everywhere, identifiers_of
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.supervisor.actions import ClusterActions
 from stator_node.engine.tables.catalog import Catalog
@@ -117,12 +116,7 @@ class Descriptions:
         self, identifier: int, holds: Callable[[dict[str, Any]], bool] = lambda _: True
     ) -> bool:
         """Return whether leaders report the whole table or index, and `holds` is true of each."""
-        place = 0
-        for replica in self._view.leaders_of(identifier):
-            if replica.descriptor.range.start != place or not holds(replica.said):
-                return False
-            place = replica.descriptor.range.end
-        return place == HASH_SPACE
+        return holds_everywhere(self._view.leaders_of(identifier), holds)
 
     def _has_no_shards(self, table: Table) -> bool:
         """Whether every partition of a table says that all shards are trimmed."""

@@ -259,7 +259,9 @@ async def test_the_fill_of_an_index_and_the_sweep_of_its_tombstones(server):
         await server.forget()
         cluster = server.process
         cluster.clock.ahead += TOMBSTONE_SECONDS + 1
-        assert await tombstone_sweep.sweep(cluster.leader(2).partitions[2], cluster.clock) == 1
+        assert (
+            await tombstone_sweep.sweep(cluster.leader(2).partitions[2], cluster.clock.now()) == 1
+        )
 
 
 @on_both

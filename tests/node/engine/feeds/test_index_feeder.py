@@ -388,6 +388,42 @@ def test_a_write_that_was_evaluated_just_before_a_new_index_is_in_it() -> None:
     virtual_hosts.run(run())
 
 
+@pytest.mark.parametrize("has_read", [True, False], ids=["delivering", "reading"])
+def test_a_left_half_that_is_stuck_brings_no_removed_entry_back(has_read, monkeypatch) -> None:
+    for name in ("ROUND_SECONDS", "BATCH_SECONDS_MAX", "TOMBSTONE_SECONDS"):
+        monkeypatch.setattr(tombstone_sweep, name, 0.5)
+    stuck, is_released = set(), asyncio.Event()
+    honest = index_feeder.Feed.step if not has_read else index_feeder.Feed._deliver
+
+    async def held(feed, *given):
+        if feed.source.partition_id in stuck and (not has_read or given[0]):
+            await is_released.wait()
+        await honest(feed, *given)
+
+    monkeypatch.setattr(index_feeder.Feed, honest.__name__, held)
+
+    async def run() -> None:
+        stuck.add(1)
+        async with SmallCluster() as cluster:
+            await cluster.create_table(**BY_GENRE)
+            table = cluster.catalog.tables["Music"]
+            await put(cluster, song(0))
+            await split(cluster, table.identifier, 1)  # The item is the right half's.
+            await cluster.execute("DeleteItem", TableName="Music", Key={"pk": {"S": "song-0"}})
+            (of_index,) = leading(cluster, table.global_indexes[0].identifier)
+            tombstones = lambda: len([*of_index.commit.store.cursor("indexes", b"", b"\xff")])
+            await cluster.until(tombstones)
+            await asyncio.sleep(3)
+
+            is_released.set()
+            await cluster.until(lambda: not tombstones())
+
+            await asyncio.sleep(0.5)
+            assert await told_by(cluster) == []
+
+    virtual_hosts.run(run())
+
+
 @pytest.mark.parametrize("is_confirmed", [False, True], ids=["before", "after its confirmation"])
 def test_a_leader_that_was_paused_brings_no_removed_entry_back(is_confirmed, monkeypatch) -> None:
     monkeypatch.setattr(index_writes, "BATCH_SECONDS_MAX", 0.5)
@@ -412,7 +448,7 @@ def test_a_leader_that_was_paused_brings_no_removed_entry_back(is_confirmed, mon
             await cluster.execute("DeleteItem", TableName="Music", Key={"pk": {"S": "song-1"}})
             await asyncio.sleep(1)
             (of_index,) = leading(cluster, table.global_indexes[0].identifier)
-            assert await tombstone_sweep.sweep(of_index, cluster.clock) == 1
+            assert await tombstone_sweep.sweep(of_index, cluster.clock.now()) == 1
 
             del feeder.deliver
             vars(paused).pop("confirm_lead", None)

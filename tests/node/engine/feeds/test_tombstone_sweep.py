@@ -10,22 +10,10 @@ from stator_core.model.feeds.index_entries import TOMBSTONE_SECONDS
 from stator_node.engine.feeds.tombstone_sweep import SLICE_TOMBSTONES, sweep
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from support import virtual_hosts
-from support.scripted_links import LoopClock
 from support.small_cluster import SmallCluster
 from support.table_bodies import attributes, index
 
 SONGS = SLICE_TOMBSTONES + 20
-
-
-class LaterClock(LoopClock):
-    """The same clock, so many seconds later."""
-
-    def __init__(self, seconds: float) -> None:
-        super().__init__()
-        self._seconds = seconds
-
-    def now(self) -> float:
-        return super().now() + self._seconds
 
 
 def of_index(cluster: SmallCluster) -> list[HostedReplica]:
@@ -61,12 +49,13 @@ def test_what_has_stood_long_enough_goes_from_every_replica() -> None:
                 lambda: all(tombstones(hosted) == SONGS for hosted in of_index(cluster))
             )
             (leader,) = [hosted for hosted in of_index(cluster) if hosted.may_write]
+            now = cluster.clock.now()
 
-            assert await sweep(leader, LoopClock()) == 0
-            assert await sweep(leader, LaterClock(TOMBSTONE_SECONDS - 60)) == 0
-            assert await sweep(leader, LaterClock(TOMBSTONE_SECONDS + 60)) == SONGS
+            assert await sweep(leader, now) == 0
+            assert await sweep(leader, now + TOMBSTONE_SECONDS - 60) == 0
+            assert await sweep(leader, now + TOMBSTONE_SECONDS + 60) == SONGS
             await cluster.until(lambda: not any(map(tombstones, of_index(cluster))))
             (base,) = [h for h in cluster.leader().partitions.values() if not h.state.is_of_index]
-            assert await sweep(base, LaterClock(10 * TOMBSTONE_SECONDS)) == 0, "it has none"
+            assert await sweep(base, now + 10 * TOMBSTONE_SECONDS) == 0, "it has none"
 
     virtual_hosts.run(run())
