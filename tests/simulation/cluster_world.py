@@ -21,7 +21,7 @@ from typing import Any
 
 from simulation.cluster_observer import ClusterObserver, ObservedDisk
 from simulation.disk import HangingSyncs
-from simulation.encrypted_disk import EncryptedDisk, is_sealed
+from simulation.encrypted_disk import EncryptedDisk, is_sealed, seal_name
 from simulation.network import LinkSettings
 from simulation.world import Node, World
 from stator_core.engine.partitions.descriptor import HashRange, PartitionDescriptor, new_partition
@@ -201,6 +201,7 @@ class ClusterWorld:
             thread=HangingSyncs,
         )
         product.walker.staging.is_sealed = isinstance(node.disk, EncryptedDisk)
+        product.walker.staging.name_if_sealed = seal_name(self.world.seed, node.name)
         keep_time(product, node.time)
         product.host.on_changed = self.observer.changed
         features = Features()

@@ -20,6 +20,11 @@ def is_sealed(seed: int, number: int) -> bool:
     return seed % 5 == 3 and number % 3 != 2
 
 
+def seal_name(seed: int, node: str) -> str:
+    """In half of those seeds the nodes share their secrets, and so pass files on unopened."""
+    return "shared" if seed % 10 == 8 else node
+
+
 class EncryptedDisk:
     def __init__(self, below: SimulatedDisk, sealing: Encryption) -> None:
         vars(self).update(below=below, sealing=sealing, store=sealing(below))

@@ -33,7 +33,7 @@ SETTINGS = Settings(
 ROLES = {"source": "n1", "receiver": "n2"}
 REQUESTS = ("OFFER_SNAPSHOT", "SNAPSHOT_FILE", "FILE_CHUNK", "SNAPSHOT_END", "SNAPSHOT_LOG")
 FAULTS = ("kill", "cut_power")
-ENCRYPTED = 3  # the seed in which both are
+ENCRYPTED, SHARING = 3, 8  # the seeds in which both are encrypted, with two secrets and with one
 DOWN_SECONDS = 0.3
 
 
@@ -102,7 +102,14 @@ class Rebuilding:
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("role, seed", [("source", 0), ("receiver", ENCRYPTED)])
+@pytest.mark.parametrize(
+    "role, seed",
+    [
+        ("source", 0),
+        ("receiver", ENCRYPTED),
+        pytest.param("receiver", SHARING, marks=pytest.mark.thorough),
+    ],
+)
 def test_the_replica_ends_whole_and_at_most_one_file_comes_twice(role, seed, request):
     steps = Rebuilding(seed=seed).steps
     wanted = {f"{name} {what}" for name in REQUESTS for what in ("received", "answered")}
