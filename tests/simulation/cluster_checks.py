@@ -77,15 +77,15 @@ def _why_not_calm(replicas: list[tuple[Node, HostedReplica]]) -> str:
 
 
 def _who_is_behind(leader: HostedReplica) -> str:
-    """Which follower of the feed has not had all of it."""
+    """Which consumer of the feed has not had all of it."""
     assert leader.state is not None
     bounds = change_format.feed_bounds(leader.partition_id)
     last = leader.commit.store.cursor("changes", *bounds, reverse=True).take(1)
     newest = change_format.stamp_of(last[0][0]) if last else 0
-    for follower in leader.state.followers:
-        reads_feed = follower.name != EXPIRIES
-        if (reads_feed and follower.delivered < newest) or follower.filled is not None:
-            return f"{follower}, of changes up to {newest}"
+    for cursor in leader.state.cursors:
+        reads_feed = cursor.name != EXPIRIES
+        if (reads_feed and cursor.delivered < newest) or cursor.filled is not None:
+            return f"{cursor}, of changes up to {newest}"
     return ""
 
 

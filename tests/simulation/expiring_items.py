@@ -200,8 +200,8 @@ class ExpiringItems:
                 continue
             if state.table.time_to_live != self.setting:
                 return f"partition {hosted.partition_id} has not heard of {self.setting}"
-            follower = state.follower(EXPIRIES)
-            if follower is None or follower.filled is not None:
+            cursor = state.cursor(EXPIRIES)
+            if cursor is None or cursor.filled is not None:
                 return f"partition {hosted.partition_id}: the index by expiry is not filled"
             bounds = expiry.due_bounds(hosted.partition_id, EPOCH_SECONDS - 1_000)
             if hosted.commit.store.cursor("expiries", *bounds).take(1):

@@ -52,7 +52,7 @@ ADD = {
 SMALLER = (
     (index_files, "SAMPLE_BYTES", 1),
     (index_files, "REST_BYTES_MIN", 1),
-    (index_feeder.Feed, "limit", Limit(2)),
+    (index_feeder.IndexConsumer, "limit", Limit(2)),
     (index_reading, "STEP_ITEMS", 4),
     (index_rounds, "PORTION_BYTES", 1),
     (index_rounds, "ROUND_BYTES", 1200),

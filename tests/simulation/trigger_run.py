@@ -136,7 +136,7 @@ class TriggerRun:
         for node, hosted in self.cluster.hosted():
             state = hosted.state
             if state is not None and hosted.raft.leads and state.table.name == TABLE.name:
-                is_filled = all(each.filled is None for each in state.followers)
+                is_filled = all(each.filled is None for each in state.cursors)
                 if not (is_filled and has_delivered(node.product.host.store, state)):
                     return f"partition {hosted.partition_id} waits: {self.service.statuses}"
         return cluster_checks.why_not_calm(self.cluster)

@@ -3,7 +3,7 @@
 from types import SimpleNamespace
 
 from stator_core.clock import stamp_at
-from stator_core.engine.partitions.state import FeedConsumer, place_key
+from stator_core.engine.partitions.state import FeedCursor, place_key
 from stator_core.model.formats.change_format import change_key
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_node.engine.commit.raft_commit import NotLeading
@@ -21,7 +21,7 @@ class LedFeed:
     def __init__(self):
         self.store = MemoryItemStore()
         self.commit = SimpleNamespace(store=self.store, reads_failed=False, syncing=None)
-        self.cursors = {"c": FeedConsumer("c", 0)}
+        self.cursors = {"c": FeedCursor("c", 0)}
         self.leads, self.end, self.repairs, self.refusal = True, HASH_SPACE, 0, None
 
     def write(self, *seconds, value=b""):
@@ -54,10 +54,10 @@ class LedFeed:
     def held(self):
         return 0, self.end
 
-    def follower(self, name):
+    def cursor(self, name):
         return self.cursors.get(name)
 
-    def note(self, cursor):
+    def save_cursor(self, cursor):
         if self.refusal:
             raise self.refusal
         self.cursors[cursor.name] = cursor

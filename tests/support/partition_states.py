@@ -12,7 +12,7 @@ from stator_core.engine.partitions.changes import (
     split_body,
 )
 from stator_core.engine.partitions.descriptor import WHOLE_SPACE, new_partition
-from stator_core.engine.partitions.state import FeedConsumer, PartitionState
+from stator_core.engine.partitions.state import FeedCursor, PartitionState
 from stator_core.model.formats.entry_format import EntryKind
 from stator_core.model.tables.table import StreamSpecification, Table
 from stator_core.raft.messages import Configuration
@@ -44,8 +44,8 @@ def described(state: PartitionState, table: Table, stamp: int = STAMP) -> Partit
     return apply_change(state, EntryKind.DESCRIBE, stamp, body).state
 
 
-def followed(state: PartitionState, follower: FeedConsumer) -> PartitionState:
-    return apply_change(state, EntryKind.FOLLOW, STAMP, follow_body(follower)).state
+def followed(state: PartitionState, cursor: FeedCursor) -> PartitionState:
+    return apply_change(state, EntryKind.FOLLOW, STAMP, follow_body(cursor)).state
 
 
 def streaming(label: str, view_type: str = "NEW_IMAGE") -> Table:

@@ -137,7 +137,7 @@ class Triggering:
             await old.begin_supervisor_anew()
         else:
             if not is_clean:
-                old.streams.note_consumer = lambda *_: None
+                old.streams.save_cursor = lambda *_: None
             await self.role.stop()
             if is_clean:
                 old.store.sync()

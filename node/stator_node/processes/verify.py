@@ -425,8 +425,8 @@ class Ends:
         self._partition = table.identifier if replica is None else replica.descriptor.partition_id
         self._is_exact = replica is None  # A split leaves entries behind until they are due.
         if replica is not None:
-            follower = replica.follower(EXPIRIES)
-            if follower is not None and follower.filled is None:
+            cursor = replica.cursor(EXPIRIES)
+            if cursor is not None and cursor.filled is None:
                 self._attribute = table.expires_by
             return
         try:

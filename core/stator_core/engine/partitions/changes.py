@@ -29,16 +29,16 @@ from stator_core.engine.partitions.descriptor import (
 from stator_core.engine.partitions.state import (
     EXPIRIES,
     LOCAL_INDEXES,
-    FeedConsumer,
+    FeedCursor,
     PartitionState,
     archive_consumer,
-    consumer_of,
+    cursor_of,
     generation_of,
     index_consumer,
     place_key,
-    region_consumers,
+    region_cursors,
     table_of,
-    trigger_consumers,
+    trigger_cursors,
 )
 from stator_core.model.feeds import stream_shards
 from stator_core.model.feeds.stream_shards import Shards
@@ -90,9 +90,9 @@ def trim_body(until: int) -> bytes:
     return orjson.dumps({"until": until})
 
 
-def follow_body(follower: FeedConsumer) -> bytes:
+def follow_body(cursor: FeedCursor) -> bytes:
     """Return the body of a FOLLOW entry, which stores a feed consumer's cursor."""
-    return orjson.dumps(asdict(follower))
+    return orjson.dumps(asdict(cursor))
 
 
 @dataclass(frozen=True, slots=True)
@@ -134,7 +134,7 @@ def apply_change(state: PartitionState, kind: EntryKind, stamp: int, body: bytes
                 shards = stream_shards.rolled(state.shards, state.descriptor.partition_id, stamp)
                 return Changed(replace(state, shards=shards))
             case EntryKind.FOLLOW:
-                return Changed(_followed(state, consumer_of(members)))
+                return Changed(_followed(state, cursor_of(members)))
             case EntryKind.CONFIGURE:
                 return Changed(_with_learner(state, str(members["learner_on"])))
     except (KeyError, TypeError, ValueError) as error:
@@ -167,20 +167,20 @@ def _split(state: PartitionState, at_hash: int, child_id: int, stamp: int) -> Ch
         return Changed(state)
     own_id = state.descriptor.partition_id
     left_shards, right_shards = stream_shards.split(state.shards, own_id, child_id, stamp)
-    followers = [_halves(state, each, at_hash, stamp) for each in state.followers]
+    cursors = [_halves(state, each, at_hash, stamp) for each in state.cursors]
     return Changed(
         replace(
             state,
             descriptor=left,
             shards=left_shards,
-            followers=tuple(of_left for of_left, _ in followers),
+            cursors=tuple(of_left for of_left, _ in cursors),
             spans=archive_spans.split(state.owed_spans, at_hash, stamp),
         ),
         PartitionState(
             right,
             state.table,
             right_shards,
-            tuple(of_right for _, of_right in followers),
+            tuple(of_right for _, of_right in cursors),
             stamp,
             state.description_epoch,
             absorbed=state.absorbed,
@@ -189,18 +189,18 @@ def _split(state: PartitionState, at_hash: int, child_id: int, stamp: int) -> Ch
 
 
 def _halves(
-    state: PartitionState, follower: FeedConsumer, at_hash: int, stamp: int
-) -> tuple[FeedConsumer, FeedConsumer]:
+    state: PartitionState, cursor: FeedCursor, at_hash: int, stamp: int
+) -> tuple[FeedCursor, FeedCursor]:
     """Return a consumer's cursors for the left and right half. The left keeps the older feed."""
     middle = place_key(state.descriptor.table_identifier, at_hash).hex()
-    right = FeedConsumer(follower.name, stamp, middle)
-    if follower.name == EXPIRIES:
-        return follower, right  # The index is kept by partition, so the right half fills its own.
-    if follower.filled is None:
-        return follower, replace(right, filled=None)
-    if follower.filled < middle:
-        return follower, right
-    return replace(follower, filled=None), replace(right, filled=follower.filled)
+    right = FeedCursor(cursor.name, stamp, middle)
+    if cursor.name == EXPIRIES:
+        return cursor, right  # The index is kept by partition, so the right half fills its own.
+    if cursor.filled is None:
+        return cursor, replace(right, filled=None)
+    if cursor.filled < middle:
+        return cursor, right
+    return replace(cursor, filled=None), replace(right, filled=cursor.filled)
 
 
 def _trimmed(state: PartitionState, until: int) -> PartitionState:
@@ -209,18 +209,16 @@ def _trimmed(state: PartitionState, until: int) -> PartitionState:
     return replace(state, trimmed=until, shards=stream_shards.trimmed(state.shards, until))
 
 
-def _followed(state: PartitionState, follower: FeedConsumer) -> PartitionState:
+def _followed(state: PartitionState, cursor: FeedCursor) -> PartitionState:
     """Move a consumer's cursor, but never backwards. A consumer that is gone is not added again."""
-    known = state.follower(follower.name)
-    if known is None or known.delivered > follower.delivered:
+    known = state.cursor(cursor.name)
+    if known is None or known.delivered > cursor.delivered:
         return state
-    if known.filled is None or (follower.filled is not None and follower.filled < known.filled):
-        follower = replace(follower, filled=known.filled)
+    if known.filled is None or (cursor.filled is not None and cursor.filled < known.filled):
+        cursor = replace(cursor, filled=known.filled)
     state = replace(
         state,
-        followers=tuple(
-            follower if each.name == follower.name else each for each in state.followers
-        ),
+        cursors=tuple(cursor if each.name == cursor.name else each for each in state.cursors),
     )
     return replace(state, spans=archive_spans.remaining(state.spans, state.archived or 0))
 
@@ -244,7 +242,7 @@ def _described(state: PartitionState, description: Table, stamp: int) -> Partiti
         state,
         table=description,
         shards=_shards_of(state, description, stamp),
-        followers=_consumers_of(state, description, stamp),
+        cursors=_cursors_of(state, description, stamp),
         spans=state.spans if description.archive_line == state.table.archive_line else (),
     )
 
@@ -256,7 +254,7 @@ def begun(state: PartitionState, stamp: int) -> PartitionState:
     described = _described(replace(state, shards=()), state.table, stamp)
     return replace(
         described,
-        followers=tuple(replace(each, filled=None) for each in described.followers),
+        cursors=tuple(replace(each, filled=None) for each in described.cursors),
     )
 
 
@@ -271,17 +269,15 @@ def _shards_of(state: PartitionState, description: Table, stamp: int) -> Shards:
     )
 
 
-def _consumers_of(
-    state: PartitionState, description: Table, stamp: int
-) -> tuple[FeedConsumer, ...]:
-    """Return the feed consumers for a description. Known ones keep their cursors."""
+def _cursors_of(state: PartitionState, description: Table, stamp: int) -> tuple[FeedCursor, ...]:
+    """Return the cursors of a description's feed consumers. Known consumers keep theirs."""
     start = place_key(description.identifier, state.descriptor.range.start).hex()
     names = [
         index_consumer(index.identifier)
         for index in description.global_indexes
         if index.status != "DELETING" and not description.defers_indexes
     ]
-    kept = {each.name: each for each in state.followers}
+    kept = {each.name: each for each in state.cursors}
     was_deferred = state.table.defers_indexes or LOCAL_INDEXES in kept
     is_filled_now = description.is_being_filled and not description.defers_indexes
     if description.local_indexes and was_deferred and is_filled_now:
@@ -294,10 +290,10 @@ def _consumers_of(
         names = []  # A copy writes no change records, so these begin with its items, after it.
     if description.archive_line is not None:  # Earlier items are archived by a base.
         names.append(archive_consumer(description.archive_line))
-        kept.setdefault(names[-1], FeedConsumer(names[-1], stamp))
-    followers = tuple(kept.get(name) or FeedConsumer(name, stamp, start) for name in names)
-    known = description, state.followers, stamp, start
-    return followers + region_consumers(*known) + trigger_consumers(*known)
+        kept.setdefault(names[-1], FeedCursor(names[-1], stamp))
+    cursors = tuple(kept.get(name) or FeedCursor(name, stamp, start) for name in names)
+    known = description, state.cursors, stamp, start
+    return cursors + region_cursors(*known) + trigger_cursors(*known)
 
 
 def empties_expiries(before: PartitionState, after: PartitionState) -> bool:

@@ -11,7 +11,7 @@ from dataclasses import replace
 from typing import Final, NamedTuple
 
 from stator_core.clock import milliseconds_of
-from stator_core.engine.partitions.state import FeedConsumer
+from stator_core.engine.partitions.state import FeedCursor
 from stator_core.model.feeds.stream import STAMPS
 from stator_core.model.feeds.stream_shards import Shards, partition_of
 
@@ -20,17 +20,17 @@ CURRENT_SECONDS: Final = 3.0
 
 
 class Position:
-    """A consumer's position, and how much of it is *noted*: stored in the log for a successor.
+    """A consumer's position, and how much of it is *saved*: stored in the log for a successor.
 
-    A note costs a log entry, so it follows the position by `note_seconds`. At the end of a shard it
+    A save costs a log entry, so it follows the position by `save_seconds`. At the end of a shard it
     is due at once, because a partition that was split off there may wait for it.
     """
 
-    def __init__(self, noted: FeedConsumer, note_seconds: float) -> None:
-        self.reached = self._noted = noted
-        self._note_seconds = note_seconds
-        self._note_at = math.inf
-        self._has_tried = False  # to note the position, without success so far
+    def __init__(self, saved: FeedCursor, save_seconds: float) -> None:
+        self.reached = self._saved = saved
+        self._save_seconds = save_seconds
+        self._save_at = math.inf
+        self._has_tried = False  # to save the position, without success so far
 
     @property
     def delivered(self) -> int:
@@ -42,33 +42,33 @@ class Position:
         return None if self.reached.filled is None else bytes.fromhex(self.reached.filled)
 
     @property
-    def is_noted(self) -> bool:
-        return self.reached == self._noted
+    def is_saved(self) -> bool:
+        return self.reached == self._saved
 
     def advance(self, stamp: int) -> None:
         """Record that all changes up to `stamp` are delivered."""
         if stamp > self.reached.delivered:
-            self.reached = FeedConsumer(self.reached.name, stamp, self.reached.filled)
+            self.reached = FeedCursor(self.reached.name, stamp, self.reached.filled)
 
     def fill(self, following: bytes | None) -> None:
         """Record that the backfill has delivered all items below a key, or with None all items."""
         self.reached = replace(self.reached, filled=None if following is None else following.hex())
 
-    def seconds_to_note(self, now: float, shards: Shards) -> float:
-        """Return the seconds until a note is due, counted from the first call after a move."""
-        if self.is_noted:
+    def seconds_to_save(self, now: float, shards: Shards) -> float:
+        """Return the seconds until a save is due, counted from the first call after a move."""
+        if self.is_saved:
             return math.inf
-        self._note_at = min(self._note_at, now + self._note_seconds)
-        if not self._has_tried and self._noted.delivered < last_shard_end(shards, self.delivered):
+        self._save_at = min(self._save_at, now + self._save_seconds)
+        if not self._has_tried and self._saved.delivered < last_shard_end(shards, self.delivered):
             return 0.0
-        return max(0.0, self._note_at - now)
+        return max(0.0, self._save_at - now)
 
-    def begin_note(self, now: float) -> None:
-        """Begin a note. If `end_note` does not follow, the retry waits and delivery goes on."""
-        self._note_at, self._has_tried = now + self._note_seconds, True
+    def begin_save(self, now: float) -> None:
+        """Begin a save. If `end_save` does not follow, the retry waits and delivery goes on."""
+        self._save_at, self._has_tried = now + self._save_seconds, True
 
-    def end_note(self) -> None:
-        self._noted, self._note_at, self._has_tried = self.reached, math.inf, False
+    def end_save(self) -> None:
+        self._saved, self._save_at, self._has_tried = self.reached, math.inf, False
 
 
 class Split(NamedTuple):

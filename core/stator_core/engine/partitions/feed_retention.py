@@ -35,9 +35,9 @@ def is_roll_due(state: PartitionState, now_milliseconds: int) -> bool:
 def trimmable_until(state: PartitionState, now_milliseconds: int) -> int:
     """Return the stamp below which no stream and no consumer needs the feed."""
     until = horizon_at(now_milliseconds) if state.shards else stamp_at(now_milliseconds)
-    for follower in state.followers:
-        if follower.name != EXPIRIES:
-            until = min(until, follower.delivered + 1)
+    for cursor in state.cursors:
+        if cursor.name != EXPIRIES:
+            until = min(until, cursor.delivered + 1)
     return until
 
 

@@ -32,7 +32,7 @@ from stator_core.engine.partitions import archive_spans
 from stator_core.engine.partitions import descriptor as partition_descriptor
 from stator_core.engine.partitions import state as partition_state
 from stator_core.engine.partitions.descriptor import ChangeRefused, Generation
-from stator_core.engine.partitions.state import EXPIRIES, FeedConsumer, PartitionState, place_key
+from stator_core.engine.partitions.state import EXPIRIES, FeedCursor, PartitionState, place_key
 
 
 def freeze_body(left: Generation, range_epoch: int) -> bytes:
@@ -78,7 +78,7 @@ def merged(state: PartitionState, right: PartitionState, stamp: int) -> Partitio
     return replace(
         state,
         descriptor=descriptor,
-        followers=tuple(_of_both(each, border, stamp) for each in state.followers),
+        cursors=tuple(_of_both(each, border, stamp) for each in state.cursors),
         absorbed=state.absorbed | right.absorbed | {right.descriptor.partition_id},
         spans=state.owed_spans
         + archive_spans.inherited(right.owed_spans, right.archived or 0, stamp),
@@ -113,19 +113,19 @@ def _check_may_merge(state: PartitionState) -> None:
         raise ChangeRefused("a partition with a stream does not merge")
     if state.table.triggers and not state.is_of_index:
         raise ChangeRefused("a partition with a trigger does not merge")
-    if any(each.filled is not None and each.name != EXPIRIES for each in state.followers):
+    if any(each.filled is not None and each.name != EXPIRIES for each in state.cursors):
         raise ChangeRefused("an index is being filled")
 
 
-def _of_both(follower: FeedConsumer, border: str, stamp: int) -> FeedConsumer:
+def _of_both(cursor: FeedCursor, border: str, stamp: int) -> FeedCursor:
     """Return a consumer's cursor for the merged partition.
 
     The right's changes were all delivered before the merge, so cursors stay. Only the index by
     expiry is kept by partition, so the left fills it again from the right's first key.
     """
-    if follower.name != EXPIRIES or follower.filled is not None:
-        return follower
-    return FeedConsumer(follower.name, stamp, border)
+    if cursor.name != EXPIRIES or cursor.filled is not None:
+        return cursor
+    return FeedCursor(cursor.name, stamp, border)
 
 
 def _in_next_epoch(state: PartitionState) -> PartitionState:

@@ -43,8 +43,8 @@ OwnedRange = tuple[StoredFamily, bytes, bytes]
 
 
 @dataclass(frozen=True, slots=True)
-class FeedConsumer:
-    """The position of a feed consumer: an index, a timeline, a Region, a trigger or EXPIRIES.
+class FeedCursor:
+    """How far a feed consumer is: an index, a timeline, a Region, a trigger or EXPIRIES.
 
     It has received all changes with stamps up to `delivered`. `filled` is the stored key, in
     hexadecimal, up to which it has the items that existed before it. None means all of them.
@@ -59,7 +59,7 @@ class FeedConsumer:
 class PartitionState:
     """A partition at one index of its log.
 
-    - `followers` are the cursors of its feed consumers, and not Raft's followers.
+    - `cursors` are those of its feed consumers. They are stored under the name "followers".
     - `trimmed`: the feed's records below this stamp are gone.
     - `description_epoch` counts the table descriptions that it has applied.
     - `frozen_for` is the left neighbour that is to take it over (`merge.py`).
@@ -70,7 +70,7 @@ class PartitionState:
     descriptor: PartitionDescriptor
     table: Table
     shards: Shards = ()
-    followers: tuple[FeedConsumer, ...] = ()
+    cursors: tuple[FeedCursor, ...] = ()
     trimmed: int = 0
     description_epoch: int = 0
     frozen_for: Generation | None = None
@@ -81,8 +81,8 @@ class PartitionState:
     def archived(self) -> int | None:
         """The stamp up to which the archive has its changes, or None if it is not archived."""
         line = self.table.archive_line
-        follower = None if line is None else self.follower(archive_consumer(line))
-        return None if follower is None else follower.delivered
+        cursor = None if line is None else self.cursor(archive_consumer(line))
+        return None if cursor is None else cursor.delivered
 
     @property
     def owed_spans(self) -> Spans:
@@ -130,9 +130,9 @@ class PartitionState:
     def _name(self) -> str:
         return f"partition {self.descriptor.partition_id} of {self.descriptor.table_name}"
 
-    def follower(self, name: str) -> FeedConsumer | None:
+    def cursor(self, name: str) -> FeedCursor | None:
         """Return the cursor of the feed consumer with this name, or None."""
-        return next((each for each in self.followers if each.name == name), None)
+        return next((each for each in self.cursors if each.name == name), None)
 
     def owned_ranges(self) -> list[OwnedRange]:
         """Return every range of stored keys that belongs to this partition alone."""
@@ -183,11 +183,11 @@ def archive_consumer(line: str) -> str:
     return f"archive {line}"
 
 
-def trigger_consumers(
-    description: Table, known: tuple[FeedConsumer, ...], stamp: int, start: str
-) -> tuple[FeedConsumer, ...]:
-    """Return a consumer for each group of a trigger. New groups begin at the slowest old one."""
-    followers = []
+def trigger_cursors(
+    description: Table, known: tuple[FeedCursor, ...], stamp: int, start: str
+) -> tuple[FeedCursor, ...]:
+    """Return a cursor for each group of a trigger. New groups begin at the slowest old one."""
+    cursors = []
     for trigger in description.triggers:
         before = {it.name: it for it in known if it.name.startswith(trigger.consumer_prefix)}
         delivered, filled = min(stamp, trigger.start), start if trigger.has_items else None
@@ -195,25 +195,23 @@ def trigger_consumers(
             delivered = min(each.delivered for each in before.values())
             filled = min((it.filled for it in before.values() if it.filled), default=None)
         names = map(trigger.consumer_name, range(trigger.groups))
-        followers += [before.get(name) or FeedConsumer(name, delivered, filled) for name in names]
-    return tuple(followers)
+        cursors += [before.get(name) or FeedCursor(name, delivered, filled) for name in names]
+    return tuple(cursors)
 
 
-def region_consumers(
-    description: Table, known: tuple[FeedConsumer, ...], stamp: int, start: str
-) -> tuple[FeedConsumer, ...]:
-    """Return a consumer for each peer Region. A new round begins with a backfill from `start`."""
+def region_cursors(
+    description: Table, known: tuple[FeedCursor, ...], stamp: int, start: str
+) -> tuple[FeedCursor, ...]:
+    """Return a cursor for each peer Region. A new round begins with a backfill from `start`."""
     if description.replication is None or description.strong or description.status == DELETED:
         return ()
-    followers = []
+    cursors = []
     for peer in description.replication.peers:
         last = next((each for each in known if each.name.startswith(peer.feed_name)), None)
         if last is None or last.name != peer.consumer_name:
-            last = FeedConsumer(
-                peer.consumer_name, stamp if last is None else last.delivered, start
-            )
-        followers.append(last)
-    return tuple(followers)
+            last = FeedCursor(peer.consumer_name, stamp if last is None else last.delivered, start)
+        cursors.append(last)
+    return tuple(cursors)
 
 
 def place_key(identifier: int, place: int) -> bytes:
@@ -229,7 +227,7 @@ def to_json(state: PartitionState) -> bytes:
         "descriptor": partition_descriptor.to_json(state.descriptor),
         "table": table.to_json(state.table),
         "shards": stream_shards.to_json(state.shards),
-        "followers": [asdict(each) for each in state.followers],
+        "followers": [asdict(each) for each in state.cursors],
         "trimmed": state.trimmed,
         "description_epoch": state.description_epoch,
     }
@@ -253,7 +251,7 @@ def from_json(stored: bytes) -> PartitionState:
             partition_descriptor.from_json(members.get("descriptor")),
             table_of(members.get("table")),
             stream_shards.from_json(members["shards"]),
-            tuple(map(consumer_of, members["followers"])),
+            tuple(map(cursor_of, members["followers"])),
             int(members["trimmed"]),
             int(members["description_epoch"]),
             spans=tuple(Span(*(int(n, 16) for n in each)) for each in members.get("spans", ())),
@@ -276,13 +274,13 @@ def generation_of(members: Any) -> Generation:
     return Generation(int(partition_id), int(range_epoch))
 
 
-def consumer_of(members: Any) -> FeedConsumer:
+def cursor_of(members: Any) -> FeedCursor:
     """Raises TypeError."""
-    follower = FeedConsumer(**members)
-    filled = follower.filled
-    if type(follower.delivered) is not int or not (filled is None or isinstance(filled, str)):
-        raise TypeError(f"no follower: {members!r}")
-    return follower
+    cursor = FeedCursor(**members)
+    filled = cursor.filled
+    if type(cursor.delivered) is not int or not (filled is None or isinstance(filled, str)):
+        raise TypeError(f"no cursor: {members!r}")
+    return cursor
 
 
 def table_of(members: Any) -> Table:

@@ -17,7 +17,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 from stator_core.engine.partitions.changes import follow_body
-from stator_core.engine.partitions.state import EXPIRIES, FeedConsumer, place_key
+from stator_core.engine.partitions.state import EXPIRIES, FeedCursor, place_key
 from stator_core.model.formats.entry_format import EntryKind
 from stator_core.model.formats.item_format import Damaged
 from stator_core.model.keys.key_format import hash_of, identifier_of
@@ -68,22 +68,22 @@ class ClusterExpiries(Expiries):
         """Return the sweep's figures for a replica's report, or None if it is not swept here."""
         counts = self._counts.get(hosted.partition_id)
         state = hosted.state
-        follower = None if state is None else state.follower(EXPIRIES)
-        if counts is None or follower is None:
+        cursor = None if state is None else state.cursor(EXPIRIES)
+        if counts is None or cursor is None:
             return None
-        return {**counts.report(), "filled": follower.filled is None}
+        return {**counts.report(), "filled": cursor.filled is None}
 
     def _places(self) -> Iterator[ClusterSweptPartition]:
         for hosted in tuple(self._host.partitions.values()):
             place = ClusterSweptPartition(hosted, self._host, self._feeder, self._writes)
-            if place.follower() is not None:
+            if place.cursor() is not None:
                 yield place
 
     def _fills(self) -> Sequence[Pass]:
         return [
             FillPass(place)
             for place in self._places()
-            if (follower := place.follower()) is not None and follower.filled is not None
+            if (cursor := place.cursor()) is not None and cursor.filled is not None
         ]
 
     def _sweeps(self) -> Sequence[Pass]:
@@ -121,17 +121,17 @@ class ClusterSweptPartition:
         self._host = host
         self._feeder = feeder
 
-    def follower(self) -> FeedConsumer | None:
+    def cursor(self) -> FeedCursor | None:
         """Return the EXPIRIES cursor, or None unless the table expires and is written here."""
         hosted, state = self.hosted, self.hosted.state
         is_here = self._host.partitions.get(self.partition_id) is hosted
         if state is None or not is_here or not hosted.may_write or state.is_of_index:
             return None
-        return None if state.table.expires_by is None else state.follower(EXPIRIES)
+        return None if state.table.expires_by is None else state.cursor(EXPIRIES)
 
     def table(self) -> Table | None:
         """Return the table, or None unless it is served, expires and takes writes here."""
-        if self.follower() is None:
+        if self.cursor() is None:
             return None
         assert self.hosted.state is not None
         table = self.hosted.state.table
@@ -173,16 +173,16 @@ class FillPass:
     async def _fill(self) -> bool:
         place, hosted = self._place, self._place.hosted
         if self._position is None:
-            if place.follower() is None:
+            if place.cursor() is None:
                 return True
             await settle(hosted.commit)
-        follower, state = place.follower(), hosted.state
-        if follower is None or follower.filled is None or state is None:
+        cursor, state = place.cursor(), hosted.state
+        if cursor is None or cursor.filled is None or state is None:
             return True
         if state.table.time_to_live != self._setting:
             return True  # It may have been off meanwhile, so the next round starts again.
         descriptor = state.descriptor
-        position = self._position or bytes.fromhex(follower.filled)
+        position = self._position or bytes.fromhex(cursor.filled)
         end = place_key(descriptor.table_identifier, descriptor.range.end)
         self._position = await fill_slice(
             hosted.commit,
@@ -191,13 +191,13 @@ class FillPass:
             position,
             end,
             place.damaged,
-            lambda: place.follower() is not None and hosted.state is state,
+            lambda: place.cursor() is not None and hosted.state is state,
         )
         if hosted.state is None or hosted.state.table.time_to_live != self._setting:
             return True
         self._slices += 1
         if self._position is None or self._slices % FOLLOW_SLICES == 0:
             filled = None if self._position is None else self._position.hex()
-            reached = FeedConsumer(EXPIRIES, follower.delivered, filled)
+            reached = FeedCursor(EXPIRIES, cursor.delivered, filled)
             hosted.propose_change(EntryKind.FOLLOW, follow_body(reached))
         return self._position is None

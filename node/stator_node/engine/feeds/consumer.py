@@ -23,7 +23,7 @@ from collections.abc import Callable, Iterator
 from typing import Final, Generic, Self, TypeVar
 
 from stator_core.engine.partitions.feed_position import Position
-from stator_core.engine.partitions.state import FeedConsumer
+from stator_core.engine.partitions.state import FeedCursor
 from stator_core.errors import DynamoDBError
 from stator_core.model.formats.change_format import ChangeDamaged
 from stator_core.model.formats.item_format import Damaged
@@ -58,7 +58,7 @@ class Consumer(ABC):
 
     It holds because the position moves only behind what the target has taken, the stored cursor
     follows the position, and the feed is trimmed only behind that cursor. A successor begins there,
-    so it repeats up to `note_seconds` of changes. A split leaves older changes in the left half.
+    so it repeats up to `save_seconds` of changes. A split leaves older changes in the left half.
 
     What would break it: moving the position before the target has answered, or hiding a failure
     from `run`. A deposed leader may still be sending, and the right half of a split may overtake
@@ -66,15 +66,15 @@ class Consumer(ABC):
     wait for the parent that `feed_position.split_ahead` names, as triggers do.
     """
 
-    note_seconds = 1.0
+    save_seconds = 1.0
     retry_seconds = 0.05, 1.0  # The pause after a failure doubles from the first to the second.
     turn_entries = TURN_ENTRIES  # Raise it where an entry takes only a few microseconds.
     damage = "The table's data is damaged"
 
-    def __init__(self, source: Source, cursor: FeedConsumer) -> None:
+    def __init__(self, source: Source, cursor: FeedCursor) -> None:
         self.source = source
         self.name = cursor.name
-        self.position = Position(cursor, self.note_seconds)
+        self.position = Position(cursor, self.save_seconds)
         self.reader = FeedReader(source, self.turn_entries)
         self.news = asyncio.Event()
         self.problem: str | None = None  # why it makes no progress
@@ -92,7 +92,7 @@ class Consumer(ABC):
             # Cleared before the step reads, so that a write after its snapshot ends its rest.
             self.news.clear()
             try:
-                self.note_if_due()
+                self.save_cursor_if_due()
                 await self.step()
                 pause = self.retry_seconds[0]
                 continue
@@ -108,12 +108,12 @@ class Consumer(ABC):
 
     def is_current(self) -> bool:
         """Return whether its term of leadership lasts, and the partition still has its cursor."""
-        return self.source.is_led() and self.source.follower(self.name) is not None
+        return self.source.is_led() and self.source.cursor(self.name) is not None
 
     async def rest(self, seconds: float = math.inf, until: asyncio.Event | None = None) -> None:
         """Wait for changes or for another event, but only until the cursor is due to be stored."""
-        to_note = self.position.seconds_to_note(self.now(), self.source.shards()) + 0.001
-        await rest(until or self.news, min(seconds, to_note, IDLE_SECONDS))
+        to_save = self.position.seconds_to_save(self.now(), self.source.shards()) + 0.001
+        await rest(until or self.news, min(seconds, to_save, IDLE_SECONDS))
 
     async def await_earlier_writes(self) -> None:
         """Before items are read: a write from before the consumer may have no entry in the feed."""
@@ -121,16 +121,16 @@ class Consumer(ABC):
             await settle(self.source.commit)
             self._is_settled = True
 
-    def note_if_due(self) -> None:
-        if not self.position.seconds_to_note(self.now(), self.source.shards()):
-            self.note()
+    def save_cursor_if_due(self) -> None:
+        if not self.position.seconds_to_save(self.now(), self.source.shards()):
+            self.save_cursor()
 
-    def note(self) -> None:
+    def save_cursor(self) -> None:
         """Store the cursor. Raises NotLeading, StorageFailed."""
-        if not self.position.is_noted:
-            self.position.begin_note(self.now())
-            self.source.note(self.position.reached)
-            self.position.end_note()
+        if not self.position.is_saved:
+            self.position.begin_save(self.now())
+            self.source.save_cursor(self.position.reached)
+            self.position.end_save()
 
     def complain(self, problem: str) -> None:
         if self.problem is None:
@@ -155,11 +155,9 @@ class BatchConsumer(Consumer):
 
     limit = Limit(64, 2 << 20)
     gather_seconds = 0.0  # from one batch to the next, unless the first was full
-    notes_at_rest = False  # True if something waits to see the cursor reach the feed's end.
+    saves_at_rest = False  # True if something waits to see the cursor reach the feed's end.
 
-    def __init__(
-        self, source: Source, cursor: FeedConsumer, turns: FillTurns | None = None
-    ) -> None:
+    def __init__(self, source: Source, cursor: FeedCursor, turns: FillTurns | None = None) -> None:
         """With `turns`, its backfill takes turns with other partitions'. Changes never wait."""
         super().__init__(source, cursor)
         self._turns = turns or FillTurns()
@@ -205,8 +203,8 @@ class BatchConsumer(Consumer):
             if (left := began_at + self.gather_seconds - self.now()) > 0:
                 await asyncio.sleep(left)
             if not self.news.is_set():
-                if self.notes_at_rest:
-                    self.note()
+                if self.saves_at_rest:
+                    self.save_cursor()
                 await self.rest()
 
 
@@ -234,12 +232,12 @@ class Consumers(Generic[C]):
         of_partition = self._newest.get(partition_id)
         return None if of_partition is None else of_partition.get(name)
 
-    def wake(self, source: Source, name: str, make: Callable[[FeedConsumer], C]) -> None:
+    def wake(self, source: Source, name: str, make: Callable[[FeedCursor], C]) -> None:
         """Wake or start a consumer, because its led partition has changes or a new description."""
         running = self.get(source.partition_id, name)
         if running is not None and running.is_current():
             running.news.set()
-        elif (cursor := source.follower(name)) is not None:
+        elif (cursor := source.cursor(name)) is not None:
             self._start(make(cursor))
 
     def stop(self) -> None:

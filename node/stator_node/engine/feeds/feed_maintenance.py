@@ -90,7 +90,7 @@ def oldest_change(hosted: HostedReplica) -> int | None:
 
 def has_delivered(store: ItemStore, state: PartitionState) -> bool:
     """Return whether all changes of a partition have reached all of its feed consumers."""
-    followed = [each for each in state.followers if each.name != EXPIRIES]
+    followed = [each for each in state.cursors if each.name != EXPIRIES]
     if not followed:
         return True
     delivered = min(each.delivered for each in followed)

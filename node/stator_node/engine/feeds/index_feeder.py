@@ -1,8 +1,8 @@
 """Feeds the global indexes of the partitions that this pod leads, from their feeds of changes.
 
 The promise: once all changes are delivered, an index holds exactly what follows from the items.
-For each led partition and index, a `Feed` turns changes into entries and sends them to the index's
-partitions (INDEX_WRITE). An index that does not answer holds up no other. Why it holds:
+For each led partition and index, an `IndexConsumer` turns changes into entries and sends them to
+the index's partitions (INDEX_WRITE). An index that does not answer holds up no other. Why it holds:
 
 - `consumer.py` delivers every change at least once.
 - `index_writes.py` keeps the newest stamp for each key, and a removal leaves a tombstone. So
@@ -28,7 +28,7 @@ from dataclasses import dataclass
 from functools import partial
 
 from stator_core.clock import milliseconds_of
-from stator_core.engine.partitions.state import LOCAL_INDEXES, FeedConsumer, index_consumer
+from stator_core.engine.partitions.state import LOCAL_INDEXES, FeedCursor, index_consumer
 from stator_core.errors import DynamoDBError
 from stator_core.model.feeds import index_entries
 from stator_core.model.feeds.index_entries import LAG_SECONDS_MAX, IndexEntry
@@ -76,7 +76,7 @@ class IndexLag:
 
 
 class IndexFeeder:
-    """Runs the `Feed`s of all partitions that one pod leads."""
+    """Runs the `IndexConsumer`s of all partitions that one pod leads."""
 
     def __init__(
         self,
@@ -92,30 +92,30 @@ class IndexFeeder:
         self._calls = partition_calls
         self._clock = clock
         self._lag_seconds_max = lag_seconds_max
-        self._feeds: Consumers[Feed] = Consumers()
+        self._global: Consumers[IndexConsumer] = Consumers()
         self._local: Consumers[LocalIndexFilling] = Consumers()
         self._looked_at = -LOOK_SECONDS
         self.fill_turns = FillTurns()
         self.file_sink = ClusterFileSink(partition_calls)  # `node.py` sets one that copies less.
 
     def wake(self, hosted: HostedReplica) -> None:
-        """Wake or start a partition's feeds, after a change, an election or a new description."""
+        """Wake or start a partition's consumers after a change, an election or a description."""
         state = hosted.state
-        if state is None or not state.followers or not hosted.may_propose or state.is_of_index:
+        if state is None or not state.cursors or not hosted.may_propose or state.is_of_index:
             return
         source = HostedSource(self._host, hosted, outlasts_table=True)
         if source.is_led():
             for index in state.table.global_indexes:
-                make = partial(Feed, self, source, index.identifier)
-                self._feeds.wake(source, index_consumer(index.identifier), make)
+                make = partial(IndexConsumer, self, source, index.identifier)
+                self._global.wake(source, index_consumer(index.identifier), make)
             if state.table.fill is not None:
                 self._local.wake(source, LOCAL_INDEXES, partial(LocalIndexFilling, source))
 
     def late(self, partition_id: int, table: Table) -> Index | None:
         """Return an index that is so far behind that writes must be throttled, or None."""
         for index in table.global_indexes:
-            feed = self._feeds.get(partition_id, index_consumer(index.identifier))
-            if feed is not None and feed.is_late(self._lag_seconds_max):
+            consumer = self._global.get(partition_id, index_consumer(index.identifier))
+            if consumer is not None and consumer.is_late(self._lag_seconds_max):
                 return index
         return None
 
@@ -126,14 +126,14 @@ class IndexFeeder:
         """
         lags = {}
         for index in table.global_indexes:
-            feed = self._feeds.get(partition_id, index_consumer(index.identifier))
-            if feed is not None and feed.has_read:
-                lags[index.name] = IndexLag(feed.lag_seconds(), feed.waiting)
+            consumer = self._global.get(partition_id, index_consumer(index.identifier))
+            if consumer is not None and consumer.has_read:
+                lags[index.name] = IndexLag(consumer.lag_seconds(), consumer.waiting)
         return lags
 
     def stop(self) -> None:
-        """Cancel all feeds, because the pod is about to end."""
-        self._feeds.stop()
+        """Cancel all consumers, because the pod is about to end."""
+        self._global.stop()
         self._local.stop()
 
     def now_milliseconds(self) -> int:
@@ -183,15 +183,15 @@ class IndexFeeder:
         await self._view.poll()
 
 
-class Feed(BatchConsumer):
+class IndexConsumer(BatchConsumer):
     """Feeds one index from one led partition, in one term."""
 
     limit = Limit(BATCH_RECORDS)
     retry_seconds = 0.01, LOOK_SECONDS
-    notes_at_rest = True  # for a merge, a restore, and the end of a fill
+    saves_at_rest = True  # for a merge, a restore, and the end of a fill
 
     def __init__(
-        self, feeder: IndexFeeder, source: HostedSource, identifier: int, cursor: FeedConsumer
+        self, feeder: IndexFeeder, source: HostedSource, identifier: int, cursor: FeedCursor
     ) -> None:
         super().__init__(source, cursor, feeder.fill_turns)
         self.waiting = 0
@@ -275,7 +275,7 @@ class Feed(BatchConsumer):
         return filled.following
 
     async def _round(self, table: Table, index: Index, start: bytes) -> None:
-        self.note()  # A successor need not repeat the round before.
+        self.save_cursor()  # A successor need not repeat the round before.
         delivered, self._excused_seconds = self.position.delivered, math.inf
         if filled := await self._rounds.run(table, index, start, delivered):
             self._filled = filled, self.reader.last_stamp(delivered)

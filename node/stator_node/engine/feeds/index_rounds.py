@@ -146,7 +146,7 @@ class IndexRounds:
     async def _confirm(self, index: Index, range_epoch: int) -> None:
         """Raise NotLeading unless the same hashes are still led here, and the index is wanted."""
         await self._source.confirm()
-        is_wanted = self._source.follower(index_consumer(index.identifier)) is not None
+        is_wanted = self._source.cursor(index_consumer(index.identifier)) is not None
         if self._source.range_epoch() != range_epoch or not is_wanted:
             raise NotLeading
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from stator_core.engine.partitions import local_entries
 from stator_core.engine.partitions.local_entries import Collection
-from stator_core.engine.partitions.state import FeedConsumer, place_key
+from stator_core.engine.partitions.state import FeedCursor, place_key
 from stator_core.model.keys.key_format import hash_of, identifier_of
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.feeds.consumer import BatchConsumer
@@ -22,9 +22,9 @@ class LocalIndexFilling(BatchConsumer):
     """Fills the local indexes of one led partition, in one term."""
 
     limit = Limit(256, 256 << 10)
-    notes_at_rest = True  # The job waits for the end.
+    saves_at_rest = True  # The job waits for the end.
 
-    def __init__(self, source: Source, cursor: FeedConsumer) -> None:
+    def __init__(self, source: Source, cursor: FeedCursor) -> None:
         super().__init__(source, cursor)
         self._collection: Collection | None = None  # of the last item whose entries are written
 

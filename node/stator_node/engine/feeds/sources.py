@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Protocol
 
 from stator_core.clock import HybridClock
 from stator_core.engine.partitions.archive_spans import Spans
-from stator_core.engine.partitions.state import FeedConsumer, PartitionState
+from stator_core.engine.partitions.state import FeedCursor, PartitionState
 from stator_core.errors import InternalServerError
 from stator_core.model.feeds.stream_shards import Shards
 from stator_core.model.formats.entry_format import EntryKind
@@ -50,9 +50,9 @@ class Source(Protocol):
     async def confirm(self) -> None:
         """Wait until it is certain that no later leader had written when this was called."""
 
-    def follower(self, name: str) -> FeedConsumer | None: ...
+    def cursor(self, name: str) -> FeedCursor | None: ...
 
-    def note(self, follower: FeedConsumer) -> None:
+    def save_cursor(self, cursor: FeedCursor) -> None:
         """Begin to store a consumer's cursor, without waiting until it is durable."""
 
     def note_bundled(self, stamp: int) -> None:
@@ -131,17 +131,17 @@ class HostedSource:
         if (waiting := self._hosted.confirm_lead()) is not None:
             await wait(waiting)
 
-    def follower(self, name: str) -> FeedConsumer | None:
-        return self._state().follower(name)
+    def cursor(self, name: str) -> FeedCursor | None:
+        return self._state().cursor(name)
 
-    def note(self, follower: FeedConsumer) -> None:
+    def save_cursor(self, cursor: FeedCursor) -> None:
         # They import Raft, without which one process starts.
         from stator_core.engine.partitions.changes import follow_body
         from stator_core.raft.refusals import Refusal
 
         self._state()
         try:
-            self._hosted.propose_change(EntryKind.FOLLOW, follow_body(follower))
+            self._hosted.propose_change(EntryKind.FOLLOW, follow_body(cursor))
         except Refusal:
             raise NotLeading from None
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from stator_core.engine.partitions.archive_spans import Span, Spans
-from stator_core.engine.partitions.state import FeedConsumer
+from stator_core.engine.partitions.state import FeedCursor
 from stator_core.model.feeds.stream_shards import Shards
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.table import Table
@@ -43,11 +43,11 @@ class LocalSource:
     async def confirm(self) -> None:
         """Do nothing, since there is no other leader."""
 
-    def follower(self, name: str) -> FeedConsumer | None:
-        return self._feed().follower(name)
+    def cursor(self, name: str) -> FeedCursor | None:
+        return self._feed().cursor(name)
 
-    def note(self, follower: FeedConsumer) -> None:
-        self._streams.note_consumer(self.partition_id, follower)
+    def save_cursor(self, cursor: FeedCursor) -> None:
+        self._streams.save_cursor(self.partition_id, cursor)
 
     def note_bundled(self, stamp: int) -> None:
         """Do nothing, since only merges need this stamp."""

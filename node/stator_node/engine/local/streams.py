@@ -28,12 +28,12 @@ import orjson
 from stator_core.clock import stamp_at
 from stator_core.engine.partitions import feed_retention
 from stator_core.engine.partitions.state import (
-    FeedConsumer,
+    FeedCursor,
     archive_consumer,
-    consumer_of,
+    cursor_of,
     place_key,
-    region_consumers,
-    trigger_consumers,
+    region_cursors,
+    trigger_cursors,
 )
 from stator_core.errors import InternalServerError
 from stator_core.limits import GET_RECORDS_BYTES_MAX
@@ -69,19 +69,19 @@ class Feed:
     shards: Shards = ()
     trimmed: int = 0
     archived: int = 0  # the archive's cursor in the table's latest timeline; 0: it had none
-    followers: tuple[FeedConsumer, ...] = ()  # the other Regions, and triggers
+    cursors: tuple[FeedCursor, ...] = ()  # the other Regions, and triggers
 
-    def follower(self, name: str) -> FeedConsumer | None:
+    def cursor(self, name: str) -> FeedCursor | None:
         if self._is_archive(name):
-            return FeedConsumer(name, self.archived)
-        return next((each for each in self.followers if each.name == name), None)
+            return FeedCursor(name, self.archived)
+        return next((each for each in self.cursors if each.name == name), None)
 
-    def followed(self, follower: FeedConsumer) -> Feed:
+    def with_cursor(self, cursor: FeedCursor) -> Feed:
         """Return a copy with this consumer's new cursor."""
-        if self._is_archive(follower.name):
-            return replace(self, archived=follower.delivered)
-        followers = (follower if each.name == follower.name else each for each in self.followers)
-        return replace(self, followers=tuple(followers))
+        if self._is_archive(cursor.name):
+            return replace(self, archived=cursor.delivered)
+        cursors = (cursor if each.name == cursor.name else each for each in self.cursors)
+        return replace(self, cursors=tuple(cursors))
 
     def _is_archive(self, name: str) -> bool:
         line = self.table.archive_line
@@ -100,7 +100,7 @@ def read_feeds(store: ItemStore) -> Iterator[Feed]:
                 stream_shards.from_json(members["shards"]),
                 int(members["trimmed"]),
                 int(members.get("archived", 0)),
-                tuple(map(consumer_of, members.get("followers", ()))),
+                tuple(map(cursor_of, members.get("followers", ()))),
             )
         except (AttributeError, KeyError, TypeError) as error:
             raise ValueError(f"{key.decode()}: no feed: {error!r}") from None
@@ -166,9 +166,9 @@ class LocalStreams:
         archived = before.archived
         if line is not None and not (archived and line == before.table.archive_line):
             archived = stamp
-        known = descriptor, before.followers, stamp, place_key(descriptor.identifier, 0).hex()
-        followers = region_consumers(*known) + trigger_consumers(*known)
-        after = Feed(descriptor, shards, before.trimmed, archived, followers)
+        known = descriptor, before.cursors, stamp, place_key(descriptor.identifier, 0).hex()
+        cursors = region_cursors(*known) + trigger_cursors(*known)
+        after = Feed(descriptor, shards, before.trimmed, archived, cursors)
 
         def stored() -> None:
             self._keep(after)
@@ -184,9 +184,9 @@ class LocalStreams:
         mark = self._commit.stamp_mark()
         return [feed_operation(feed), *([] if mark is None else [mark])]
 
-    def note_consumer(self, identifier: int, follower: FeedConsumer) -> None:
+    def save_cursor(self, identifier: int, cursor: FeedCursor) -> None:
         """Store a cursor without a sync; a trim syncs before it deletes. Raises StorageFailed."""
-        feed = self.feeds[identifier].followed(follower)
+        feed = self.feeds[identifier].with_cursor(cursor)
         self._store.write([feed_operation(feed)], sync=False)
         self._keep(feed)
 
@@ -280,7 +280,7 @@ class LocalStreams:
     def _keep_one(self, feed: Feed, now: int) -> None:
         if stream_shards.is_due(feed.shards, stamp_at(now)):
             feed = self._roll(feed)
-        needed = [each.delivered + 1 for each in feed.followers]
+        needed = [each.delivered + 1 for each in feed.cursors]
         if feed.table.archive_line is not None:
             needed.append(feed.archived + 1)
         if feed.shards or not feed.table.records_all:
@@ -341,7 +341,7 @@ def feed_operation(feed: Feed) -> Operation:
             "shards": stream_shards.to_json(feed.shards),
             "trimmed": feed.trimmed,
             **({"archived": feed.archived} if feed.archived else {}),
-            **({"followers": list(map(asdict, feed.followers))} if feed.followers else {}),
+            **({"followers": list(map(asdict, feed.cursors))} if feed.cursors else {}),
         }
     )
     return "meta", key, item_format.encode(key, payload, len(payload), 0)

@@ -226,7 +226,7 @@ class Applying(Generic[Hosted]):
             self._context.lifecycle.absorbed(batch.absorbed)
         if batch.is_changed:
             self._context.changed(hosted)
-        if (hosted.state.followers or hosted.state.table.strong) and hosted.raft.leads:
+        if (hosted.state.cursors or hosted.state.table.strong) and hosted.raft.leads:
             self._context.followed(hosted)
         is_filled = hosted.state.table.is_being_filled
         every = FILLING_ENTRIES_KEPT if is_filled else self._context.settings.compact_every

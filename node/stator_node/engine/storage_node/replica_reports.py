@@ -189,7 +189,7 @@ class ReplicaReports:
         raft, state = hosted.raft, hosted.state
         if not raft.quiesced or state is None or hosted.rebuilding:
             return None
-        followed = state.followers or state.shards
+        followed = state.cursors or state.shards
         return (
             hosted.log.applied,
             raft.last_index,
@@ -207,7 +207,7 @@ class ReplicaReports:
             "descriptor": partition_descriptor.to_json(state.descriptor),
             "table": table.to_json(state.table),
             "description_epoch": state.description_epoch,
-            "followers": [asdict(each) for each in state.followers],
+            "followers": [asdict(each) for each in state.cursors],
             "shards": stream_shards.to_json(state.shards),
             "frozen_for": None if state.frozen_for is None else astuple(state.frozen_for),
             "absorbed": sorted(state.absorbed),

@@ -210,13 +210,13 @@ def _indexes(led: Report | None) -> dict[str, Report]:
     """How far each global index is behind the changes of a partition, and how far it is filled."""
     if led is None:
         return {}
-    followers = {each["name"]: each["filled"] for each in led["followers"]}
+    cursors = {each["name"]: each["filled"] for each in led["followers"]}
     range_ = partition_descriptor.from_json(led["descriptor"]).range
     return {
         index["name"]: {
             "lag_seconds": round(lag["seconds"], 3),
             "lag_records": lag["records"],
-            "filled": _filled(followers.get(index_consumer(index["identifier"])), range_),
+            "filled": _filled(cursors.get(index_consumer(index["identifier"])), range_),
         }
         for index in led["table"]["global_indexes"]
         if (lag := led["index_lags"].get(index["name"])) is not None

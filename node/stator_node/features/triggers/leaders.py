@@ -92,7 +92,7 @@ class LocalLeaders:
         """The next start sends nothing twice, but what is being sent now."""
         if self._watching is not None:
             self._watching.close()
-        self._deliverers.note_cursors()
+        self._deliverers.save_cursors()
         self._deliverers.stop()
 
     def _wake(self, identifier: int) -> None:

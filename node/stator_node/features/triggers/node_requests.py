@@ -82,16 +82,16 @@ class TriggerRequests:
         """Any replica's is in the log. After a split one is here, until it moves."""
         hosted = self._host.partitions.get(partition_id)
         if hosted and hosted.state and not hosted.rebuilding and not hosted.stopped:
-            if (follower := hosted.state.follower(name)) is not None and hosted.raft.leader:
-                return follower.delivered
+            if (cursor := hosted.state.cursor(name)) is not None and hosted.raft.leader:
+                return cursor.delivered
         self._calls.look()
         return max(
             (
-                int(follower["delivered"])
+                int(cursor["delivered"])
                 for replica in self._calls.view.replicas_of(table.identifier)
                 if replica.descriptor.partition_id == partition_id
-                for follower in replica.said["followers"]
-                if follower["name"] == name
+                for cursor in replica.said["followers"]
+                if cursor["name"] == name
             ),
             default=0,
         )

@@ -5,7 +5,7 @@ from __future__ import annotations
 import random
 
 from stator_core.engine.partitions import archive_spans, changes, merge, state
-from stator_core.engine.partitions.state import FeedConsumer, archive_consumer
+from stator_core.engine.partitions.state import FeedCursor, archive_consumer
 from stator_core.model.formats.entry_format import EntryKind
 from stator_core.model.tables import table
 from support.partition_states import MUSIC, described, followed
@@ -25,7 +25,7 @@ def covers_of_a_history(chance):
 
     def noted(of):
         until = written.pop(of.descriptor.partition_id, 0)
-        of = followed(of, FeedConsumer(archive_consumer("owner/line"), until))
+        of = followed(of, FeedCursor(archive_consumer("owner/line"), until))
         return state.from_json(state.to_json(of))
 
     for stamp in range(1, END):

@@ -25,7 +25,7 @@ from stator_core.engine.partitions.changes import (
 from stator_core.engine.partitions.descriptor import HashRange, Joint, Replica, Role
 from stator_core.engine.partitions.state import (
     EXPIRIES,
-    FeedConsumer,
+    FeedCursor,
     from_json,
     index_consumer,
     place_key,
@@ -54,7 +54,7 @@ PLACES = st.integers(1, HASH_SPACE - 1)
 
 def test_the_bodies_of_changes_never_change() -> None:
     assert trim_body(2**63) == b'{"until":9223372036854775808}'
-    assert follow_body(FeedConsumer("index 4", 9, "00")) == (
+    assert follow_body(FeedCursor("index 4", 9, "00")) == (
         b'{"name":"index 4","delivered":9,"filled":"00"}'
     )
     assert split_body(2**63, 8) == b'{"at_hash":"08000000000000000","child_id":8}'
@@ -141,57 +141,55 @@ def test_an_index_of_a_new_table_needs_no_filling_and_one_that_is_added_does() -
     name = index_consumer(INDEXED.global_indexes[0].identifier)
     start = place_key(3, 0).hex()
 
-    assert begun(replace(MUSIC, table=INDEXED), 0).followers == (FeedConsumer(name, 0),)
+    assert begun(replace(MUSIC, table=INDEXED), 0).cursors == (FeedCursor(name, 0),)
     added = described(MUSIC, INDEXED, 10)
-    assert added.followers == (FeedConsumer(name, 10, start),)
-    assert described(added, replace(INDEXED, deletion_protection=True), 20).followers == (
-        FeedConsumer(name, 10, start),
+    assert added.cursors == (FeedCursor(name, 10, start),)
+    assert described(added, replace(INDEXED, deletion_protection=True), 20).cursors == (
+        FeedCursor(name, 10, start),
     )
     going = replace(INDEXED.global_indexes[0], status="DELETING")
-    assert described(added, replace(INDEXED, global_indexes=(going,)), 20).followers == ()
+    assert described(added, replace(INDEXED, global_indexes=(going,)), 20).cursors == ()
 
 
 def test_a_cursor_goes_forward_only() -> None:
     added = described(MUSIC, INDEXED, 10)
-    (new,) = added.followers
+    (new,) = added.cursors
     half = place_key(3, 2**63).hex()
 
-    filling = followed(added, FeedConsumer(new.name, 30, half))
-    assert filling.followers == (FeedConsumer(new.name, 30, half),)
-    assert followed(filling, FeedConsumer(new.name, 20, None)) == filling
-    late = followed(filling, FeedConsumer(new.name, 40, new.filled))
-    assert late.followers == (FeedConsumer(new.name, 40, half),), "an older place is no news"
-    done = followed(filling, FeedConsumer(new.name, 40, None))
-    assert done.followers == (FeedConsumer(new.name, 40),)
-    assert followed(done, FeedConsumer(new.name, 50, half)).followers == (
-        FeedConsumer(new.name, 50),
-    )
-    assert followed(MUSIC, FeedConsumer(new.name, 50)) == MUSIC, "nobody follows by that name"
+    filling = followed(added, FeedCursor(new.name, 30, half))
+    assert filling.cursors == (FeedCursor(new.name, 30, half),)
+    assert followed(filling, FeedCursor(new.name, 20, None)) == filling
+    late = followed(filling, FeedCursor(new.name, 40, new.filled))
+    assert late.cursors == (FeedCursor(new.name, 40, half),), "an older place is no news"
+    done = followed(filling, FeedCursor(new.name, 40, None))
+    assert done.cursors == (FeedCursor(new.name, 40),)
+    assert followed(done, FeedCursor(new.name, 50, half)).cursors == (FeedCursor(new.name, 50),)
+    assert followed(MUSIC, FeedCursor(new.name, 50)) == MUSIC, "nobody follows by that name"
 
 
 def test_both_halves_of_a_split_go_on_filling_where_their_parent_was() -> None:
     added = described(MUSIC, INDEXED, 10)
-    name = added.followers[0].name
+    name = added.cursors[0].name
     quarter, middle, last = (place_key(3, place).hex() for place in (2**62, 2**63, 3 * 2**62))
 
-    def halves(filled: str | None) -> tuple[FeedConsumer, FeedConsumer]:
-        changed = split(followed(added, FeedConsumer(name, 30, filled)), 2**63)
+    def halves(filled: str | None) -> tuple[FeedCursor, FeedCursor]:
+        changed = split(followed(added, FeedCursor(name, 30, filled)), 2**63)
         assert changed.child is not None
-        return changed.state.followers[0], changed.child.followers[0]
+        return changed.state.cursors[0], changed.child.cursors[0]
 
-    assert halves(quarter) == (FeedConsumer(name, 30, quarter), FeedConsumer(name, STAMP, middle))
-    assert halves(last) == (FeedConsumer(name, 30, None), FeedConsumer(name, STAMP, last))
-    assert halves(None) == (FeedConsumer(name, 30, None), FeedConsumer(name, STAMP, None))
+    assert halves(quarter) == (FeedCursor(name, 30, quarter), FeedCursor(name, STAMP, middle))
+    assert halves(last) == (FeedCursor(name, 30, None), FeedCursor(name, STAMP, last))
+    assert halves(None) == (FeedCursor(name, 30, None), FeedCursor(name, STAMP, None))
 
 
 def test_the_right_half_makes_its_own_index_by_expiry() -> None:
     expiring = replace(MUSIC.table, time_to_live=TimeToLive("t", "ENABLED", 1.0))
-    done = followed(described(MUSIC, expiring, 10), FeedConsumer(EXPIRIES, 10, None))
+    done = followed(described(MUSIC, expiring, 10), FeedCursor(EXPIRIES, 10, None))
     changed = split(done, 2**63)
     assert changed.child is not None
 
-    assert changed.state.followers == (FeedConsumer(EXPIRIES, 10, None),)
-    assert changed.child.followers == (FeedConsumer(EXPIRIES, STAMP, place_key(3, 2**63).hex()),)
+    assert changed.state.cursors == (FeedCursor(EXPIRIES, 10, None),)
+    assert changed.child.cursors == (FeedCursor(EXPIRIES, STAMP, place_key(3, 2**63).hex()),)
 
 
 def test_another_attribute_makes_the_index_by_expiry_anew() -> None:
@@ -202,14 +200,14 @@ def test_another_attribute_makes_the_index_by_expiry_anew() -> None:
 
     enabled = described(MUSIC, ending_by("a"), 10)
     start = place_key(3, 0).hex()
-    assert enabled.followers == (FeedConsumer(EXPIRIES, 10, start),)
-    filled = followed(enabled, FeedConsumer(EXPIRIES, 10, None))
+    assert enabled.cursors == (FeedCursor(EXPIRIES, 10, start),)
+    filled = followed(enabled, FeedCursor(EXPIRIES, 10, None))
     same, other = described(filled, ending_by("a")), described(filled, ending_by("b"), 20)
     disabled = described(filled, ending_by("a", "DISABLED"))
 
-    assert same.followers == filled.followers
-    assert other.followers == (FeedConsumer(EXPIRIES, 20, start),)
-    assert disabled.followers == ()
+    assert same.cursors == filled.cursors
+    assert other.cursors == (FeedCursor(EXPIRIES, 20, start),)
+    assert disabled.cursors == ()
     pairs = [(MUSIC, enabled), (filled, same), (filled, other), (filled, disabled)]
     assert [empties_expiries(*pair) for pair in pairs] == [True, False, True, True]
 

@@ -10,7 +10,7 @@ from stator_core.engine.partitions.feed_position import (
     Split,
     split_ahead,
 )
-from stator_core.engine.partitions.state import FeedConsumer
+from stator_core.engine.partitions.state import FeedCursor
 from stator_core.model.feeds import stream_shards
 
 OPEN = stream_shards.opened((), 1, "label", "KEYS_ONLY", 10)
@@ -18,38 +18,38 @@ LEFT, RIGHT = stream_shards.split(OPEN, 1, 2, 50)
 
 
 def test_a_note_follows_the_first_move_by_its_time_however_many_moves_follow():
-    position = Position(FeedConsumer("c", 10), 2.0)
+    position = Position(FeedCursor("c", 10), 2.0)
     position.advance(9)
-    assert (position.delivered, position.seconds_to_note(0, OPEN)) == (10, math.inf)
+    assert (position.delivered, position.seconds_to_save(0, OPEN)) == (10, math.inf)
 
     for now, left in ((5, 2), (6, 1), (8, 0)):
         position.advance(10 + now)
-        assert position.seconds_to_note(now, OPEN) == left
+        assert position.seconds_to_save(now, OPEN) == left
 
-    position.begin_note(8)
-    position.end_note()
-    assert position.seconds_to_note(100, OPEN) == math.inf
+    position.begin_save(8)
+    position.end_save()
+    assert position.seconds_to_save(100, OPEN) == math.inf
 
 
 def test_a_note_is_due_at_once_at_the_end_of_a_shard_and_one_that_failed_waits():
-    position = Position(FeedConsumer("c", 10), 2.0)
+    position = Position(FeedCursor("c", 10), 2.0)
     position.advance(49)
-    assert position.seconds_to_note(0, LEFT) == 2
+    assert position.seconds_to_save(0, LEFT) == 2
     position.advance(50)
-    assert position.seconds_to_note(0, LEFT) == 0
+    assert position.seconds_to_save(0, LEFT) == 0
 
-    position.begin_note(1)
+    position.begin_save(1)
 
-    assert [position.seconds_to_note(now, LEFT) for now in (1, 3)] == [2, 0]
+    assert [position.seconds_to_save(now, LEFT) for now in (1, 3)] == [2, 0]
 
 
 def test_a_fill_is_part_of_the_position():
-    position = Position(FeedConsumer("c", 10, "00"), 1.0)
+    position = Position(FeedCursor("c", 10, "00"), 1.0)
     position.fill(b"\x07")
     position.advance(11)
-    assert (position.reached, position.fill_at) == (FeedConsumer("c", 11, "07"), b"\x07")
+    assert (position.reached, position.fill_at) == (FeedCursor("c", 11, "07"), b"\x07")
     position.fill(None)
-    assert (position.fill_at, position.is_noted) == (None, False)
+    assert (position.fill_at, position.is_saved) == (None, False)
 
 
 def test_only_the_right_half_of_a_split_waits_and_only_until_it_has_passed_it():

@@ -11,7 +11,7 @@ from stator_core.engine.partitions.descriptor import WHOLE_SPACE, new_partition
 from stator_core.engine.partitions.feed_retention import is_roll_due, is_trim_due, trimmable_until
 from stator_core.engine.partitions.state import (
     EXPIRIES,
-    FeedConsumer,
+    FeedCursor,
     PartitionState,
     index_consumer,
 )
@@ -24,9 +24,9 @@ HOUR = 3_600_000
 MINUTE = 60_000
 
 
-def state(*followers: FeedConsumer, shards: Shards = (), trimmed: int = 0) -> PartitionState:
+def state(*cursors: FeedCursor, shards: Shards = (), trimmed: int = 0) -> PartitionState:
     descriptor = new_partition(7, "Music", 7, WHOLE_SPACE, ("n1",))
-    return PartitionState(descriptor, music(), shards, followers, trimmed)
+    return PartitionState(descriptor, music(), shards, cursors, trimmed)
 
 
 def opened(start: int) -> Shards:
@@ -46,7 +46,7 @@ def test_a_shard_is_rolled_four_hours_after_it_began(start: int) -> None:
 
 def test_a_stream_keeps_a_day_and_an_index_what_it_has_not_stored() -> None:
     now = NOW + 30 * HOUR
-    behind = FeedConsumer(index_consumer(8), stamp_at(NOW) + 5)
+    behind = FeedCursor(index_consumer(8), stamp_at(NOW) + 5)
     shards = opened(stamp_at(NOW))
     assert trimmable_until(state(shards=shards), now) == horizon_at(now) == stamp_at(NOW + 6 * HOUR)
     assert trimmable_until(state(behind, shards=shards), now) == stamp_at(NOW) + 6
@@ -55,11 +55,11 @@ def test_a_stream_keeps_a_day_and_an_index_what_it_has_not_stored() -> None:
 
 
 def test_without_a_stream_the_indexes_alone_are_waited_for() -> None:
-    one = FeedConsumer(index_consumer(8), stamp_at(NOW) + 5)
-    other = FeedConsumer(index_consumer(9), stamp_at(NOW) + 3)
+    one = FeedCursor(index_consumer(8), stamp_at(NOW) + 5)
+    other = FeedCursor(index_consumer(9), stamp_at(NOW) + 3)
     assert trimmable_until(state(one, other), NOW + HOUR) == stamp_at(NOW) + 4
     # What follows from the items by another way does not read the feed.
-    assert trimmable_until(state(FeedConsumer(EXPIRIES, 1)), NOW) == stamp_at(NOW)
+    assert trimmable_until(state(FeedCursor(EXPIRIES, 1)), NOW) == stamp_at(NOW)
     assert trimmable_until(state(), NOW) == stamp_at(NOW)
 
 

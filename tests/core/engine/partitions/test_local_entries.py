@@ -52,16 +52,16 @@ def test_deferred_indexes_are_filled_once_the_items_are_there():
         return apply_change(state, EntryKind.DESCRIBE, 9, body).state
 
     def unfilled(state):
-        return {each.name for each in state.followers if each.filled is not None}
+        return {each.name for each in state.cursors if each.filled is not None}
 
     deferring = TABLE.changed(fill=Fill(defers_indexes=True))
     state = begun(replace(MUSIC, table=deferring), 1)
-    assert deferring.is_plain and not state.followers
+    assert deferring.is_plain and not state.cursors
 
     of_global = {index_consumer(each.identifier) for each in TABLE.global_indexes}
     state = described(described(state, Fill()), Fill(partitions=2))
     assert unfilled(state) == {LOCAL_INDEXES, *of_global}
-    assert described(state, None).follower(LOCAL_INDEXES) is None
+    assert described(state, None).cursor(LOCAL_INDEXES) is None
     assert not unfilled(
         described(begun(replace(MUSIC, table=TABLE.changed(fill=Fill())), 1), Fill())
     )

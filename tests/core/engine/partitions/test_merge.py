@@ -24,7 +24,7 @@ from stator_core.engine.partitions.descriptor import ChangeRefused, Generation, 
 from stator_core.engine.partitions.merge import freeze_body, merge_body, refuse_body, thaw_body
 from stator_core.engine.partitions.state import (
     EXPIRIES,
-    FeedConsumer,
+    FeedCursor,
     PartitionState,
     from_json,
     index_consumer,
@@ -129,8 +129,8 @@ def test_a_frozen_partition_changes_nothing_but_its_cursors() -> None:
         assert change(FROZEN, kind, body) == Changed(FROZEN), kind.name
     assert change(FROZEN, EntryKind.TRIM, trim_body(STAMP + 1)).state.trimmed == STAMP + 1
     left, right = halves(begun(replace(MUSIC, table=INDEXED), STAMP))
-    moved = FeedConsumer(index_consumer(4), STAMP + 5)
-    assert followed(freeze(right, left), moved).follower(moved.name) == moved
+    moved = FeedCursor(index_consumer(4), STAMP + 5)
+    assert followed(freeze(right, left), moved).cursor(moved.name) == moved
 
 
 @pytest.mark.parametrize(
@@ -219,20 +219,20 @@ def test_the_index_by_expiry_is_made_anew_for_what_the_right_one_held() -> None:
     merged = change(left, EntryKind.MERGE, merge_body(freeze(right, left)), STAMP + 9).state
 
     border = place_key(3, MIDDLE).hex()
-    assert merged.followers == (FeedConsumer(EXPIRIES, STAMP + 9, border),)
-    behind = FeedConsumer(EXPIRIES, STAMP, place_key(3, 5).hex())
-    left = replace(left, followers=(behind,))
+    assert merged.cursors == (FeedCursor(EXPIRIES, STAMP + 9, border),)
+    behind = FeedCursor(EXPIRIES, STAMP, place_key(3, 5).hex())
+    left = replace(left, cursors=(behind,))
     merged = change(left, EntryKind.MERGE, merge_body(freeze(right, left)), STAMP + 9).state
-    assert merged.followers == (behind,), "it comes to the right one's items anyway"
+    assert merged.cursors == (behind,), "it comes to the right one's items anyway"
 
 
 def test_of_an_index_the_left_cursor_stays() -> None:
     left, right = halves(begun(replace(MUSIC, table=INDEXED), STAMP))
-    cursor = FeedConsumer(index_consumer(4), STAMP + 3)
+    cursor = FeedCursor(index_consumer(4), STAMP + 3)
     left = followed(left, cursor)
     merged = change(left, EntryKind.MERGE, merge_body(freeze(right, left)), STAMP + 9).state
 
-    assert merged.followers == (cursor,)
+    assert merged.cursors == (cursor,)
     assert merged.descriptor.voters == left.descriptor.voters
     assert all(each.role is Role.VOTER for each in merged.descriptor.replicas)
 

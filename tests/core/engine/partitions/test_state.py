@@ -62,7 +62,7 @@ def test_a_partition_of_an_index_owns_keys_of_the_index_and_has_no_feed() -> Non
 
     assert identifiers == {INDEXED.global_indexes[0].identifier}
     assert (state.is_of_index, MUSIC.is_of_index) == (True, False)
-    assert (state.shards, state.followers) == ((), ())
+    assert (state.shards, state.cursors) == ((), ())
     removed = described(state, replace(INDEXED, global_indexes=()))
     assert removed.is_of_index
 

@@ -144,10 +144,10 @@ def missing(cluster: SmallCluster, attribute: str = "ends") -> set[bytes]:
 
 
 def is_filled(cluster: SmallCluster) -> bool:
-    followers = [
-        hosted.state.follower(EXPIRIES) for hosted in replicas(cluster) if hosted.state is not None
+    cursors = [
+        hosted.state.cursor(EXPIRIES) for hosted in replicas(cluster) if hosted.state is not None
     ]
-    return all(each is not None and each.filled is None for each in followers)
+    return all(each is not None and each.filled is None for each in cursors)
 
 
 def test_what_has_ended_goes_with_its_index_entries_on_every_replica() -> None:

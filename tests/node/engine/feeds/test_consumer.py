@@ -4,7 +4,7 @@ import asyncio
 from functools import partial
 
 from stator_core.clock import milliseconds_of, stamp_at
-from stator_core.engine.partitions.state import FeedConsumer
+from stator_core.engine.partitions.state import FeedCursor
 from stator_core.errors import ServiceUnavailable
 from stator_core.model.formats.change_format import ChangeDamaged, stamp_of
 from stator_node.engine.feeds.consumer import BatchConsumer, Consumers
@@ -34,7 +34,7 @@ class Target:
             self.batches.append(batch)
 
     @property
-    def noted(self):
+    def saved(self):
         return milliseconds_of(self.source.cursors["c"].delivered) / 1000
 
 
@@ -73,9 +73,9 @@ async def test_a_change_during_a_call_follows_at_once_and_the_cursor_a_second_la
     target.wake()
 
     await asyncio.sleep(0.2)
-    assert (target.batches, target.noted) == ([[1], [2]], 0)
+    assert (target.batches, target.saved) == ([[1], [2]], 0)
     await asyncio.sleep(1)
-    assert target.noted == 2
+    assert target.saved == 2
 
 
 @with_a_target
@@ -85,24 +85,24 @@ async def test_a_batch_that_fails_is_given_again_ever_more_slowly(target, source
     target.wake()
     await asyncio.sleep(10)
     (consumer,) = target.consumers
-    assert (consumer.problem, target.noted, 10 < target.calls < 15) == ("it is away", 0, True)
+    assert (consumer.problem, target.saved, 10 < target.calls < 15) == ("it is away", 0, True)
 
     target.fault = None
     await asyncio.sleep(3)
 
-    assert (target.batches, target.noted, consumer.problem) == ([[1, 2], [3]], 3, None)
+    assert (target.batches, target.saved, consumer.problem) == ([[1, 2], [3]], 3, None)
 
 
 @with_a_target
 async def test_changes_and_the_items_that_were_there_take_turns(target, source):
-    source.cursors["c"] = FeedConsumer("c", 0, source.key(0).hex())
+    source.cursors["c"] = FeedCursor("c", 0, source.key(0).hex())
     source.put(1, 2, 3)
     source.write(1, 2, 3)
     target.wake()
     await asyncio.sleep(2)
 
     assert target.batches == [[1, 2], ["item", "item"], [3], ["item"]]
-    assert source.cursors["c"] == FeedConsumer("c", stamp_at(3000))
+    assert source.cursors["c"] == FeedCursor("c", stamp_at(3000))
 
 
 def test_two_partitions_send_their_items_at_a_time_and_the_others_their_changes():
@@ -110,7 +110,7 @@ def test_two_partitions_send_their_items_at_a_time_and_the_others_their_changes(
         turns = FillTurns()
         targets = first, second, third, fourth = [Target(turns) for _ in range(4)]
         for target in targets:
-            target.source.cursors["c"] = FeedConsumer("c", 0, target.source.key(0).hex())
+            target.source.cursors["c"] = FeedCursor("c", 0, target.source.key(0).hex())
             target.source.put(*range(1, 7 if target is first else 41))
             target.wake()
         await asyncio.sleep(0.05)
@@ -139,11 +139,11 @@ async def test_a_cursor_that_cannot_be_stored_holds_up_no_change(target, source)
         source.write(second)
         target.wake()
         await asyncio.sleep(2)
-    assert (target.batches, target.noted) == ([[1], [2], [3]], 0)
+    assert (target.batches, target.saved) == ([[1], [2], [3]], 0)
 
     source.refusal = None
     await asyncio.sleep(2)
-    assert target.noted == 3
+    assert target.saved == 3
 
 
 @with_a_target

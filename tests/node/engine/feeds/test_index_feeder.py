@@ -116,8 +116,8 @@ def test_an_index_follows_puts_changes_and_deletes() -> None:
             last = max(key for key, _ in base.commit.store.cursor("changes", b"", b"\xff" * 16))
 
             def has_noted() -> bool:
-                follower = None if base.state is None else base.state.follower(name)
-                return follower is not None and follower.delivered == int.from_bytes(last[8:])
+                cursor = None if base.state is None else base.state.cursor(name)
+                return cursor is not None and cursor.delivered == int.from_bytes(last[8:])
 
             await cluster.until(has_noted)
 
@@ -241,7 +241,7 @@ def test_an_index_goes_in_the_middle_of_its_fill() -> None:
             await put(cluster, song(1, 3))
             assert leading(cluster, identifier) == []
             (base,) = leading(cluster, cluster.catalog.tables["Music"].identifier)
-            await cluster.until(lambda: base.state is not None and base.state.followers == ())
+            await cluster.until(lambda: base.state is not None and base.state.cursors == ())
 
     virtual_hosts.run(run())
 
@@ -373,7 +373,7 @@ def test_a_write_that_was_evaluated_just_before_a_new_index_is_in_it() -> None:
 
             def wake_behind_a_write(hosted, wake=host.on_feed_changed):
                 """It has no change record, and is still on its way when the fill begins."""
-                if hosted is base and base.state.followers:
+                if hosted is base and base.state.cursors:
                     host.on_feed_changed = wake
                     stored = item_format.encode(key, orjson.dumps(song(1)), 1, 1)
                     base.commit.stage(key, stored, ())
@@ -393,14 +393,16 @@ def test_a_left_half_that_is_stuck_brings_no_removed_entry_back(has_read, monkey
     for name in ("ROUND_SECONDS", "BATCH_SECONDS_MAX", "TOMBSTONE_SECONDS"):
         monkeypatch.setattr(tombstone_sweep, name, 0.5)
     stuck, is_released = set(), asyncio.Event()
-    honest = index_feeder.Feed.step if not has_read else index_feeder.Feed._deliver
+    honest = (
+        index_feeder.IndexConsumer.step if not has_read else index_feeder.IndexConsumer._deliver
+    )
 
     async def held(feed, *given):
         if feed.source.partition_id in stuck and (not has_read or given[0]):
             await is_released.wait()
         await honest(feed, *given)
 
-    monkeypatch.setattr(index_feeder.Feed, honest.__name__, held)
+    monkeypatch.setattr(index_feeder.IndexConsumer, honest.__name__, held)
 
     async def run() -> None:
         stuck.add(1)

@@ -30,7 +30,7 @@ ADD = {
 SMALLER = (
     (index_files, "SAMPLE_BYTES", 1),
     (index_files, "REST_BYTES_MIN", 1),
-    (index_feeder.Feed, "limit", Limit(2)),
+    (index_feeder.IndexConsumer, "limit", Limit(2)),
 )
 
 
@@ -40,7 +40,7 @@ class Fill:
     def __init__(self, cluster, patch):
         self.cluster, self.patch, self.count, self.items = cluster, patch, Counter(), {}
         self.after(MemoryStaging, "ingest")
-        self.after(index_feeder.Feed, "take_items")
+        self.after(index_feeder.IndexConsumer, "take_items")
 
     def after(self, kind, name, then=None, at=1):
         """Await `then` after the call of number `at`."""
@@ -249,7 +249,7 @@ async def test_no_round_begins_while_a_zone_is_away(fill):
         await next(p for p in fill.cluster.pods if not {*leads} & {*p.partitions.values()}).kill()
         await asyncio.sleep(0.1)
 
-    fill.after(index_feeder.Feed, "fill", lose_a_zone)
+    fill.after(index_feeder.IndexConsumer, "fill", lose_a_zone)
     fill.after(IndexRounds, "run")
     await fill.add()
     await fill.check()

@@ -13,7 +13,7 @@ from stator_core.errors import LimitExceededException, ServiceUnavailable, Valid
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.feeds.consumer import NotTaken
-from stator_node.engine.feeds.index_feeder import Feed
+from stator_node.engine.feeds.index_feeder import IndexConsumer
 from stator_node.features.vectors import feature, loaded_range, threads
 from stator_node.features.vectors.arrays import parts
 from stator_node.features.vectors.graph_files import GraphFiles
@@ -250,7 +250,7 @@ def test_the_one_replica_that_has_the_memory_answers(monkeypatch):
 def test_a_new_index_is_not_searched_until_it_has_old_items_and_those_written_meanwhile(
     monkeypatch,
 ):
-    fill, slices = Feed.take_items, []
+    fill, slices = IndexConsumer.take_items, []
 
     async def fill_some(feed, items):
         slices.append(feed)
@@ -262,7 +262,7 @@ def test_a_new_index_is_not_searched_until_it_has_old_items_and_those_written_me
         nonlocal may_end
         async with Things() as cluster:
             await cluster.begin()
-            monkeypatch.setattr(Feed, "take_items", fill_some)
+            monkeypatch.setattr(IndexConsumer, "take_items", fill_some)
             update = {"Create": vector_index("late", 4, "EUCLIDEAN")}
             await cluster.execute("UpdateTable", TableName="Music", VectorIndexUpdates=[update])
             late = lambda: cluster.catalog.tables["Music"].index("late")

@@ -41,7 +41,7 @@ def _of(
         return hosted.state
 
     def loaded_table() -> Table:
-        if state().follower(LOCAL_INDEXES) is not None:
+        if state().cursor(LOCAL_INDEXES) is not None:
             raise ResourceNotFoundException("The table has got all its items")
         check_disk_space(free_bytes())
         return state().table
@@ -62,7 +62,7 @@ def _of(
     def is_indexed(body: bytes) -> Answer:
         held = state()
         guard.check_held(place_key(held.table.identifier, int(body, 16)))
-        is_filled = all(each.filled is None for each in held.followers)
+        is_filled = all(each.filled is None for each in held.cursors)
         is_so = is_filled and not held.table.defers_indexes and has_delivered(executor.store, held)
         # A release's supervisor would take a new replica for a restore's leftover, and delete it.
         is_so = is_so and held.table.replication is None

@@ -18,7 +18,7 @@ class Progress(NamedTuple):
     """One partition's link to one peer. It holds the hashes from `first` to `last`."""
 
     identifier: int
-    follower: str
+    consumer_name: str
     first: int
     last: int
     is_filled: bool

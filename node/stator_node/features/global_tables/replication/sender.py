@@ -13,7 +13,7 @@ from itertools import islice
 import orjson
 
 from stator_core.clock import milliseconds_of
-from stator_core.engine.partitions.state import FeedConsumer
+from stator_core.engine.partitions.state import FeedCursor
 from stator_core.errors import InternalServerError
 from stator_core.features.global_tables import batches
 from stator_core.features.global_tables.batches import WRITES_MAX, Head, Write
@@ -56,7 +56,7 @@ class Sender(BatchConsumer):
         carrier: Carrier,
         clock: Clock,
         means: CopyMeans,
-        cursor: FeedConsumer,
+        cursor: FeedCursor,
     ) -> None:
         super().__init__(source, cursor)
         self.region = region

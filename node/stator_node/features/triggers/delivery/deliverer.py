@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Self
 
 from stator_core.clock import milliseconds_of, stamp_at
 from stator_core.engine.partitions.feed_position import last_shard_end, split_ahead
-from stator_core.engine.partitions.state import FeedConsumer
+from stator_core.engine.partitions.state import FeedCursor
 from stator_core.features.triggers.attempts import Attempts
 from stator_core.features.triggers.batches import Batch, Event, Window
 from stator_core.features.triggers.outcomes import Outcome
@@ -67,7 +67,7 @@ NO_DEFINITION = "This node has not heard from a supervisor since it started"
 class Deliverer(Consumer):
     """`interrupt` it when the trigger has changed."""
 
-    note_seconds = 2.0  # so much is sent twice after an election
+    save_seconds = 2.0  # so much is sent twice after an election
     retry_seconds = RETRY_SECONDS, RETRY_SECONDS
 
     def __init__(
@@ -77,7 +77,7 @@ class Deliverer(Consumer):
         group: int,
         context: DeliveryContext,
         calls: Calls,
-        cursor: FeedConsumer,
+        cursor: FeedCursor,
     ) -> None:
         super().__init__(source, cursor)
         self.uuid = trigger.uuid
@@ -134,7 +134,7 @@ class Deliverer(Consumer):
             self._redefined.clear()
             raise Outdated
         await self._pass_expired()
-        self.note_if_due()
+        self.save_cursor_if_due()
         known = self._context.definitions
         definition = None if known is None else known.get(self.uuid)
         if definition is None or not definition.is_enabled:
@@ -200,12 +200,12 @@ class Deliverer(Consumer):
             async with self._calls.objects:
                 await self._send_changes(buffer.definition, STAMPS, buffer.new_batch())
             self._buffer = None
-            self.note()
+            self.save_cursor()
         if (start := self.position.fill_at) is not None:
             await self.await_earlier_writes()
             async with self._calls.objects:
                 await self._send_object_of_items(buffer, start)
-            self.note()
+            self.save_cursor()
         elif self._buffer is not None and not buffer.has_unread:
             await self.pause(min(MEASURE_SECONDS, buffer.seconds_left()))
             await self.rest(buffer.seconds_left())
@@ -234,7 +234,7 @@ class Deliverer(Consumer):
         if batch.records:
             if _is_index(definition) and any(each.is_removal for each in batch.records):
                 # Else a successor may repeat an older put when the index has forgotten the delete.
-                self.note()
+                self.save_cursor()
                 await settle(self.source.commit)
             await self._enter_window(definition, batch.records[0])
             await self._deliver(definition, batch.records)
@@ -338,7 +338,7 @@ class Deliverer(Consumer):
 
     async def pause(self, seconds: float) -> None:
         """Within a batch. Raises Outdated, NotLeading."""
-        self.note_if_due()
+        self.save_cursor_if_due()
         with suppress(TimeoutError):
             async with asyncio.timeout(seconds):
                 await self._redefined.wait()

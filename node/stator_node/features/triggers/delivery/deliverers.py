@@ -9,7 +9,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Final
 
-from stator_core.engine.partitions.state import FeedConsumer
+from stator_core.engine.partitions.state import FeedCursor
 from stator_core.exposition import Family, Labels
 from stator_core.features.triggers import progress
 from stator_core.features.triggers.progress import Progress
@@ -88,10 +88,10 @@ class Deliverers:
             ]
             yield Family(f"stator_trigger_{name}_total", "counter", said, samples)
 
-    def note_cursors(self) -> None:
+    def save_cursors(self) -> None:
         for each in self._running:
             with suppress(NotLeading, StorageFailed):
-                each.note()
+                each.save_cursor()
 
     def stop(self) -> None:
         self._running.stop()
@@ -106,7 +106,7 @@ class Deliverers:
         return reports
 
     def _deliverer(
-        self, source: Source, trigger: TableTrigger, group: int, cursor: FeedConsumer
+        self, source: Source, trigger: TableTrigger, group: int, cursor: FeedCursor
     ) -> Deliverer:
         calls = self._calls.setdefault(trigger.uuid, Calls())
         return Deliverer(source, trigger, group, self._context, calls, cursor)

@@ -257,7 +257,7 @@ async def test_a_table_with_indexes_gets_its_items_by_files_and_then_its_entries
         await fill.call("PutItem", TableName="Music", Item=each)
     await asyncio.sleep(10)
     fill.patch.setattr(LocalIndexFilling, "limit", Limit(1))
-    fill.patch.setattr(index_feeder.Feed, "limit", Limit(1))
+    fill.patch.setattr(index_feeder.IndexConsumer, "limit", Limit(1))
     fill.patch.setattr(index_files, "SAMPLE_BYTES", 1)
     fill.patch.setattr(index_files, "REST_BYTES_MIN", 1)
     fill.around(LocalIndexFilling, "take_items", before=change_leader, at=9)  # within "00"

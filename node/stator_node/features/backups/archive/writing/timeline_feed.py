@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 
 from stator_core.clock import stamp_at
-from stator_core.engine.partitions.state import FeedConsumer, archive_consumer
+from stator_core.engine.partitions.state import FeedCursor, archive_consumer
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.feeds.portions import FeedReader
 from stator_node.engine.feeds.sources import Source
@@ -30,7 +30,7 @@ class TimelineFeed:
         self._clock = clock
 
     def is_led(self) -> bool:
-        return self.source.is_led() and self.source.follower(self._name) is not None
+        return self.source.is_led() and self.source.cursor(self._name) is not None
 
     def held(self) -> tuple[int, int, int]:
         """Return the partition's hashes [start, end), and the epoch of that range."""
@@ -39,9 +39,9 @@ class TimelineFeed:
 
     def cursor(self) -> int:
         """Return the stored cursor. Segments have all changes up to it."""
-        if (noted := self.source.follower(self._name)) is None:
+        if (saved := self.source.cursor(self._name)) is None:
             raise NotLeading
-        return noted.delivered
+        return saved.delivered
 
     def now(self) -> int:
         """The stamp of the present."""
@@ -62,6 +62,6 @@ class TimelineFeed:
     async def advance(self, cursor: int) -> None:
         """Move the cursor, and wait until it is stored, because it names the next segment."""
         if self.cursor() < cursor:
-            self.source.note(FeedConsumer(self._name, cursor))
+            self.source.save_cursor(FeedCursor(self._name, cursor))
         while self.cursor() < cursor:  # noqa: ASYNC110  # No event signals this.
             await asyncio.sleep(LOOK_SECONDS)
