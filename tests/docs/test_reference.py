@@ -122,10 +122,10 @@ def test_a_limit_is_enforced_here_exactly_where_the_page_says_so() -> None:
         if path.name != "limits.py" and path.parent.name != "placement"
     )
     named = {name for name in stated_limits() if re.search(rf"\b{name}\b", text)}
-    page = rows("limits.md", "limit")
+    page = (REFERENCE / "limits.md").read_text(encoding="utf-8")
+    (exceptions,) = re.findall(r"enforces or counts by each, except (.*)", page)
 
-    assert {cells[2] for cells in page.values()} == {"yes", "by others"}
-    assert {name for name, cells in page.items() if cells[2] == "yes"} == named
+    assert stated_limits().keys() - named == set(re.findall(r"`(\w+)`", exceptions))
 
 
 def test_the_limits_of_the_http_server_are_on_the_page() -> None:
