@@ -18,6 +18,8 @@ from pathlib import Path
 
 import pytest
 
+from stator_node.features import FEATURES
+
 ROOT = Path(__file__).resolve().parent.parent
 PRODUCT = ("core", "node", "operator")
 SOURCES = (*PRODUCT, "tests", "benchmarks")
@@ -67,7 +69,7 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "core/engine/transactions/messages.py": "test_steps",
     "core/model/keys/vector_rules.py": "as clients meet it: conformance/test_vector_indexes",
     "core/requests/tables/vector_index.py": "likewise",
-    "core/requests/vectors/": "as clients meet it: conformance/test_search_vectors",
+    "core/features/vectors/": "as clients meet it: conformance/test_search_vectors",
     "node/features/vectors/arrays/": "against a search by hand: test_arrays",
     "node/features/vectors/": "test_held_index, test_hosted, faults/test_vector_graphs",
     "core/features/access/accounts/": (
@@ -86,6 +88,7 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "core/features/cache/clusters/changes.py": "as clients meet it: test_cluster_operations",
     "core/features/cache/clusters/descriptions.py": "likewise",
     "core/features/cache/clusters/site.py": "likewise",
+    "core/features/cache/clusters/permissions.py": "by what is refused: test_every_operation",
     "core/features/capacity/scaling/changes.py": "as clients meet it: node/scaling/test_operations",
     "core/features/capacity/scaling/descriptions.py": (
         "as clients meet it: node/scaling/test_operations"
@@ -148,7 +151,6 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "node/features/migration/": "one command: the tests there, and cluster/test_migration",
     "core/features/migration/failure.py": "types alone",
     "node/cli/settings.py": "dataclasses alone; test_arguments makes them",
-    "node/cli/topics.py": "test_commands",
     "node/cli/usage/arguments.py": "test_actions, test_insights_and_cost",
     "node/clock.py": "the machine's own: tests/cluster/test_machine_faults.py",
     "node/engine/cluster_client/metrics.py": "between processes: tests/cluster/test_metrics.py",
@@ -273,7 +275,7 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "node/features/cache/stage.py": "by its answers: test_reads, test_writes",
     "node/features/cache/subscriber": "with a cache node: test_subscription, simulation/test_cache",
     "node/features/operator_api/backups.py": "tests/operator/backups/test_reconcile.py",
-    "node/features/operator_api/caches.py": "tests/operator/caches/test_reconcile.py",
+    "node/features/cache/operator_requests.py": "tests/operator/caches/test_reconcile.py",
     "node/features/operator_api/triggers.py": "tests/operator/triggers/test_reconcile.py",
     "node/features/operator_api/creations.py": "test_operator_tables, operator/tables",
     "node/interfaces.py": "Protocols alone; each implementation has its tests",
@@ -518,8 +520,11 @@ def test_no_module_is_dead() -> None:
         for path in product
         if not path.endswith("__init__.py") and module_name(path) not in imported
     }
+    by_name = {
+        f"stator_node.features.{it}.{part}" for it in FEATURES for part in ("feature", "flags")
+    }
 
-    assert dead - set(ENTRANCES) == set()
+    assert dead - by_name - set(ENTRANCES) == set()
 
 
 def test_no_modules_import_each_other_in_a_circle() -> None:

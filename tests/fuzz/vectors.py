@@ -7,11 +7,11 @@ import orjson
 from xxhash import xxh3_64_digest
 
 from stator_core.errors import DynamoDBError, InternalServerError
+from stator_core.features.vectors import search_vectors
+from stator_core.features.vectors.search import Search
 from stator_core.model.tables.status import table_active
 from stator_core.model.tables.table import VectorDefinition
 from stator_core.requests.tables import create_table
-from stator_core.requests.vectors import search_vectors
-from stator_core.requests.vectors.search import Search
 from stator_node.features.vectors.arrays import links
 from stator_node.features.vectors.arrays.graph import Graph
 from support.table_bodies import attributes, create_body

@@ -16,11 +16,11 @@ from stator_node.engine.routing.router import ClusterRouter
 from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import Address, Links
 from stator_node.engine.usage.deltas import Sources
+from stator_node.features.cache.flags import CacheSettings
 from stator_node.features.cache.node import GatewayCache
 from stator_node.interfaces import Caller, Origin
 from stator_node.pending import as_pending, wait
 from stator_node.roles.gateway import ControlLink, GatewayRole
-from stator_node.roles.settings import CacheSettings
 from support import virtual_hosts
 from support.small_cluster import CLUSTER, SmallCluster
 from support.table_bodies import attributes, index, keys

@@ -14,12 +14,13 @@ from types import SimpleNamespace
 import botocore.session
 
 from fuzz import seeds
-from stator_core.features.access.authorization.operations import OF_THE_ACCOUNT, READERS
+from stator_core.features.access.authorization.operations import OF_THE_ACCOUNT
 from stator_core.features.triggers.members import mapping_arn
 from stator_node.engine.routing.remote_tables import RemoteTables
 from stator_node.features.access.authorization.definitions import EXPLAIN_OPERATIONS
 from stator_node.processes.features import Features
 from support.access_policies import allow, document
+from support.readers import READERS
 from support.table_bodies import create_body
 
 _NOTHING = SimpleNamespace(operations=dict)

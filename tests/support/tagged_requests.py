@@ -1,8 +1,8 @@
 """The requests that make a scalable target, an alarm and an event source mapping with tags."""
 
-from stator_core.features.access.authorization.operations import READERS
 from stator_core.features.access.authorization.required import TableLookup
 from support.past_minutes import alarm
+from support.readers import READERS
 
 STREAM = "arn:aws:dynamodb:us-east-1:111122223333:table/Music/stream/2027-01-15T08:00:00.000"
 TAGS = {"Tags": {"a": "b"}}

@@ -25,7 +25,7 @@ from support.small_cluster import SmallCluster
 
 STREAM = {"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"}
 AWAY = object()
-SETTINGS = SimpleNamespace(pool_key=None, account="111122223333", region="us-east-1", functions=())
+SETTINGS = SimpleNamespace(pool_key=None, account="111122223333", region="us-east-1", of={}.get)
 
 
 class Function:

@@ -1,7 +1,7 @@
 """The arguments of each command: which it takes, and the settings that they make.
 
 Two functions a command, named in the table of `commands.py`. Flags that do not go together are
-refused here; those that several commands have are in `options.py`.
+refused here. Those that several commands have are in `options.py`, and a feature's in its folder.
 """
 
 from __future__ import annotations
@@ -9,60 +9,43 @@ from __future__ import annotations
 import argparse
 import os
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeVar
 
 from stator_core.features.capacity.strict.rules import EASY, STRICT
-from stator_node.cli import audit_flags, cache_flags, function_flags, options, seed_flags, topics
+from stator_node import features
+from stator_node.cli import options, seed_flags
 from stator_node.cli.global_tables import flags as region_flags
 from stator_node.cli.settings import ClusterSettings, DrainSettings, VerifySettings
 from stator_node.cli.templates import arguments as template_flags
-from stator_node.cli.topics import group
 from stator_node.cli.usage import arguments as usage
 from stator_node.engine.object_store.settings import beside
+from stator_node.roles import topics
+from stator_node.roles.flag_values import size_of
 from stator_node.roles.settings import (
     GatewaySettings,
     LocalSettings,
     NodeSettings,
+    ServerSettings,
     SupervisorSettings,
 )
+from stator_node.roles.topics import add_port, group
 
 NODE_NAMES = "a node's id, a prefix of its id, or its zone"
-# What settings hold in another form, or not at all.
-NO_MEMBERS = (
-    *("command", "tls_certificate", "tls_key", "tls_authority", "tls_peer_name"),
-    *("https_certificate", "https_key"),
-    *(
-        "archive",
-        "archive_keys",
-        "store_endpoint",
-        "store_region",
-        "store_credentials",
-        "store_buckets",
-    ),
-    *("otlp_endpoint", "trace_sample_ratio"),
-    *region_flags.FLAGS,
-    *audit_flags.FLAGS,
-    *function_flags.FLAGS,
-    *cache_flags.FLAGS,
-    *template_flags.FLAGS,
-)
+S = TypeVar("S", bound=ServerSettings)
 
 
-def _members(parsed: argparse.Namespace) -> dict[str, Any]:
-    """A flag is the member of its name in the settings."""
-    return {name: value for name, value in vars(parsed).items() if name not in NO_MEMBERS}
+def _add_features(parser: argparse.ArgumentParser, server: str) -> None:
+    for flags in features.flags_of(server):
+        flags.add(parser, server)
 
 
-def _server_members(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> dict[str, Any]:
-    audit = {"audit": audit_flags.settings_of(parser, parsed)} if "audit" in parsed else {}
-    members = _members(parsed) | {"telemetry": options.telemetry_of(parser, parsed)} | audit
-    if "function" in parsed:
-        members["functions"] = function_flags.settings_of(parser, parsed)
-    if "template" in parsed:
-        members["templates"] = template_flags.of_local(parser, parsed)
-    if "dax_port" in parsed:
-        members["cache"] = cache_flags.settings_of(parser, parsed)
-    return members
+def _server(
+    kind: type[S], parser: argparse.ArgumentParser, parsed: argparse.Namespace, **made: Any
+) -> S:
+    own = [flags.settings_of(parser, parsed) for flags in features.flags_of(parsed.command)]
+    by_type = {type(each): each for each in own if each is not None}
+    telemetry = options.telemetry_of(parser, parsed)
+    return options.settings_from(kind, parsed, telemetry=telemetry, features=by_type, **made)
 
 
 def add_local(parser: argparse.ArgumentParser) -> None:
@@ -70,9 +53,7 @@ def add_local(parser: argparse.ArgumentParser) -> None:
     template_flags.add_to_local(parser)
     seed_flags.add(parser)
     options.add_client_servers(parser)
-    options.add_port(
-        parser, topics.CLIENTS, "--console-port", "serve the web console on this port (none)"
-    )
+    add_port(parser, topics.CLIENTS, "--console-port", "serve the web console on this port (none)")
     group(parser, topics.ACCESS).add_argument(
         "--access",
         type=Path,
@@ -117,7 +98,7 @@ def add_local(parser: argparse.ArgumentParser) -> None:
     )
     options.add_memory(parser)
     options.add_disk_reserve(parser)
-    options.add_port(
+    add_port(
         parser, topics.MONITORING, "--metrics-port", "HTTP port of /metrics, for Prometheus (none)"
     )
     options.add_encryption_key(parser)
@@ -128,10 +109,7 @@ def add_local(parser: argparse.ArgumentParser) -> None:
     options.add_store(parser, "FOLDER/archive")
     usage.add_prices(parser)
     region_flags.add(parser, own=False)
-    function_flags.add(parser, is_local=True)
-    options.add_kinesis(parser)
-    audit_flags.add(parser)
-    cache_flags.add(parser)
+    _add_features(parser, "local")
 
 
 def _add_place(parser: argparse.ArgumentParser) -> None:
@@ -148,7 +126,6 @@ def _add_place(parser: argparse.ArgumentParser) -> None:
 
 def local_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> LocalSettings:
     options.check_kms_sockets(parser, parsed)
-    options.check_kinesis(parser, parsed)
     tls = options.tls_of(parser, parsed)
     if tls is not None and parsed.zones == 1:
         parser.error("--tls-certificate is for the storage processes of --zones 3")
@@ -178,8 +155,16 @@ def local_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) 
         )
     store = options.store_of(parser, parsed, beside(parsed.folder))
     https, regions = options.https_of(parser, parsed), region_flags.of_local(parser, parsed)
-    return LocalSettings(
-        **_server_members(parser, parsed), store=store, tls=tls, https=https, regions=regions
+    templates = template_flags.of_local(parser, parsed)
+    return _server(
+        LocalSettings,
+        parser,
+        parsed,
+        store=store,
+        tls=tls,
+        https=https,
+        regions=regions,
+        templates=templates,
     )
 
 
@@ -193,7 +178,7 @@ def add_verify(parser: argparse.ArgumentParser) -> None:
 def verify_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> VerifySettings:
     options.check_kms_sockets(parser, parsed)
     parsed.others = tuple(parsed.others)
-    return VerifySettings(**_members(parsed))
+    return options.settings_from(VerifySettings, parsed)
 
 
 def add_node(parser: argparse.ArgumentParser) -> None:
@@ -201,7 +186,7 @@ def add_node(parser: argparse.ArgumentParser) -> None:
         "--folder", type=Path, required=True, help="where the data is kept"
     )
     options.add_host(parser)
-    options.add_port(parser, topics.CLUSTER, "--port", "port for other pods (any)", default=0)
+    add_port(parser, topics.CLUSTER, "--port", "port for other pods (any)", default=0)
     options.add_cluster_id(parser)
     group(parser, topics.CLUSTER).add_argument("--zone", required=True, help="this pod's zone")
     options.add_ttl_round_seconds(parser)
@@ -217,7 +202,7 @@ def add_node(parser: argparse.ArgumentParser) -> None:
     options.add_memory_request(parser)
     group(parser, topics.CLUSTER).add_argument(
         "--move-bytes-per-second",
-        type=lambda text: options.size_of(text, 1 << 20, "a second's bytes"),
+        type=lambda text: size_of(text, 1 << 20, "a second's bytes"),
         metavar="SIZE",
         help="the most that this pod sends and receives, together, for replicas that are moved or "
         "rebuilt, such as 50Mi (no limit)",
@@ -237,12 +222,15 @@ def add_node(parser: argparse.ArgumentParser) -> None:
     options.add_tls(parser, "")
     options.add_store(parser)
     region_flags.add(parser, others=False)
+    _add_features(parser, "node")
 
 
 def node_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> NodeSettings:
     options.check_kms_sockets(parser, parsed)
-    return NodeSettings(
-        **_server_members(parser, parsed),
+    return _server(
+        NodeSettings,
+        parser,
+        parsed,
         store=options.store_of(parser, parsed),
         tls=options.tls_of(parser, parsed),
         regions=region_flags.of_pod(parser, parsed),
@@ -256,8 +244,7 @@ def add_gateway(parser: argparse.ArgumentParser) -> None:
     options.add_supervisor_address(parser)
     options.add_account_patience(parser)
     options.add_pool_key(parser)
-    audit_flags.add(parser)
-    cache_flags.add(parser)
+    _add_features(parser, "gateway")
     group(parser, topics.CLUSTER).add_argument(
         "--zone",
         default=os.environ.get("STATOR_ZONE", ""),
@@ -268,7 +255,7 @@ def add_gateway(parser: argparse.ArgumentParser) -> None:
     options.add_telemetry(parser)
     options.add_tls(parser, "")
     region_flags.add(parser)
-    options.add_port(
+    add_port(
         parser,
         topics.GLOBAL_TABLES,
         "--region-port",
@@ -281,7 +268,7 @@ def gateway_settings(
 ) -> GatewaySettings:
     tls = options.tls_of(parser, parsed)
     https, regions = options.https_of(parser, parsed), region_flags.of_pod(parser, parsed)
-    return GatewaySettings(**_server_members(parser, parsed), tls=tls, https=https, regions=regions)
+    return _server(GatewaySettings, parser, parsed, tls=tls, https=https, regions=regions)
 
 
 def add_supervisor(parser: argparse.ArgumentParser) -> None:
@@ -292,8 +279,8 @@ def add_supervisor(parser: argparse.ArgumentParser) -> None:
         help="where this supervisor keeps its copy of the control store",
     )
     options.add_host(parser)
-    options.add_port(parser, topics.CLUSTER, "--port", "port for gateways (any)", default=0)
-    options.add_port(
+    add_port(parser, topics.CLUSTER, "--port", "port for gateways (any)", default=0)
+    add_port(
         parser,
         topics.CLUSTER,
         "--operator-port",
@@ -323,8 +310,7 @@ def add_supervisor(parser: argparse.ArgumentParser) -> None:
     options.add_telemetry(parser)
     options.add_tls(parser, "")
     options.add_store(parser)
-    function_flags.add(parser, is_local=False)
-    options.add_kinesis(parser)
+    _add_features(parser, "supervisor")
     region_flags.add(parser)
 
 
@@ -332,14 +318,11 @@ def supervisor_settings(
     parser: argparse.ArgumentParser, parsed: argparse.Namespace
 ) -> SupervisorSettings:
     options.check_kms_sockets(parser, parsed)
-    options.check_kinesis(parser, parsed)
     tls = options.tls_of(parser, parsed)
     if parsed.tables_by_operator and parsed.operator_port is None:
         parser.error("--tables-by-operator needs --operator-port, where the operator asks")
     store, regions = options.store_of(parser, parsed), region_flags.of_pod(parser, parsed)
-    return SupervisorSettings(
-        **_server_members(parser, parsed), store=store, tls=tls, regions=regions
-    )
+    return _server(SupervisorSettings, parser, parsed, store=store, tls=tls, regions=regions)
 
 
 def add_drain(parser: argparse.ArgumentParser) -> None:
@@ -347,7 +330,7 @@ def add_drain(parser: argparse.ArgumentParser) -> None:
 
 
 def drain_settings(_parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> DrainSettings:
-    return DrainSettings(**_members(parsed))
+    return options.settings_from(DrainSettings, parsed)
 
 
 def add_cluster(parser: argparse.ArgumentParser) -> None:
@@ -392,7 +375,7 @@ def add_cluster(parser: argparse.ArgumentParser) -> None:
 def cluster_settings(
     _parser: argparse.ArgumentParser, parsed: argparse.Namespace
 ) -> ClusterSettings:
-    return ClusterSettings(**_members(parsed))
+    return options.settings_from(ClusterSettings, parsed)
 
 
 def _hash(text: str) -> str:

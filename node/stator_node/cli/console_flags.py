@@ -7,8 +7,8 @@ import re
 from pathlib import Path
 from typing import Final
 
-from stator_node.cli import options
 from stator_node.cli.backups.arguments import ENDPOINT, default_endpoint
+from stator_node.roles.flag_values import endpoint_of, port_of
 from stator_node.roles.settings import ConsoleSettings
 
 PORT: Final = 8003
@@ -18,7 +18,7 @@ def add(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--endpoint",
         "--endpoint-url",
-        type=options.endpoint_of,
+        type=endpoint_of,
         default=default_endpoint(),
         metavar="URL",
         help=f"a gateway's HTTP port (AWS_ENDPOINT_URL_DYNAMODB, AWS_ENDPOINT_URL or {ENDPOINT})",
@@ -61,7 +61,7 @@ def add(parser: argparse.ArgumentParser) -> None:
 
 def add_port(parser: argparse.ArgumentParser) -> None:
     purpose = f"port for browsers, 0 for any ({PORT})"
-    parser.add_argument("--port", type=options.port_of, default=PORT, help=purpose)
+    parser.add_argument("--port", type=port_of, default=PORT, help=purpose)
 
 
 def settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> ConsoleSettings:

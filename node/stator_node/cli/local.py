@@ -47,7 +47,7 @@ def _with_steps(settings: LocalSettings, at_end: contextlib.ExitStack) -> LocalS
         from stator_node.features.templates.start import TemplateStart
 
         start = TemplateStart(settings, at_end)
-        settings = replace(settings, functions=(*settings.functions, *start.functions))
+        settings = start.settings
         create = start.step
         for table in start.template.tables:
             requests[table.name] = table.desired().body

@@ -1,4 +1,4 @@
-"""The flags that several commands have, and how ports, sizes, times and addresses are read.
+"""The flags that several commands have. Those of one feature are in its own `flags.py`.
 
 Called by `arguments.py`. A wrong value ends in argparse's usage and exit code 2.
 """
@@ -8,18 +8,19 @@ from __future__ import annotations
 import argparse
 import os
 import re
-from dataclasses import replace
+from dataclasses import fields, replace
 from pathlib import Path
+from typing import Any, TypeVar
 
 from stator_core.features.capacity.strict.rules import EASY
 from stator_node.api.certificate_files import CertificateFiles
 from stator_node.api.http.cors import origins_of
-from stator_node.cli import topics
-from stator_node.cli.topics import group
 from stator_node.engine.object_store.settings import StoreSettings, beside, place_of
 from stator_node.engine.storage.memory_budget import DEFAULT_BYTES, MIB, PROCESS_BYTES
 from stator_node.engine.transport.tls_files import TlsFiles
-from stator_node.roles.settings import Seed
+from stator_node.roles import topics
+from stator_node.roles.flag_values import port_of, seeds_of, size_of
+from stator_node.roles.topics import add_port, group
 from stator_node.telemetry.settings import (
     TRACE_SAMPLE_RATIO,
     TelemetrySettings,
@@ -27,7 +28,13 @@ from stator_node.telemetry.settings import (
     settings_of,
 )
 
-SIZE_UNITS = {"": 1, "M": 10**6, "G": 10**9, "Mi": 2**20, "Gi": 2**30}
+T = TypeVar("T")
+
+
+def settings_from(kind: type[T], parsed: argparse.Namespace, **made: Any) -> T:
+    """Each member of the dataclass has the flag of its name, unless it is among `made`."""
+    names = {each.name for each in fields(kind)}  # type: ignore[arg-type]
+    return kind(**{name: value for name, value in vars(parsed).items() if name in names} | made)
 
 
 def add_host(parser: argparse.ArgumentParser) -> None:
@@ -197,26 +204,6 @@ def store_of(
         parser.error(f"--archive: {error}")
     buckets = parsed.store_buckets or beside(parsed.folder).buckets
     return StoreSettings(parsed.archive, keys, buckets, False, *reach)
-
-
-def add_kinesis(parser: argparse.ArgumentParser) -> None:
-    group(parser, topics.TRIGGERS).add_argument(
-        "--kinesis-endpoint",
-        type=endpoint_of,
-        metavar="URL",
-        help="the Kinesis endpoint for tables' streaming destinations (none)",
-    )
-    group(parser, topics.TRIGGERS).add_argument(
-        "--kinesis-credentials",
-        type=Path,
-        metavar="FOLDER",
-        help="a folder with files such as AWS_ACCESS_KEY_ID (the environment's credentials)",
-    )
-
-
-def check_kinesis(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> None:
-    if parsed.kinesis_credentials and not parsed.kinesis_endpoint:
-        parser.error("--kinesis-credentials needs --kinesis-endpoint")
 
 
 def add_telemetry(parser: argparse.ArgumentParser) -> None:
@@ -410,30 +397,6 @@ def add_supervisor_address(parser: argparse.ArgumentParser) -> None:
     )
 
 
-def add_port(
-    parser: argparse.ArgumentParser, topic: str, flag: str, purpose: str, default: int | None = None
-) -> None:
-    group(parser, topic).add_argument(flag, type=port_of, default=default, help=purpose)
-
-
-def seeds_of(text: str) -> tuple[Seed, ...]:
-    seeds = []
-    for each in text.split(","):
-        host, colon, port = each.rpartition(":")
-        if not colon or not host or not port.isdecimal():
-            raise argparse.ArgumentTypeError(f"{each!r} is no HOST:PORT")
-        seeds.append((host.strip("[]"), port_of(port)))
-    return tuple(seeds)
-
-
-def endpoint_of(text: str) -> str:
-    """A wrong one is not shown: it may have a password."""
-    found = re.fullmatch(r"https?://(?:[\w.-]+|\[[\da-fA-F:.]+\])(?::(\d{1,5}))?/?", text, re.ASCII)
-    if found is None or not 0 < int(found[1] or 1) <= 65535:
-        raise argparse.ArgumentTypeError("write https://HOST[:PORT], or the same with http")
-    return text
-
-
 def _seconds(text: str) -> float:
     seconds = float(text)
     if not 0 < seconds < float("inf"):
@@ -451,23 +414,6 @@ def _operations(text: str) -> int:
     if not re.fullmatch(r"[1-9][0-9]{0,8}", text):
         raise argparse.ArgumentTypeError(f"{text} is no number of operations: 1 at least")
     return int(text)
-
-
-def size_of(text: str, bytes_min: int, of: str = "memory") -> int:
-    found = re.fullmatch(r"(\d{1,15}(?:\.\d+)?)([MG]i?|)", text)
-    size = int(float(found[1]) * SIZE_UNITS[found[2]]) if found else 0
-    if not bytes_min <= size < 2**50:
-        raise argparse.ArgumentTypeError(
-            f"{text} is no size of {of}: write 512Mi or 4Gi, {bytes_min // MIB}Mi at least"
-        )
-    return size
-
-
-def port_of(text: str) -> int:
-    port = int(text)
-    if not 0 <= port <= 65535:
-        raise argparse.ArgumentTypeError(f"{text} is not a port: 0 to 65535")
-    return port
 
 
 def _account(text: str) -> str:

@@ -7,9 +7,9 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from stator_node.cli import topics
-from stator_node.cli.topics import group
+from stator_node.roles import topics
 from stator_node.roles.settings import SeedFile
+from stator_node.roles.topics import group
 
 
 def add(parser: argparse.ArgumentParser) -> None:

@@ -70,7 +70,7 @@ class ClientServers:
     tracing: Tracing
     certificate: ServerCertificate | None = None  # that clients are shown
     renewal: asyncio.Task[None] | None = None  # of it
-    cache_urls: list[str] = field(default_factory=list)
+    further_lines: list[str] = field(default_factory=list)  # that follow the ready line
 
     @classmethod
     async def open(
@@ -150,11 +150,11 @@ class ClientServers:
         host = self.settings.host
         url = self._url(host)
         keys = "any access key is taken" if self.accepts_any else "signatures are verified"
-        cache = f"\nThe cache is at {' and '.join(self.cache_urls)}" if self.cache_urls else ""
+        further = "".join(f"\n{line}" for line in self.further_lines)
         announce(
             f"Stator is ready: {url} (gRPC {host_and_port(host, self.grpc_port)}), "
             f"{where}, {keys}.\n"
-            f"Try: aws dynamodb list-tables --endpoint-url {self.own_url}{cache}"
+            f"Try: aws dynamodb list-tables --endpoint-url {self.own_url}{further}"
         )
 
     async def close(self) -> None:

@@ -56,7 +56,7 @@ def control_role(
     )
     role = ControlRole(settings, store, catalog, life, data, clock)
     if isinstance(settings, LocalSettings) and isinstance(data, LocalData):
-        if not must_preload(settings, store, catalog):
+        if not must_preload(settings, features, store, catalog):
             role.deferred.defer()
     for feature in features.all:
         feature.control(role)

@@ -53,8 +53,8 @@ async def _serve(settings: GatewaySettings) -> int:
         raise CannotStart(str(error)) from error
     health, health_server = await process.open_health(settings.health_port, settings.telemetry)
     clock, chance = AgreedClock(SystemClock()), random.Random()
-    # A pool is ready when its gateways have found the supervisor, and a cache node is none of them.
-    name = process.process_name("gateway" if settings.cache is None else "cache")
+    names = (feature.gateway_name for feature in features.all if feature.gateway_name)
+    name = process.process_name(next(names, "gateway"))
     hello = Hello(settings.cluster_id, name, "gateway", settings.zone)
     links = Links(hello, clock, chance.random, tls=tls)
     view = ClusterView(links, clock, settings.zone, health.problems)

@@ -231,7 +231,7 @@ async def _serve_cluster(
         joined,
         lost,
         tls=tls,
-        options=node_flags(settings),
+        options=node_flags(settings, features),
     )
     processes.on_note = view.notes.take
     stopped, code = asyncio.Event(), 0

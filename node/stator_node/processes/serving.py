@@ -53,11 +53,11 @@ async def serving(
         if not isinstance(settings, LocalSettings) or settings.zones > 1 or settings.preload:
             servers.grpc.load_calls()
         role.queues.append(servers.http.admission)
-        if (cache := features.cache.node) is not None:
-            stack.push_async_callback(cache.close, DRAIN_SECONDS)
+        for ports in role.ports:
+            stack.push_async_callback(ports.close, DRAIN_SECONDS)
             tls = None if servers.certificate is None else servers.certificate.context
-            await cache.open(keys, servers.make_http, tls)
-            servers.cache_urls.extend(cache.urls())
+            await ports.open(keys, servers.make_http, tls)
+            servers.further_lines.append(ports.where())
         yield servers
         logger.info("stopping: no new requests are taken")
 

@@ -5,22 +5,45 @@ A method imports what its role needs, so a process loads nothing of the roles th
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from collections.abc import Iterable, Sequence
+from typing import TYPE_CHECKING, TypeVar
 
 if TYPE_CHECKING:
+    from stator_core.features.access.authorization.required import Readers
+    from stator_core.model.tables.table import Table
     from stator_node.roles.control import ControlRole
     from stator_node.roles.gateway import GatewayRole
-    from stator_node.roles.settings import ServerSettings
+    from stator_node.roles.settings import LocalSettings, ServerSettings
     from stator_node.roles.storage import StorageRole
+
+F = TypeVar("F", bound="Feature")
 
 
 class Feature:
     """One of each lives as long as its process. Every method may raise CannotStart."""
 
     operations: tuple[str, ...] = ()  # that its control role answers, and gateways pass on
+    gateway_name = ""  # If it is set, a gateway calls itself so in its cluster.
+    of_process: Sequence[Feature] = ()  # all features, itself among them
+
+    def find(self, kind: type[F]) -> F:
+        """The feature of this kind in the same process."""
+        return next(each for each in self.of_process if isinstance(each, kind))
 
     def prepare(self, settings: ServerSettings) -> None:
         """Read the files that flags name, before anything is made."""
+
+    def node_flags(self, settings: LocalSettings) -> list[str]:
+        """What `stator local --zones 3` passes on to its storage processes."""
+        return []
+
+    def must_preload(self, settings: LocalSettings, tables: Iterable[Table]) -> bool:
+        """Whether one process needs its deferred parts (`deferred.py`) before it is ready."""
+        return False
+
+    def permissions(self) -> Readers:
+        """What its operations require. It is asked at the first request that is evaluated."""
+        return {}
 
     def control(self, role: ControlRole) -> None:
         """Called for each control role of the process, and before `gateway`."""

@@ -17,7 +17,11 @@ from stator_node.roles.role import Role
 from stator_node.roles.settings import GatewaySettings, LocalSettings
 
 if TYPE_CHECKING:
+    from ssl import SSLContext
+
+    from stator_node.api.access_keys import AccessKeys
     from stator_node.api.http.request import ExtraEndpoint
+    from stator_node.api.http.server import HttpServer
     from stator_node.engine.cluster_client.partition_call import PartitionCalls
     from stator_node.engine.routing.remote_tables import RemoteTables
 
@@ -69,6 +73,20 @@ class RequestQueue(Protocol):
     def shed(self) -> int: ...
 
 
+class FurtherPorts(Protocol):
+    """A feature's own ports for clients. They open after HTTP's and gRPC's, and close first."""
+
+    async def open(
+        self, keys: AccessKeys, make_http: Callable[..., HttpServer], tls: SSLContext | None
+    ) -> None:
+        """Raises CannotStart. `close` follows either way."""
+
+    async def close(self, grace_seconds: float) -> None: ...
+
+    def where(self) -> str:
+        """A sentence that is printed with the ready line."""
+
+
 @dataclass(frozen=True, slots=True)
 class ControlLink:
     """How a gateway reaches the control role. `remote` is None where that is in this process."""
@@ -108,6 +126,7 @@ class GatewayRole(Role):
         self.stages: dict[str, Executor] = {}  # by name: each with all behind it, once it is made
         self._stages: dict[str, Stage] = {"counting": self._counting}
         self.endpoints: dict[bytes, ExtraEndpoint] = {}  # further paths of the HTTP port
+        self.ports: list[FurtherPorts] = []
         self.queues: list[RequestQueue] = []
         self.add_metrics(self._queue_families)
         self.add_metrics(self._old_read_families)

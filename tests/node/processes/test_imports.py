@@ -35,7 +35,7 @@ NEEDED_BY = {
     "alarms, scaling and cost": [
         r"node\.features\.(monitoring\.cloudwatch|capacity\.(scaling|cost\.costs))"
     ],
-    "triggers and DAX's clusters": [r"node\.features\.(triggers|cache)\.(?!feature)\w+"],
+    "triggers and DAX's clusters": [r"node\.features\.(triggers|cache)\.(?!feature|flags)\w+"],
     "a statement": [r"core\.requests\.partiql"],
     "a call by gRPC": [r"google\.protobuf|node\.api\.(generated|grpc\.calls)"],
     "an archive in use": [r"obstore|zstandard|node\.features\.backups\.jobs\.(restores|\w+_task)"],

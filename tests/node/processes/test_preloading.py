@@ -17,6 +17,7 @@ from stator_node.processes.preloading import OF_EVERY_START, must_preload
 from support.one_node import CALLER, Node, table_body
 
 LOCAL = parse(["local"])
+FEATURES = Features()
 
 
 @pytest.mark.parametrize(
@@ -35,8 +36,8 @@ LOCAL = parse(["local"])
 )
 def test_a_flag_asks_for_it(flags):
     store = MemoryItemStore()
-    assert not must_preload(LOCAL, store, Catalog(store))
-    assert must_preload(parse(["local", *flags.split()]), store, Catalog(store))
+    assert not must_preload(LOCAL, FEATURES, store, Catalog(store))
+    assert must_preload(parse(["local", *flags.split()]), FEATURES, store, Catalog(store))
 
 
 @pytest.mark.parametrize("key", [b"a", b"archive/owner", b"job/1", b"scaling/x", b"zone"])
@@ -44,18 +45,18 @@ def test_any_record_of_another_kind_asks_for_it(key):
     store = MemoryItemStore()
     catalog = Catalog(store)
     store.write([("meta", each + b"1", b"") for each in OF_EVERY_START], sync=True)
-    assert not must_preload(LOCAL, store, catalog)
+    assert not must_preload(LOCAL, FEATURES, store, catalog)
     store.write([("meta", key, b"")], sync=True)
-    assert must_preload(LOCAL, store, catalog)
+    assert must_preload(LOCAL, FEATURES, store, catalog)
 
 
 def test_a_table_with_a_timeline_asks_for_it_though_the_record_of_the_archive_is_lost():
     async def main():
         node = Node()
         table = await node.create(table_body("Music"))
-        assert not must_preload(LOCAL, node.store, node.catalog)
+        assert not must_preload(LOCAL, FEATURES, node.store, node.catalog)
         node.catalog.save(table.changed(archive_line="owner/line"))
-        assert must_preload(LOCAL, node.store, node.catalog)
+        assert must_preload(LOCAL, FEATURES, node.store, node.catalog)
 
     asyncio.run(main())
 

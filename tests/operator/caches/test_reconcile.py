@@ -14,7 +14,7 @@ from sample_cache import cache_body
 from sample_pool import SETTINGS
 from stator_core.services import ServiceError
 from stator_node.features.cache.clusters import Clusters
-from stator_node.features.operator_api.caches import put_caches, wait_for_changes
+from stator_node.features.cache.operator_requests import put_caches, wait_for_changes
 from stator_node.features.operator_api.http_messages import OperatorRequest
 from stator_node.memory import MemoryItemStore
 from stator_operator.backups.outcome import condition_of

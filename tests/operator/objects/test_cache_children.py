@@ -4,6 +4,7 @@ from sample_cache import cache_body
 from sample_pool import a_pool
 from stator_core.features.cache.rules import CacheRules
 from stator_node.cli.commands import parse
+from stator_node.features.cache.flags import CacheSettings
 from stator_operator.objects.cache_children import cache_deployment, other_children
 from stator_operator.objects.gateway_deployment import gateway_deployment
 from stator_operator.pools.planning.plan import common_children
@@ -57,7 +58,7 @@ def test_a_gateway_takes_the_flags():
     spec = {"memory": "1.5G", "itemTtlMillis": 0, "queryTtlMillis": 1, "staleness": "Dax"}
     words = [it.replace("$(POD_IP)", "fd00::1") for it in container_of(**spec)["args"]]
 
-    found = parse(words).cache
+    found = parse(words).of(CacheSettings)
 
     assert found.rules == CacheRules("shop", 1_500_000_000, 0, 0.001, is_fresh=False)
     assert (found.dax_port, found.http_port, found.dax_address) == (8111, 8112, ("fd00::1", 8111))

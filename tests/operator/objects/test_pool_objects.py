@@ -12,9 +12,10 @@ from sample_pool import SETTINGS, a_pool
 from stator_node.cli.commands import parse
 from stator_node.cli.settings import DrainSettings
 from stator_node.engine.storage.memory_budget import DEFAULT_BYTES
+from stator_node.features.access.flags import AuditSettings
+from stator_node.features.triggers.flags import targets_of
 from stator_node.processes.supervisor import placement_of
 from stator_node.roles.settings import (
-    AuditSettings,
     GatewaySettings,
     NodeSettings,
     SupervisorSettings,
@@ -284,7 +285,7 @@ def test_an_audit_is_arguments_of_the_gateways_and_nothing_else(audit, settings)
     gateways = next(each for each in switched_on if each["kind"] == "Deployment")
     arguments = gateways["spec"]["template"]["spec"]["containers"][0]["args"]
 
-    assert parse(arguments).audit == settings
+    assert parse(arguments).of(AuditSettings) == settings
     arguments[:] = [each for each in arguments if not each.startswith("--audit")]
     assert switched_on == children(a_pool())
 
@@ -402,9 +403,11 @@ def test_functions_and_kinesis_reach_the_supervisor_alone() -> None:
     settings, mount = parse(container["args"]), container["volumeMounts"][-1]
     (secret,) = [it["secret"] for it in spec["volumes"] if it["name"] == mount["name"]]
 
-    assert {it.name: it.url for it in settings.functions} == {"mail": "http://mail.shop.svc:80/a"}
-    assert settings.kinesis_endpoint == kinesis["endpoint"]
-    assert str(settings.kinesis_credentials) == mount["mountPath"]
+    assert {it.name: it.url for it in targets_of(settings).functions} == {
+        "mail": "http://mail.shop.svc:80/a"
+    }
+    assert targets_of(settings).kinesis_endpoint == kinesis["endpoint"]
+    assert str(targets_of(settings).kinesis_credentials) == mount["mountPath"]
     assert (secret["secretName"], secret["optional"]) == ("key", True)
 
 

@@ -6,12 +6,12 @@ import argparse
 import re
 from pathlib import Path
 
-from stator_node.cli import topics
-from stator_node.cli.topics import group
 from stator_node.engine.transport.links import Address
 from stator_node.engine.transport.tls_files import is_loopback
 from stator_node.features.global_tables.links.protocol import address_of
+from stator_node.roles import topics
 from stator_node.roles.settings import RegionSettings
+from stator_node.roles.topics import group
 
 FLAGS = ("own_region", "regions", "region_port", "region_tls")
 PORT = 8002

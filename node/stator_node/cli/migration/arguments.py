@@ -9,7 +9,6 @@ from functools import partial
 from typing import Any, Final
 
 from stator_core.requests.members.constraints import is_table_name
-from stator_node.cli.options import endpoint_of
 from stator_node.features.migration.settings import (
     PROGRESS_TABLE,
     WAIT_SECONDS,
@@ -17,6 +16,7 @@ from stator_node.features.migration.settings import (
     MigrateSettings,
     Names,
 )
+from stator_node.roles.flag_values import endpoint_of
 
 WORKERS_MAX: Final = 256
 _ACTIONS: Final = {

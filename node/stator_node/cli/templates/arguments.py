@@ -8,14 +8,15 @@ import re
 from pathlib import Path
 from typing import Final
 
-from stator_node.cli import options, topics
+from stator_node.cli import options
 from stator_node.cli.backups.arguments import ENDPOINT, default_endpoint
 from stator_node.cli.global_tables.flags import endpoints_of
 from stator_node.cli.settings import ApplySettings
-from stator_node.cli.topics import group
+from stator_node.roles import topics
+from stator_node.roles.flag_values import endpoint_of
 from stator_node.roles.settings import TemplateSettings
+from stator_node.roles.topics import group
 
-FLAGS: Final = ("template", "parameter", "run_functions")
 _FILE: Final = (
     "CloudFormation, SAM, cdk.out, serverless.yml, a NoSQL Workbench model, the JSON of "
     "create-table or describe-table, or Table objects"
@@ -56,7 +57,7 @@ def add(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--endpoint",
         "--endpoint-url",
-        type=options.endpoint_of,
+        type=endpoint_of,
         metavar="URL",
         help=f"the server (AWS_ENDPOINT_URL_DYNAMODB, AWS_ENDPOINT_URL or {ENDPOINT})",
     )
@@ -96,7 +97,7 @@ def settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> App
         parser.error("--pool and --regions need --output manifests")
     else:
         try:
-            endpoint = parsed.endpoint or options.endpoint_of(default_endpoint())
+            endpoint = parsed.endpoint or endpoint_of(default_endpoint())
         except argparse.ArgumentTypeError as error:
             parser.error(f"the endpoint of the environment: {error}")
     return ApplySettings(

@@ -8,10 +8,10 @@ from __future__ import annotations
 import argparse
 from pathlib import Path
 
-from stator_node.cli import topics
 from stator_node.cli.backups.arguments import add_endpoint, period
 from stator_node.cli.settings import CostSettings, HotSettings
-from stator_node.cli.topics import group
+from stator_node.roles import topics
+from stator_node.roles.topics import group
 
 HOT_PURPOSE = "show the most accessed and throttled keys of tables with Contributor Insights"
 

@@ -91,7 +91,7 @@ class OperationCode(IntEnum):
     RUN_INGEST = 102
     CACHE_WATCH = 104  # these two: `cache/messages.py`
     CACHE_TELL = 105
-    SEARCH_VECTORS = 112  # its body: `stator_core.requests.vectors.search`
+    SEARCH_VECTORS = 112  # its body: `stator_core.features.vectors.search`
     TURN_ASK = 116  # these two: `turns/cluster_keeper.py`
     TURN_TELL = 117
     OFFER_SNAPSHOT = 118  # from here to 122: `snapshot_parts.py`

@@ -3,16 +3,19 @@
 from __future__ import annotations
 
 import os
+from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING
 
 from stator_core.features.access.accounts import actions
+from stator_node.features.access.flags import AuditSettings
 from stator_node.interfaces import Executor
 from stator_node.roles.feature import Feature
 from stator_node.roles.role import CannotStart
 from stator_node.roles.settings import GatewaySettings, LocalSettings, ServerSettings
 
 if TYPE_CHECKING:
+    from stator_core.features.access.authorization.required import Readers
     from stator_node.api.access_keys import AccessKeys
     from stator_node.features.access.accounts.account_cache import AccountCache
     from stator_node.features.access.accounts.account_store import AccountStore
@@ -42,6 +45,15 @@ class Access(Feature):
                 self.keys = AccessKeys.load(settings.access_keys, os.environ)
         except AccessKeysRefused as error:
             raise CannotStart(str(error)) from error
+
+    def permissions(self) -> Readers:
+        from stator_core.features.access.authorization.operations import READERS
+
+        return READERS
+
+    def readers(self) -> Readers:
+        """The permissions of all features' operations."""
+        return {name: it for each in self.of_process for name, it in each.permissions().items()}
 
     def control(self, role: ControlRole) -> None:
         from stator_core.features.access.authorization.lookups import LOOK_UP
@@ -81,14 +93,14 @@ class Access(Feature):
         self.keys.join(directory)
         sessions = SessionKeys(self.keys, role.clock)
         directory.sessions = sessions.find
-        role.add_stage("authorization", partial(_authorization, role, directory))
+        role.add_stage("authorization", partial(_authorization, role, directory, self.readers))
         role.add_stage(
             "sessions", lambda inner: TokenService(inner, directory.account, sessions, role.clock)
         )
-        if role.settings.audit is not None:
+        if (audit := role.settings.of(AuditSettings)) is not None:
             from stator_node.features.access.audit.stage import auditor
 
-            role.add_stage("audit", partial(auditor, role, role.settings.audit))
+            role.add_stage("audit", partial(auditor, role, audit))
 
 
 def _fetched(role: GatewayRole) -> AccountCache:
@@ -118,7 +130,9 @@ def _fetched(role: GatewayRole) -> AccountCache:
     return directory
 
 
-def _authorization(role: GatewayRole, directory: AccountCache, inner: Executor) -> Executor:
+def _authorization(
+    role: GatewayRole, directory: AccountCache, readers: Callable[[], Readers], inner: Executor
+) -> Executor:
     from stator_core.features.access.authorization.lookups import LOOK_UP
     from stator_node.features.access.authorization.authorizer import Authorizer
     from stator_node.features.access.authorization.definitions import Place
@@ -128,4 +142,5 @@ def _authorization(role: GatewayRole, directory: AccountCache, inner: Executor) 
     is_strict = isinstance(settings, LocalSettings) and settings.strict
     place = Place(settings.account, settings.region, others, is_strict)
     look_up = role.control.operation(LOOK_UP)
-    return Authorizer(inner, role.known, directory, place, role.clock, role.turned_away, look_up)
+    parts = role.known, directory, place, role.clock, readers
+    return Authorizer(inner, *parts, role.turned_away, look_up)

@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from stator_node.features.backups.jobs.operations import OPERATIONS
 from stator_node.roles.feature import Feature
-from stator_node.roles.settings import SupervisorSettings
+from stator_node.roles.role import CannotStart
+from stator_node.roles.settings import LocalSettings, SupervisorSettings
 
 if TYPE_CHECKING:
+    from stator_core.model.tables.table import Table
     from stator_core.problems import PartProblem
     from stator_node.engine.ingestion.file_sinks import FileSink
     from stator_node.engine.object_store.bucket import Objects
@@ -26,6 +29,30 @@ class Backups(Feature):
     operations = OPERATIONS
     service: BackupService  # of the present control role, as is the next
     archive: ArchiveManager | None  # None: there is no object store
+
+    def node_flags(self, settings: LocalSettings) -> list[str]:
+        from stator_node.engine.object_store.keyring import make_keys
+
+        if (store := settings.store) is None:
+            return []
+        try:
+            if store.makes_keys:  # They are told of a file, and make none.
+                make_keys(store.keys)
+        except OSError as error:
+            raise CannotStart(f"the archive's key cannot be made: {error}") from error
+        flags = {
+            "archive": store.archive,
+            "archive-keys": store.keys,
+            "store-endpoint": store.endpoint,
+            "store-region": store.region,
+            "store-credentials": store.credentials,
+            "store-buckets": store.buckets,
+        }
+        return [f"--{flag}={value}" for flag, value in flags.items() if value is not None]
+
+    def must_preload(self, settings: LocalSettings, tables: Iterable[Table]) -> bool:
+        is_named = settings.store is not None and not settings.store.makes_keys
+        return is_named or any(it.archive_line or it.recovery_days or it.fill for it in tables)
 
     def control(self, role: ControlRole) -> None:
         role.deferred.add(partial(self._add_service, role), OPERATIONS)

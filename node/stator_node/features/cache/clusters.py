@@ -18,7 +18,6 @@ import orjson
 
 from stator_core.errors import InternalServerError
 from stator_core.features.access.authorization.lookups import Resource
-from stator_core.features.access.authorization.required import CACHE
 from stator_core.features.cache.clusters import (
     archived,
     cluster_operations,
@@ -27,6 +26,7 @@ from stator_core.features.cache.clusters import (
     objects,
 )
 from stator_core.features.cache.clusters.members import Json
+from stator_core.features.cache.clusters.permissions import CACHE
 from stator_core.features.cache.clusters.records import Draft
 from stator_core.features.cache.clusters.site import Port, Site
 from stator_core.features.cache.rules import DAX_PORT, CacheRules

@@ -2,17 +2,26 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from functools import partial
 from typing import TYPE_CHECKING
 
 from stator_core.features.cache.clusters.members import OPERATIONS
 from stator_node.features.access.feature import Access
+from stator_node.features.cache.flags import CacheSettings
+from stator_node.features.operator_api.feature import OperatorApi
 from stator_node.roles.feature import Feature
-from stator_node.roles.settings import GatewaySettings, LocalSettings, ServerSettings
+from stator_node.roles.settings import (
+    GatewaySettings,
+    LocalSettings,
+    ServerSettings,
+    SupervisorSettings,
+)
 
 if TYPE_CHECKING:
+    from stator_core.features.access.authorization.required import Readers
+    from stator_core.model.tables.table import Table
     from stator_node.engine.commit.group_commit import GroupCommit
-    from stator_node.features.cache.clusters import Clusters
     from stator_node.features.cache.node import GatewayCache
     from stator_node.roles.control import ControlRole
     from stator_node.roles.gateway import GatewayRole
@@ -21,19 +30,28 @@ if TYPE_CHECKING:
 
 class Cache(Feature):
     operations = OPERATIONS
-    clusters: Clusters  # of the present control role
 
-    def __init__(self, access: Access) -> None:
+    def __init__(self) -> None:
         self.node: GatewayCache | None = None  # where flags ask for one
-        self._access = access
         self._commit: GroupCommit | None = None  # where the items are in this process
 
     def prepare(self, settings: ServerSettings) -> None:
-        if isinstance(settings, LocalSettings | GatewaySettings) and settings.cache is not None:
+        own = settings.of(CacheSettings)
+        if own is not None and isinstance(settings, LocalSettings | GatewaySettings):
             from stator_node.features.cache.node import GatewayCache
 
             is_tls = settings.https is not None
-            self.node = GatewayCache(settings.cache, settings.host, is_tls=is_tls)
+            self.node = GatewayCache(own, settings.host, is_tls=is_tls)
+            # A pool is ready when its gateways have found the supervisor. This is none of them.
+            self.gateway_name = "cache"
+
+    def must_preload(self, settings: LocalSettings, tables: Iterable[Table]) -> bool:
+        return settings.of(CacheSettings) is not None
+
+    def permissions(self) -> Readers:
+        from stator_core.features.cache.clusters.permissions import READERS
+
+        return READERS
 
     def control(self, role: ControlRole) -> None:
         from stator_node.roles.control import LocalData
@@ -46,14 +64,21 @@ class Cache(Feature):
         from stator_node.features.cache import attribute_lists, clusters
 
         attribute_lists.attach(role)
-        own = role.settings.cache if isinstance(role.settings, LocalSettings) else None
+        own = role.settings.of(CacheSettings)
         has_port = own is not None and own.dax_port is not None
-        self.clusters = clusters.attach(role, self.node if has_port else None)
+        kept = clusters.attach(role, self.node if has_port else None)
+        if isinstance(role.settings, SupervisorSettings):
+            from stator_node.features.cache.operator_requests import put_caches, wait_for_changes
+
+            handlers = self.find(OperatorApi).handlers
+            handlers["PUT", "caches", 1] = partial(put_caches, kept)
+            handlers["GET", "caches", 1] = partial(wait_for_changes, kept)
 
     def gateway(self, role: GatewayRole) -> None:
         if self.node is not None:
-            assert self._access.directory is not None
-            self.node.attach(role, self._access.directory, self._commit)
+            directory = self.find(Access).directory
+            assert directory is not None
+            self.node.attach(role, directory, self._commit)
 
     def storage(self, role: StorageRole) -> None:
         from stator_node.features.cache.subscribers import Subscribers

@@ -19,6 +19,7 @@ from stator_node.engine.commit.group_commit import GroupCommit
 from stator_node.features.access.accounts.account_cache import AccountCache
 from stator_node.features.cache.authorization import DaxAuthorizer
 from stator_node.features.cache.counters import Counters
+from stator_node.features.cache.flags import CacheSettings
 from stator_node.features.cache.freshness import Freshness, OneProcess
 from stator_node.features.cache.metrics import CacheMetrics
 from stator_node.features.cache.stage import CacheStage
@@ -27,7 +28,6 @@ from stator_node.listening import reachable
 from stator_node.printing import host_and_port
 from stator_node.roles.gateway import GatewayRole
 from stator_node.roles.role import cannot_listen
-from stator_node.roles.settings import CacheSettings
 
 if TYPE_CHECKING:
     from stator_node.features.cache.dax.server import DaxServer
@@ -68,6 +68,7 @@ class GatewayCache:
             role.run(self._subscription.run)
         stage = partial(CacheStage, role, self.contents, self._freshness, self.counters)
         role.add_stage("cache", stage)
+        role.ports.append(self)
         if self._settings.dax_port is not None:
             self._authorizer = DaxAuthorizer(role, directory, self._arn)
             role.add_stage("DAX authorization", self._authorizer.before)
@@ -78,7 +79,6 @@ class GatewayCache:
     async def open(
         self, keys: AccessKeys, make_http: Callable[..., HttpServer], tls: ssl.SSLContext | None
     ) -> None:
-        """Listen. Raises CannotStart; `close` must follow either way."""
         settings = self._settings
         if settings.http_port is not None:
             http = make_http(cache="http")
@@ -101,13 +101,14 @@ class GatewayCache:
         servers = self._http, self._dax
         await asyncio.gather(*(each.stop(grace_seconds) for each in servers if each is not None))
 
-    def urls(self) -> list[str]:
+    def where(self) -> str:
         servers = {"dax": self._dax, "http": self._http}
-        return [
+        urls = [
             f"{scheme}{'s' * self._is_tls}://{host_and_port(self._host, server.port)}"
             for scheme, server in servers.items()
             if server is not None
         ]
+        return f"The cache is at {' and '.join(urls)}"
 
     def roster(self) -> list[CacheNode]:
         """Another node can be named only if it says where it is."""

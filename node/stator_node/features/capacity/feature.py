@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Iterable
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from stator_core.services import SCALING, named
+from stator_node.features.backups.feature import Backups
 from stator_node.features.monitoring.feature import Monitoring
 from stator_node.interfaces import Clock, Executor
 from stator_node.roles.archived_records import ArchivedRecords
@@ -15,8 +17,8 @@ from stator_node.roles.role import CannotStart
 from stator_node.roles.settings import LocalSettings, ServerSettings
 
 if TYPE_CHECKING:
+    from stator_core.model.tables.table import Table
     from stator_node.engine.commit.group_commit import GroupCommit
-    from stator_node.features.capacity.cost.costs import BilledAmounts
     from stator_node.features.capacity.scaling.objects import ObjectScaling
     from stator_node.roles.control import ControlRole
     from stator_node.roles.gateway import GatewayRole
@@ -39,9 +41,7 @@ class Capacity(Feature):
     object_scaling: ObjectScaling  # of a supervisor's present control role
     _clock: Clock  # of its tables, which tests may move
 
-    def __init__(self, monitoring: Monitoring, billed_amounts: BilledAmounts) -> None:
-        self._billed_amounts = billed_amounts
-        self._monitoring = monitoring
+    def __init__(self) -> None:
         self._commit: GroupCommit | None = None  # where the items are in this process
 
     def prepare(self, settings: ServerSettings) -> None:
@@ -54,6 +54,9 @@ class Capacity(Feature):
             except price_file.PricesRefused as error:
                 raise CannotStart(str(error)) from None
 
+    def must_preload(self, settings: LocalSettings, tables: Iterable[Table]) -> bool:
+        return settings.strict  # It asks auto scaling for its policies, and cannot wait.
+
     def control(self, role: ControlRole) -> None:
         from stator_node.clock import SystemClock
         from stator_node.features.capacity.cost.watched import WATCHED, WatchedSeconds
@@ -63,7 +66,7 @@ class Capacity(Feature):
         self._clock = role.clock
         # A topic apart: it is no metric to show.
         role.sources.add(WATCHED.metric, WatchedSeconds(role.catalog, role.clock).take)
-        role.sinks.add(WATCHED.metric, self._monitoring.collector.history.take)
+        role.sinks.add(WATCHED.metric, self.find(Monitoring).collector.history.take)
         role.deferred.add(partial(self._add_costs, role), ["StatorEstimateCost"])
         role.deferred.add(partial(self._add_scaling, role), AUTO_SCALING)
         warming = WarmThroughputRaiser(role.catalog.tables, role.life.save)
@@ -80,10 +83,10 @@ class Capacity(Feature):
     def _add_costs(self, role: ControlRole) -> None:
         from stator_node.features.capacity.cost.costs import Costs
 
-        collector = self._monitoring.collector
+        collector = self.find(Monitoring).collector
         usage = role.life.statistics, collector.history, collector.gather
-        prices = role.settings.prices
-        costs = Costs(role.catalog, *usage, role.clock, prices, role.view, self._billed_amounts)
+        prices, billed = role.settings.prices, self.find(Backups).service.billed_amounts
+        costs = Costs(role.catalog, *usage, role.clock, prices, role.view, billed)
         role.operations |= costs.operations()
         role.run(costs.run)
         role.add_metrics(costs.families)
@@ -95,12 +98,12 @@ class Capacity(Feature):
         from stator_node.features.capacity.scaling.target_store import TargetStore
 
         targets = TargetStore(role.store, role.catalog, role.life, role.clock)
-        scaler = Scaler(targets, self._monitoring.collector.history, lambda: role.operations)
+        scaler = Scaler(targets, self.find(Monitoring).collector.history, lambda: role.operations)
         if not isinstance(role.settings, LocalSettings):
             from stator_node.features.capacity.scaling.objects import ObjectScaling
 
             self.object_scaling = ObjectScaling(targets)
-        self._monitoring.alarms.derive(scaler.alarms)
+        self.find(Monitoring).alarms.derive(scaler.alarms)
         role.operations |= operations(targets)
         role.finders[TARGET] = targets.resources
         role.run_with_minutes(scaler.run)

@@ -58,6 +58,14 @@ class EncryptionAtRest(Feature):
     def _keys(self) -> KeyManager | None:
         return None if self._opened is None else self._opened.key_manager
 
+    def node_flags(self, settings: LocalSettings) -> list[str]:
+        flags = {
+            "encryption-key": settings.encryption_key,
+            "kms-socket": settings.kms_socket,
+            "old-kms-socket": settings.old_kms_socket,
+        }
+        return [f"--{flag}={path}" for flag, path in flags.items() if path is not None]
+
     def control(self, role: ControlRole) -> None:
         from stator_node.features.encryption.describing import describe_key
 

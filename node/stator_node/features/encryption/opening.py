@@ -65,16 +65,6 @@ def of_local(folder: DataFolder, settings: LocalSettings) -> tuple[Encryption, L
     return encryption, replace(settings, store=archive_apart(settings.folder, key, settings.store))
 
 
-def key_flags(settings: LocalSettings) -> list[str]:
-    """The flags that give a storage process these keys."""
-    flags = {
-        "encryption-key": settings.encryption_key,
-        "kms-socket": settings.kms_socket,
-        "old-kms-socket": settings.old_kms_socket,
-    }
-    return [f"--{flag}={path}" for flag, path in flags.items() if path is not None]
-
-
 class Encryption:
     """A folder's keys. Made before its database is opened, which is `forgetful` if this is."""
 

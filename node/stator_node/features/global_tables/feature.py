@@ -6,6 +6,7 @@ Storage nodes send items, gateways listen for other Regions, and control agrees 
 from __future__ import annotations
 
 import logging
+from collections.abc import Iterable
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
@@ -20,6 +21,7 @@ from stator_node.roles.role import CannotStart, Role
 from stator_node.roles.settings import LocalSettings, RegionSettings
 
 if TYPE_CHECKING:
+    from stator_core.model.tables.table import Table
     from stator_node.features.global_tables.links.calls import RegionCalls
     from stator_node.features.global_tables.membership import service
     from stator_node.features.global_tables.replication.local import LocalReplication
@@ -36,6 +38,15 @@ class GlobalTables(Feature):
     def __init__(self) -> None:
         self.service: service.GlobalTables | None = None  # of the present control role
         self._local: LocalReplication | None = None  # where the items are in this process
+
+    def node_flags(self, settings: LocalSettings) -> list[str]:
+        if (regions := settings.regions) is None:
+            return []
+        tls = [f"--region-tls={regions.tls}"] if regions.tls else []
+        return [f"--own-region={regions.own}", *tls]
+
+    def must_preload(self, settings: LocalSettings, tables: Iterable[Table]) -> bool:
+        return settings.regions is not None or any(each.replication for each in tables)
 
     def control(self, role: ControlRole) -> None:
         regions, tasks = role.settings.regions, Tasks()

@@ -16,6 +16,7 @@ from stator_node.features.access.audit.auditor import Auditor
 from stator_node.features.access.audit.choices import STANDARD_OUTPUT, TABLE
 from stator_node.features.access.audit.record_queue import RecordQueue
 from stator_node.features.access.audit.stage import sink_of
+from stator_node.features.access.flags import AuditSettings
 from stator_node.features.backups.jobs.jobs import Jobs
 from stator_node.features.backups.jobs.transfer import exports, transfers
 from stator_node.features.operator_api.backups import OperatorBackups, answer_of, refusing
@@ -26,7 +27,6 @@ from stator_node.features.operator_api.http_messages import (
     malformed,
 )
 from stator_node.interfaces import Clock, Executor, Origin
-from stator_node.roles.settings import AuditSettings
 
 EXPORT: Final = "ExportTableToPointInTime"
 _MEMBERS: Final = {"request": dict, "object": str, "audit": str}

@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING
 
 from stator_node.features.access.feature import Access
 from stator_node.features.backups.feature import Backups
-from stator_node.features.cache.feature import Cache
 from stator_node.features.capacity.feature import Capacity
 from stator_node.features.encryption.feature import EncryptionAtRest
 from stator_node.features.global_tables.feature import GlobalTables
@@ -20,32 +19,18 @@ from stator_node.roles.settings import SupervisorSettings
 if TYPE_CHECKING:
     from stator_node.features.operator_api.backups import OperatorBackups
     from stator_node.features.operator_api.owners import Owners
+    from stator_node.features.operator_api.requests import Handlers
     from stator_node.features.operator_api.tables import OperatorTables
     from stator_node.roles.control import ClusterData, ControlRole
 
 
 class OperatorApi(Feature):
-    """Custom resources say something of each of these features."""
+    """It builds on the features that custom resources say something of."""
 
     operations = ("StatorDescribeOwners",)
 
-    def __init__(
-        self,
-        global_tables: GlobalTables,
-        backups: Backups,
-        capacity: Capacity,
-        encryption: EncryptionAtRest,
-        access: Access,
-        triggers: Triggers,
-        cache: Cache,
-    ) -> None:
-        self._global_tables = global_tables
-        self._backups = backups
-        self._capacity = capacity
-        self._encryption = encryption
-        self._access = access
-        self._triggers = triggers
-        self._cache = cache
+    def __init__(self) -> None:
+        self.handlers: Handlers = {}  # that features before it add, for the present control role
 
     def control(self, role: ControlRole) -> None:
         from stator_node.features.operator_api.owners import Owners
@@ -65,24 +50,24 @@ class OperatorApi(Feature):
         from stator_node.roles.control import ClusterData
 
         assert isinstance(data, ClusterData)
-        address, regions = (settings.host, settings.operator_port), self._global_tables.service
-        operations = self._backups.service.operations()
-        backups = OperatorBackups(operations, self._backups.archive, role.caller)
+        address, regions = (settings.host, settings.operator_port), self.find(GlobalTables).service
+        operations = self.find(Backups).service.operations()
+        backups = OperatorBackups(operations, self.find(Backups).archive, role.caller)
         tables = self._tables(role, data, backups, owners) if settings.tables_by_operator else None
         if regions is not None:
             owners.has_global_table = regions.has_object
         router = partial(ClusterRouter, data.view, data.partition_calls, role.operations)
-        jobs = self._backups.service.jobs
+        jobs = self.find(Backups).service.jobs
         exports = OperatorExports(backups, jobs, role.catalog, router, role.clock)
         role.at_stop(exports.stop)
         requests = OperatorRequests(
             *(settings.cluster_id, data.view, data.supervisor, role.clock, tables, data.connected),
-            *(backups, regions.want if regions else None, self._access.account),
-            OperatorTriggers(self._triggers.kept, role.catalog, role.clock),
-            self._cache.clusters,
+            *(backups, regions.want if regions else None, self.find(Access).account),
+            OperatorTriggers(self.find(Triggers).kept, role.catalog, role.clock),
             exports,
+            self.handlers,
         )
-        requests.more_facts = self._encryption.pool_facts
+        requests.more_facts = self.find(EncryptionAtRest).pool_facts
         server = OperatorServer(requests.answer, tls=for_listening(settings.tls))
 
         async def listen() -> None:
@@ -107,12 +92,12 @@ class OperatorApi(Feature):
         changes = ChangeRequests(role.life, role.store)
         parts = role.store, role.catalog, role.life, role.clock, role.caller
         specs = TableSpecs(*parts, changes, backups.operations)
-        specs.scale_by(self._capacity.object_scaling)
+        specs.scale_by(self.find(Capacity).object_scaling)
         owners.desired = specs.desired
         role.run(specs.run)
         role.operations |= changes.operations()
         role.operations["UpdateContinuousBackups"] = specs.update_continuous_backups
-        if (regions := self._global_tables.service) is not None:
+        if (regions := self.find(GlobalTables).service) is not None:
             regions.change_by(changes.operations())
             role.operations |= regions.operations()
         cluster = role.catalog, data.view, data.supervisor

@@ -25,9 +25,6 @@
                                 "limit" is that of calls at a time, if there is one, and
                                 "on_failure" the queue or topic that is told of dead letters
     DELETE  /v1/triggers/NS/NAME  its mapping and its function go
-    PUT     /v1/caches          {"caches", "problems", "taken"}: the Cache objects, or {"refusal"}:
-                                there can be none. The answer has clients' changes of clusters
-    GET     /v1/caches          nothing, as soon as there are further changes, or after 20 s
 
 In: requests that `server.py` has read. Out: JSON, or `Refused` with a reason for machines
 and a message for people. Invariant: what is asked for goes the way of what the planner decides: on
@@ -50,10 +47,8 @@ from stator_node.engine.supervisor.pool_problems import pool_problems
 from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.engine.system_partition.client import StoreAway
 from stator_node.features.access.accounts.account_store import AccountStore
-from stator_node.features.cache.clusters import Clusters
 from stator_node.features.operator_api.access import put_access
 from stator_node.features.operator_api.backups import OperatorBackups
-from stator_node.features.operator_api.caches import put_caches, wait_for_changes
 from stator_node.features.operator_api.exports import OperatorExports
 from stator_node.features.operator_api.http_messages import OperatorRequest, Refused, check_members
 from stator_node.features.operator_api.pool_facts import is_lacking, pool_facts
@@ -65,6 +60,7 @@ logger = logging.getLogger(__name__)
 
 Members = dict[str, Any]
 Handler = Callable[[OperatorRequest], Awaitable[Members]]
+Handlers = dict[tuple[str, str, int], Handler]  # by method, first segment and number of segments
 
 
 class OperatorRequests:
@@ -82,8 +78,8 @@ class OperatorRequests:
         want_replicas: Callable[[Members], Members] | None = None,
         accounts: AccountStore | None = None,
         triggers: OperatorTriggers | None = None,
-        caches: Clusters | None = None,
         exports: OperatorExports | None = None,
+        of_features: Handlers | None = None,
     ) -> None:
         """`tables`: None where clients keep the tables themselves. `senders`: who has a link."""
         self.more_facts: Callable[[], Members] = dict  # of GET /v1/pool
@@ -94,13 +90,14 @@ class OperatorRequests:
         self._view = view
         self._supervisor = supervisor
         self._clock = clock
-        self._handlers: dict[tuple[str, str, int], Handler] = {
+        self._handlers: Handlers = {
             ("GET", "pool", 1): self._pool,
             ("GET", "problems", 1): self._problems,
             ("GET", "partitions", 1): self._partitions,
             ("PUT", "nodes", 2): self._put_node,
             ("DELETE", "nodes", 2): self._delete_node,
             ("PUT", "replicas", 1): self._put_replicas,
+            **(of_features or {}),
         }
         if accounts is not None:
             self._handlers["PUT", "access", 1] = partial(put_access, accounts)
@@ -108,9 +105,6 @@ class OperatorRequests:
             self._handlers["GET", "triggers", 1] = triggers.owners
             self._handlers["PUT", "triggers", 3] = triggers.put
             self._handlers["DELETE", "triggers", 3] = triggers.delete
-        if caches is not None:
-            self._handlers["PUT", "caches", 1] = partial(put_caches, caches)
-            self._handlers["GET", "caches", 1] = partial(wait_for_changes, caches)
         if backups is not None:
             self._handlers["POST", "operations", 2] = backups.run
             self._handlers["DELETE", "backups", 2] = backups.delete_of

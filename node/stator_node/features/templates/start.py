@@ -6,14 +6,21 @@ import logging
 import os
 import tempfile
 from contextlib import ExitStack
+from dataclasses import replace
 
 from stator_core.features.templates.template import Template, WantedFunction
 from stator_core.located import FileRefused
 from stator_node.features.templates import files
 from stator_node.features.templates.applying import Applier
+from stator_node.features.triggers.flags import (
+    HANDLER_PROCESSES,
+    FunctionSettings,
+    TargetSettings,
+    targets_of,
+)
 from stator_node.printing import printable
 from stator_node.roles.role import CannotStart
-from stator_node.roles.settings import HANDLER_PROCESSES, FunctionSettings, LocalSettings
+from stator_node.roles.settings import LocalSettings
 from stator_node.roles.steps import OwnClient
 
 logger = logging.getLogger(__name__)
@@ -22,29 +29,31 @@ logger = logging.getLogger(__name__)
 class TemplateStart:
     """Reads the files before the server has made anything. Raises CannotStart.
 
-    `at_end` removes the files that hold functions' inline code.
+    `settings` binds their functions too. `at_end` removes the files that hold inline code.
     """
 
     def __init__(self, settings: LocalSettings, at_end: ExitStack) -> None:
         assert settings.templates is not None
-        self._settings = settings
-        bound = [each.name for each in settings.functions]
+        targets = targets_of(settings)
+        bound = [each.name for each in targets.functions]
         try:
             self.template: Template = files.template_of(
                 settings.templates, settings.region, settings.account, bound
             )
-            self.functions = tuple(_bound(each, at_end) for each in self.template.functions)
+            functions = [_bound(each, at_end) for each in self.template.functions]
         except FileRefused as refused:
             raise CannotStart(printable(str(refused))) from None
+        targets = replace(targets, functions=(*targets.functions, *functions))
+        self.settings = replace(settings, features=settings.features | {TargetSettings: targets})
         for note in self.template.notes:
             _say(note)
 
     async def step(self, client: OwnClient) -> None:
         """Raises CannotStart."""
-        regions, applier = self._settings.regions, Applier(client, _say)
+        regions, applier = self.settings.regions, Applier(client, _say)
         linked = () if regions is None else regions.endpoints
         try:
-            plans = await applier.plans(self.template.tables, self._settings.region, linked)
+            plans = await applier.plans(self.template.tables, self.settings.region, linked)
             await applier.carry_out(plans)
             await applier.map_functions(self.template.mappings)
         except FileRefused as refused:

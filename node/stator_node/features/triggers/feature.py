@@ -2,19 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from functools import partial
 from typing import TYPE_CHECKING
 
 from stator_core.features.triggers.members import OPERATIONS
 from stator_core.requests.tables import kinesis_destinations
+from stator_node.features.monitoring.feature import Monitoring
+from stator_node.features.triggers.flags import targets_of
 from stator_node.roles.feature import Feature
-from stator_node.roles.settings import LocalSettings, ServerSettings, SupervisorSettings
+from stator_node.roles.settings import LocalSettings, ServerSettings
 
 if TYPE_CHECKING:
     from stator_core.features.triggers.trigger import Target
+    from stator_core.model.tables.table import Table
     from stator_node.engine.object_store.bucket import Store
-    from stator_node.features.monitoring.feature import Monitoring
     from stator_node.features.triggers.delivery.context import Call
     from stator_node.features.triggers.local_functions.serving import LocalFunctions
     from stator_node.features.triggers.wiring import Control
@@ -29,18 +31,22 @@ class Triggers(Feature):
     operations = (*OPERATIONS, *kinesis_destinations.OPERATIONS)
     kept: Control  # of the present control role
 
-    def __init__(self, monitoring: Monitoring) -> None:
+    def __init__(self) -> None:
         self.call: Call | None = None
         self.local: LocalFunctions | None = None  # where flags ask for some
-        self._monitoring = monitoring
         self._kinesis: Callable[[], Target | None] = lambda: None
 
     def prepare(self, settings: ServerSettings) -> None:
-        if isinstance(settings, LocalSettings | SupervisorSettings) and settings.kinesis_endpoint:
+        targets = targets_of(settings)
+        if targets.kinesis_endpoint:
             from stator_node.features.triggers.kinesis_endpoint import KinesisEndpoint
 
-            endpoint = KinesisEndpoint(settings.kinesis_endpoint, settings.kinesis_credentials)
+            endpoint = KinesisEndpoint(targets.kinesis_endpoint, targets.kinesis_credentials)
             self._kinesis = endpoint.target
+
+    def must_preload(self, settings: LocalSettings, tables: Iterable[Table]) -> bool:
+        targets = targets_of(settings)
+        return bool(targets.functions or targets.kinesis_endpoint)
 
     def control(self, role: ControlRole) -> None:
         role.deferred.add(partial(self._add_service, role), self.operations)
@@ -60,8 +66,8 @@ class Triggers(Feature):
         api.serve(role, self.kept)
         of_kinesis = destinations.attach(role, self.kept, self._kinesis)
         archived_triggers.attach(role, self.kept.service, of_kinesis)
-        alarm_actions.attach(role, self.kept, self._monitoring.alarms)
-        if not all(each.url for each in role.settings.functions):
+        alarm_actions.attach(role, self.kept, self.find(Monitoring).alarms)
+        if not all(each.url for each in targets_of(role.settings).functions):
             from stator_node.features.triggers.local_functions.serving import LocalFunctions
 
             self.local = LocalFunctions(role, self.kept.functions)

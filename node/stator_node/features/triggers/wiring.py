@@ -14,6 +14,7 @@ from stator_node.features.triggers import dead_letter_keeping, functions, servic
 from stator_node.features.triggers.dead_letter_keeping import DeadLetterKeeping
 from stator_node.features.triggers.dead_letter_table import DeadLetterTables
 from stator_node.features.triggers.delivery.context import Call
+from stator_node.features.triggers.flags import FunctionSettings, targets_of
 from stator_node.features.triggers.functions import Functions
 from stator_node.features.triggers.leaders import ClusterLeaders, Leaders, LocalLeaders
 from stator_node.features.triggers.service import TriggerService
@@ -24,7 +25,6 @@ from stator_node.features.triggers.turns.taking import Turns
 from stator_node.pending import as_pending, wait
 from stator_node.roles.archived_records import ArchivedRecords
 from stator_node.roles.control import ControlRole, LocalData
-from stator_node.roles.settings import FunctionSettings
 
 
 @dataclass(frozen=True, slots=True)
@@ -72,7 +72,7 @@ def control(
     role.archived["dead-letters"] = ArchivedRecords(keeping.archived, keeping.restore, lambda _: {})
     parts = role.catalog, role.life.save, leaders, keeping, target_of, on_failure_of, role.clock
     made = TriggerService(records(service.KIND), *parts)
-    for each in role.settings.functions:
+    for each in targets_of(role.settings).functions:
         if protocols.protocol_of(each.url):
             _bind_with_credentials(role, each, bound)
         elif each.url:
@@ -96,7 +96,7 @@ def _bind_with_credentials(role: ControlRole, function: FunctionSettings, to: Fu
 
     def read() -> Target:
         return replace(
-            binding.of_flag(function.url, role.settings.kinesis_credentials),
+            binding.of_flag(function.url, targets_of(role.settings).kinesis_credentials),
             timeout_seconds=function.timeout_seconds,
             concurrency=function.concurrency,
             limit=function.limit,

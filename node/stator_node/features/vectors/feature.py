@@ -2,15 +2,20 @@
 
 from __future__ import annotations
 
+import os
+from collections.abc import Iterable
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from stator_core.errors import ServiceUnavailable
+from stator_node.engine.storage.folder import VECTOR_GRAPHS
 from stator_node.engine.storage.memory_budget import vector_allowance
 from stator_node.roles.feature import Feature
 from stator_node.roles.settings import LocalSettings, NodeSettings, ServerSettings
 
 if TYPE_CHECKING:
+    from stator_core.features.access.authorization.required import Readers
+    from stator_core.model.tables.table import Table
     from stator_node.engine.operations.streams import StreamOperation
     from stator_node.roles.control import ControlRole, LocalData
     from stator_node.roles.gateway import GatewayRole
@@ -30,6 +35,15 @@ class Vectors(Feature):
     def prepare(self, settings: ServerSettings) -> None:
         if isinstance(settings, LocalSettings | NodeSettings):
             self._memory = settings.memory
+
+    def must_preload(self, settings: LocalSettings, tables: Iterable[Table]) -> bool:
+        has_graphs = os.path.exists(settings.folder / VECTOR_GRAPHS)  # Some may be left to remove.
+        return has_graphs or any(each.vector_indexes for each in tables)
+
+    def permissions(self) -> Readers:
+        from stator_core.features.vectors.permissions import of_search
+
+        return {"SearchVectors": of_search}
 
     def control(self, role: ControlRole) -> None:
         from stator_node.roles.control import LocalData

@@ -14,11 +14,11 @@ from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from stator_core.errors import LimitExceededException, ServiceUnavailable
+from stator_core.features.vectors.condition import matches
+from stator_core.features.vectors.search import Search
 from stator_core.model.keys.key_format import hash_of
 from stator_core.model.tables.table import Index
 from stator_core.model.values.item import Item
-from stator_core.requests.vectors.condition import matches
-from stator_core.requests.vectors.search import Search
 from stator_node.engine.disk_reads import background
 from stator_node.features.vectors import rows
 from stator_node.features.vectors.graph_files import Hashes

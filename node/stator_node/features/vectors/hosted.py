@@ -12,9 +12,9 @@ from typing import Final
 
 from stator_core.engine.partitions.state import place_key
 from stator_core.errors import LimitExceededException, ServiceUnavailable, ThrottlingException
+from stator_core.features.vectors.search import Search
 from stator_core.model.tables.table import Index
 from stator_core.raft.raft import Raft
-from stator_core.requests.vectors.search import Search
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.commit.storage_errors import STORAGE_ERRORS, for_client

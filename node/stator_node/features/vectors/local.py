@@ -9,9 +9,9 @@ import asyncio
 from typing import Final
 
 from stator_core.errors import InternalServerError, ServiceUnavailable
+from stator_core.features.vectors.search import Search
 from stator_core.model.keys.key_format import HASH_SPACE, identifier_of
 from stator_core.model.tables.table import Index, Table
-from stator_core.requests.vectors.search import Search
 from stator_node.clock import SystemClock
 from stator_node.engine.commit.group_commit import Group
 from stator_node.engine.commit.storage_errors import STORAGE_ERRORS, STORAGE_FAILED, for_client

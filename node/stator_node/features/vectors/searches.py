@@ -12,10 +12,10 @@ from dataclasses import replace
 from typing import Any
 
 from stator_core.errors import ServiceUnavailable
+from stator_core.features.vectors import search_vectors
+from stator_core.features.vectors.condition import equalities_of
+from stator_core.features.vectors.search import Search
 from stator_core.model.tables.table import Index, Table
-from stator_core.requests.vectors import search_vectors
-from stator_core.requests.vectors.condition import equalities_of
-from stator_core.requests.vectors.search import Search
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import PartitionCalls, Scattered
 from stator_node.interfaces import Caller

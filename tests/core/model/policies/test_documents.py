@@ -7,10 +7,10 @@ import json
 
 import pytest
 
-from stator_core.features.access.authorization.operations import READERS
 from stator_core.model.policies.documents import parse
 from stator_core.model.policies.policy import PolicyRefused, PolicyTooLarge
 from support.policy_words import ACCOUNT, OWN_ITEMS, ROOT, USER, allow, deny, document
+from support.readers import READERS
 
 
 def refusal(written, kind: str = "identity") -> str:

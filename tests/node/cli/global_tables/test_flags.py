@@ -4,7 +4,7 @@ import pytest
 
 from stator_node.cli.commands import parse
 from stator_node.engine.transport.links import Address
-from stator_node.processes.node_flags import region_flags
+from stator_node.features.global_tables.feature import GlobalTables
 
 NODE = "node --folder f --cluster-id c --zone z"
 GATEWAY = "gateway --cluster-id c --seeds localhost:1"
@@ -16,8 +16,9 @@ def test_the_region_alone_links_nothing():
 
 def test_a_process_listens_at_its_own_entry_and_tells_its_nodes():
     words = "local --region b --regions a=localhost:1,b=[::1]:2 --region-tls t"
-    regions = parse(words.split()).regions
-    of_node = parse([*NODE.split(), *region_flags(regions)]).regions
+    settings = parse(words.split())
+    regions = settings.regions
+    of_node = parse([*NODE.split(), *GlobalTables().node_flags(settings)]).regions
 
     assert regions.listens == Address("::1", 2)
     assert (of_node.own, of_node.tls, of_node.listens) == ("b", regions.tls, None)

@@ -12,10 +12,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from stator_core.features.vectors.condition import from_json
 from stator_core.model.keys.key_format import HASH_SPACE, hash_of
 from stator_core.model.tables.table import KeyAttribute, VectorDefinition
 from stator_core.model.values.vector import packed
-from stator_core.requests.vectors.condition import from_json
 from stator_node.features.vectors import rows
 from stator_node.features.vectors.arrays import links, merging, parts
 from stator_node.features.vectors.arrays.graph import Graph

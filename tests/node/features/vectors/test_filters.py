@@ -5,9 +5,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from stator_core.features.vectors.condition import from_json, matches
 from stator_core.model.tables.table import KeyAttribute, VectorDefinition
 from stator_core.model.values.vector import packed
-from stator_core.requests.vectors.condition import from_json, matches
 from stator_node.features.vectors import rows
 from stator_node.features.vectors.arrays import merging, parts
 from stator_node.features.vectors.arrays.filters import meeting

@@ -11,12 +11,12 @@ import pytest
 
 from stator_core.engine.partitions.partition import index_writes
 from stator_core.errors import LimitExceededException, ServiceUnavailable, ThrottlingException
+from stator_core.features.vectors import search_vectors
 from stator_core.model.feeds.indexes import index_changes
 from stator_core.model.formats.item_format import Damaged
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.status import table_active
 from stator_core.requests.tables import create_table
-from stator_core.requests.vectors import search_vectors
 from stator_node.features.vectors import held_index, loaded_range, threads
 from stator_node.features.vectors.arrays import graph, parts
 from stator_node.features.vectors.graph_files import GraphFiles, Hashes

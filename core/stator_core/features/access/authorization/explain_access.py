@@ -19,10 +19,14 @@ from stator_core.features.access.accounts.principals import trust_of
 from stator_core.features.access.authorization.evaluator import stored_policy
 from stator_core.features.access.authorization.operations import (
     OF_THE_ACCOUNT,
-    READERS,
     permissions_in_account,
 )
-from stator_core.features.access.authorization.required import Body, Permission, TableLookup
+from stator_core.features.access.authorization.required import (
+    Body,
+    Permission,
+    Readers,
+    TableLookup,
+)
 from stator_core.model.policies import context as keys
 from stator_core.model.policies import vocabulary
 from stator_core.model.policies.context import Context, Value
@@ -59,7 +63,9 @@ def permissions_of(body: Body, account: Account) -> list[Permission]:
     ]
 
 
-def answer(body: Body, account: Account, table_lookup: TableLookup, setting: Context) -> Body:
+def answer(
+    body: Body, account: Account, table_lookup: TableLookup, readers: Readers, setting: Context
+) -> Body:
     """`setting` has the keys of the asker's connection and time. Raises DynamoDBError."""
     principal, given = _principal(body, account, setting), _context(body.get("Context") or {})
     action = body.get("Action") or ""
@@ -68,7 +74,7 @@ def answer(body: Body, account: Account, table_lookup: TableLookup, setting: Con
     if body.get("Request") is None:
         needs = [_of_action(action, body.get("Resource") or "*", table_lookup)]
     elif body.get("Resource") is None:
-        needs = _of_request(action, body["Request"], account, table_lookup)
+        needs = _of_request(action, body["Request"], account, table_lookup, readers)
     else:
         raise ValidationException("A Request names its own resources; leave Resource out")
     results = []
@@ -161,7 +167,7 @@ def _of_action(action: str, resource: str, table_lookup: TableLookup) -> Permiss
 
 
 def _of_request(
-    action: str, text: str, account: Account, table_lookup: TableLookup
+    action: str, text: str, account: Account, table_lookup: TableLookup, readers: Readers
 ) -> list[Permission]:
     try:
         request = orjson.loads(text)
@@ -172,6 +178,6 @@ def _of_request(
     operation = action.removeprefix("dynamodb:").replace("cloudwatch:", f"{MONITORING}:")
     if operation in OF_THE_ACCOUNT:
         return permissions_in_account(operation, request, account, "")
-    if operation not in READERS or operation.startswith(f"{STS}:"):
+    if operation not in readers or operation.startswith(f"{STS}:"):
         raise ValidationException(f"{action} is no operation whose Request can be explained")
-    return READERS[operation](request, table_lookup)
+    return readers[operation](request, table_lookup)

@@ -42,7 +42,6 @@ from stator_core.requests.members.return_values import ALL_OLD, NONE
 from stator_core.requests.ranges import query, scan
 from stator_core.requests.transactions import transact_get_items, transact_write_items
 from stator_core.requests.transactions.action_parsing import Write
-from stator_core.requests.vectors import search_vectors
 
 _ACTIONS: Final = {
     "Put": "PutItem",
@@ -145,11 +144,6 @@ def _scan(body: Body, table_lookup: TableLookup) -> list[Permission]:
     return [name_items(_of_page("Scan", request, table_lookup), (), names)]
 
 
-def _search(body: Body, table_lookup: TableLookup) -> list[Permission]:
-    request = search_vectors.parse(body)
-    return [table_lookup.on_table("SearchVectors", request.table_name, {}, request.index_name)]
-
-
 def _batch_get(body: Body, table_lookup: TableLookup) -> list[Permission]:
     request, needs = batch_get_item.parse(copied(body)), []
     for each in request.tables:
@@ -203,7 +197,6 @@ READERS: Final[dict[str, Reader]] = {
     ),
     "Query": _query,
     "Scan": _scan,
-    "SearchVectors": _search,
     "BatchGetItem": _batch_get,
     "BatchWriteItem": _batch_write,
     "TransactGetItems": _transact_get,

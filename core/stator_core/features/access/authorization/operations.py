@@ -1,6 +1,6 @@
-"""Maps each operation to the reader of its permissions. A new operation must be added here.
+"""Maps each operation to the reader of its permissions. `Feature.permissions` adds to these.
 
-One that is missing is refused to all but administrators, and test_every_operation.py fails.
+An operation without one is refused to all but administrators, and test_every_operation.py fails.
 """
 
 from __future__ import annotations
@@ -11,7 +11,6 @@ from stator_core.features.access.accounts import actions
 from stator_core.features.access.accounts.account import Account
 from stator_core.features.access.authorization import (
     backups,
-    caches,
     items,
     replicas,
     services,
@@ -34,7 +33,6 @@ READERS: Final[dict[str, Reader]] = {
     **backups.READERS,
     **services.READERS,
     **triggers.READERS,
-    **caches.READERS,
     **dict.fromkeys(_OF_SESSIONS, lambda _body, _table_lookup: []),
 }
 OF_THE_ACCOUNT: Final = frozenset(actions.OPERATIONS)

@@ -6,7 +6,7 @@ writes, because that table is the one that will be reached.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeAlias
@@ -29,7 +29,6 @@ Keys: TypeAlias = dict[str, Value]
 Tags: TypeAlias = tuple[tuple[str, str], ...]
 
 TABLE, TARGET, ALARM = "table", "target", "alarm"  # the kinds that can be looked up
-CACHE: Final = "cache"
 DESTINATION: Final = "destination"  # a queue or topic by its ARN; it is found only if it is bound
 # The queue, topic or objects that a function is bound to. The name is UUID/FUNCTION, and without
 # FUNCTION it is that mapping's.
@@ -189,6 +188,7 @@ class TableLookup:
 Reader: TypeAlias = Callable[
     [Body, TableLookup], list[Permission]
 ]  # raises the parser's DynamoDBError
+Readers: TypeAlias = Mapping[str, Reader]  # by operation
 
 
 def implied(*needs: Permission) -> list[Permission]:

@@ -21,9 +21,9 @@ from stator_core.features.access.audit.records import AuditEvent, Outcome, Recor
 from stator_core.model.tables.table import Table
 from stator_node.api.request_ids import RequestIds
 from stator_node.features.access.audit.record_queue import NotRecorded, RecordQueue
+from stator_node.features.access.flags import AuditSettings
 from stator_node.interfaces import Caller, Clock
 from stator_node.pending import Pending, Tasks, as_pending, pass_on, wait
-from stator_node.roles.settings import AuditSettings
 
 log = logging.getLogger(__name__)
 

@@ -8,6 +8,7 @@ is needed.
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final
 
@@ -25,6 +26,7 @@ from stator_node.pending import Pending
 from stator_node.roles.gateway import KnownTables
 
 if TYPE_CHECKING:
+    from stator_core.features.access.authorization.required import Readers
     from stator_core.model.policies.principal import Principal
     from stator_node.features.access.authorization.fast_path import FastPath
     from stator_node.features.access.authorization.full_evaluation import FullEvaluation
@@ -54,10 +56,12 @@ class Authorizer:
         directory: AccountCache,
         place: Place,
         clock: Clock,
+        readers: Callable[[], Readers],
         turned_away: RefusalCallback = ignore_refusal,
         look_up: LookUp | None = None,
         kept_max: int = KEPT_MAX,
     ) -> None:
+        self._readers = readers
         self._look_up = look_up
         self._kept_max = kept_max
         self.operations = executor.operations | EXPLAIN_OPERATIONS
@@ -126,7 +130,7 @@ class Authorizer:
     def _full_evaluation(self) -> FullEvaluation:
         from stator_node.features.access.authorization.full_evaluation import FullEvaluation
 
-        parts = self._known, self._directory, self._place, self._clock
+        parts = self._known, self._directory, self._place, self._clock, self._readers()
         return FullEvaluation(
             self._execute, *parts, self._turned_away, self._kept_max, self._look_up
         )

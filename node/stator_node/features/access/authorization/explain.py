@@ -8,7 +8,12 @@ from stator_core.features.access.accounts import simulations
 from stator_core.features.access.accounts.account import Account
 from stator_core.features.access.authorization import explain_access
 from stator_core.features.access.authorization.evaluator import Evaluator
-from stator_core.features.access.authorization.required import Body, Permission, TableLookup
+from stator_core.features.access.authorization.required import (
+    Body,
+    Permission,
+    Readers,
+    TableLookup,
+)
 from stator_node.api.origins import connection_keys
 from stator_node.interfaces import Caller
 
@@ -20,6 +25,7 @@ def answer(
     account: Account,
     table_lookup: TableLookup,
     judge: Evaluator,
+    readers: Readers,
     now: float,
 ) -> bytes:
     """Raises AccessDeniedException if the caller may not ask, and other DynamoDBErrors."""
@@ -34,4 +40,4 @@ def answer(
             raise error
     if is_simulation:
         return orjson.dumps(simulations.simulate(operation, body, account))
-    return orjson.dumps(explain_access.answer(body, account, table_lookup, setting))
+    return orjson.dumps(explain_access.answer(body, account, table_lookup, readers, setting))

@@ -22,7 +22,6 @@ from stator_core.features.access.authorization.leading_keys import OF_BATCHES, O
 from stator_core.features.access.authorization.lookups import Found, completed, found_of
 from stator_core.features.access.authorization.operations import (
     OF_THE_ACCOUNT,
-    READERS,
     permissions_in_account,
 )
 from stator_core.features.access.authorization.required import (
@@ -31,6 +30,7 @@ from stator_core.features.access.authorization.required import (
     Body,
     Lookup,
     Permission,
+    Readers,
     TableLookup,
 )
 from stator_core.features.access.authorization.shapes import Shapes
@@ -80,6 +80,7 @@ class FullEvaluation:
         directory: AccountCache,
         place: Place,
         clock: Clock,
+        readers: Readers,
         turned_away: RefusalCallback,
         plans_max: int,
         look_up: LookUp | None,
@@ -89,6 +90,7 @@ class FullEvaluation:
         self._directory = directory
         self._place = place
         self._clock = clock
+        self._readers = readers
         self._turned_away = turned_away
         self._look_up = look_up
         self._tasks = Tasks()
@@ -121,10 +123,12 @@ class FullEvaluation:
         """Raises AccessDeniedException, and what the operation's parser raises."""
         if operation in EXPLAIN_OPERATIONS:
             parts = self._directory.account(), self._own_table_lookup(), self._evaluator
-            return explain.answer(operation, body, caller, *parts, self._clock.now())
+            return explain.answer(operation, body, caller, *parts, self._readers, self._clock.now())
         with self._counting(operation, body):
             table_lookup = self._table_lookup_of(operation, caller)
-            if caller.principal is None and (table_lookup.is_remote or operation not in READERS):
+            if caller.principal is None and (
+                table_lookup.is_remote or operation not in self._readers
+            ):
                 needs = []
             else:
                 needs = self._permissions(operation, body, caller, table_lookup)
@@ -270,11 +274,11 @@ class FullEvaluation:
         self, operation: str, body: Body, caller: Caller, table_lookup: TableLookup
     ) -> list[Permission]:
         principal = caller.principal or self._administrator
-        if operation in READERS:
-            needs = READERS[operation](body, table_lookup)
+        if operation in self._readers:
+            needs = self._readers[operation](body, table_lookup)
             if self._are_regions_one(operation) and any(it.table is None for it in needs):
                 for region in one_region.denied_in(principal):
-                    there = READERS[operation](body, replace(table_lookup, region=region))
+                    there = self._readers[operation](body, replace(table_lookup, region=region))
                     needs += one_region.renamed(needs, there, table_lookup.region)
             return needs
         if operation in OF_THE_ACCOUNT:

@@ -23,11 +23,11 @@ import orjson
 
 from stator_core.features.triggers import members
 from stator_core.model.tables.arn import region_of
+from stator_node.features.triggers.flags import FunctionSettings
 from stator_node.features.triggers.local_functions import child, invocations
 from stator_node.features.triggers.local_functions.invocations import NotRun, Result
 from stator_node.features.triggers.targets.posts import ANSWER_BYTES_MAX
 from stator_node.roles.role import CannotStart
-from stator_node.roles.settings import FunctionSettings
 
 logger = logging.getLogger(__name__)
 

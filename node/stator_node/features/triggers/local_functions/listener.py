@@ -15,6 +15,7 @@ from aiohttp import web
 from aiohttp.typedefs import Handler
 
 from stator_core.features.triggers.trigger import Target
+from stator_node.features.triggers.flags import FunctionSettings
 from stator_node.features.triggers.local_functions.handlers import LOAD_SECONDS
 from stator_node.features.triggers.local_functions.invocations import NotRun, Runner
 from stator_node.features.triggers.targets import invoke
@@ -25,7 +26,6 @@ from stator_node.features.triggers.targets.posts import (
     LOCAL_HEADER,
 )
 from stator_node.roles.role import CannotStart
-from stator_node.roles.settings import FunctionSettings
 
 HOST: Final = "127.0.0.1"
 HOST_NAMES: Final = (HOST, "localhost", "host.docker.internal")

@@ -13,9 +13,9 @@ from typing import Final
 
 from aiohttp import web
 
+from stator_node.features.triggers.flags import FunctionSettings
 from stator_node.features.triggers.local_functions import invocations
 from stator_node.features.triggers.local_functions.invocations import NotRun, Result
-from stator_node.roles.settings import FunctionSettings
 
 logger = logging.getLogger(__name__)
 

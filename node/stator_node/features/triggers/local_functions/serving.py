@@ -8,12 +8,12 @@ import sys
 from collections.abc import Mapping
 from functools import partial
 
+from stator_node.features.triggers.flags import FunctionSettings, targets_of
 from stator_node.features.triggers.functions import Functions
 from stator_node.features.triggers.local_functions.handlers import Handlers
 from stator_node.features.triggers.local_functions.listener import Listener
 from stator_node.features.triggers.local_functions.runtime_api import Runtimes
 from stator_node.roles.control import ControlRole
-from stator_node.roles.settings import FunctionSettings
 
 
 class LocalFunctions:
@@ -23,7 +23,7 @@ class LocalFunctions:
         self._region = role.settings.region
         self._bound = bound
         self._handlers: dict[FunctionSettings, Handlers] = {}
-        for each in role.settings.functions:
+        for each in targets_of(role.settings).functions:
             arn = f"arn:aws:lambda:{self._region}:{role.settings.account}:function:{each.name}"
             if each.handler:
                 self._handlers[each] = Handlers(each, arn)

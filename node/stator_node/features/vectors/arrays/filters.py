@@ -10,8 +10,8 @@ from functools import reduce
 import numpy as np
 from numpy.typing import NDArray
 
+from stator_core.features.vectors.condition import EXISTS, OPPOSITES, ORDERINGS, Condition, Joined
 from stator_core.model.tables.table import VectorDefinition
-from stator_core.requests.vectors.condition import EXISTS, OPPOSITES, ORDERINGS, Condition, Joined
 from stator_node.features.vectors.rows import ABSENT, OF_OTHER_TYPE, SCHEMA, code_of
 
 

@@ -13,9 +13,9 @@ from typing import Final, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
+from stator_core.features.vectors.condition import ANY_ENTRY, Condition
 from stator_core.model.tables.table import VectorDefinition
 from stator_core.model.values.vector import ELEMENT_BYTES
-from stator_core.requests.vectors.condition import ANY_ENTRY, Condition
 from stator_node.features.vectors.arrays.filters import meeting
 from stator_node.features.vectors.arrays.graph import HAS_FAISS, Graph
 from stator_node.features.vectors.arrays.scores import (

@@ -12,7 +12,8 @@ from stator_core.features.access.audit import event_selection, management, recor
 from stator_core.features.access.audit.event_selection import EventSelector
 from stator_core.features.access.audit.records import AuditEvent, Outcome, Recorder, Who
 from stator_core.features.access.audit.statements import REDACTED, seen
-from stator_core.features.access.authorization.operations import OF_THE_ACCOUNT, READERS
+from stator_core.features.access.authorization.operations import OF_THE_ACCOUNT
+from support.readers import READERS
 
 WHO = Who(None, "AKIA1", "111122223333", "us-east-1", "10.0.0.7", "tool/1")
 DONE = Outcome(b"{}")

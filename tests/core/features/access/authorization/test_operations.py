@@ -11,10 +11,10 @@ from hypothesis import strategies as st
 
 from stator_core.errors import DynamoDBError
 from stator_core.features.access.authorization import leading_keys
-from stator_core.features.access.authorization.operations import READERS
 from stator_core.features.access.authorization.required import TableLookup
 from stator_core.features.access.authorization.shapes import Shapes
 from stator_core.model.policies.context import LEADING_KEYS
+from support.readers import READERS
 from support.table_bodies import ACCOUNT, REGION, active, index, ranged_body
 
 TABLE = active(

@@ -23,7 +23,7 @@ from stator_core.errors import (
 )
 from stator_core.features.access.accounts.account import Account
 from stator_core.features.access.authorization.leading_keys import OF_ONE_TABLE
-from stator_core.features.access.authorization.operations import OF_THE_ACCOUNT, READERS
+from stator_core.features.access.authorization.operations import OF_THE_ACCOUNT
 from stator_core.model.tables.replication import Peer, Replication
 from stator_core.model.tables.table import ResourcePolicy
 from stator_node.engine.routing.remote_tables import RemoteTables
@@ -38,6 +38,7 @@ from stator_node.pending import as_pending, wait
 from stator_node.processes.features import Features
 from support import table_bodies, virtual_time
 from support.access_policies import WATCHFUL, allow, deny, document, only_keys, user
+from support.readers import READERS
 
 MUSIC = table_bodies.active(table_bodies.create_body()).changed(arn=seeds.ARN)
 
@@ -61,7 +62,7 @@ class Front:
         place = authorizer.Place(ACCOUNT, REGION)
         if isinstance(executor, Forwarding):
             place = authorizer.Place(ACCOUNT, executor.region, executor.others)
-        self.parts = self.catalog, self.directory, place, self.clock
+        self.parts = self.catalog, self.directory, place, self.clock, lambda: READERS
         self.guard = authorizer.Authorizer(executor or Served(), *self.parts)
         if isinstance(executor, Forwarding):
             executor.arrive = self.guard.execute

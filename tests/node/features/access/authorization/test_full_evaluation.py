@@ -12,12 +12,12 @@ import pytest
 from botocore.exceptions import ClientError
 
 from stator_core.errors import AccessDeniedException, InvalidSignatureException
-from stator_core.features.access.authorization.operations import READERS
 from stator_core.features.access.authorization.required import ON_ITEMS
 from stator_node.client import Client
 from support import blackbox, bulk_putting
 from support.access_policies import allow, deny, document, only_keys
 from support.metrics_page import scraped
+from support.readers import READERS
 from support.service_clients import client_of
 from support.table_bodies import attributes, create_body, index
 

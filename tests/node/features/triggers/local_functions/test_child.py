@@ -12,11 +12,11 @@ import orjson
 import pytest
 import uvloop
 
+from stator_node.features.triggers.flags import FunctionSettings
 from stator_node.features.triggers.local_functions.handlers import Handlers
 from stator_node.features.triggers.local_functions.listener import Listener
 from stator_node.features.triggers.local_functions.runtime_api import Runtimes
 from stator_node.features.triggers.local_functions.serving import of_lambda
-from stator_node.roles.settings import FunctionSettings
 from support.blackbox import free_port, wait_for
 from support.local_functions import ARN
 

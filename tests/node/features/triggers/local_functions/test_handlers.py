@@ -18,11 +18,11 @@ from stator_core.features.triggers.batches import Event
 from stator_core.features.triggers.outcomes import Outcome
 from stator_core.features.triggers.records import Record
 from stator_core.features.triggers.trigger import Definition, Settings
+from stator_node.features.triggers.flags import FunctionSettings
 from stator_node.features.triggers.local_functions.handlers import Handlers
 from stator_node.features.triggers.local_functions.listener import Listener
 from stator_node.features.triggers.local_functions.serving import environment_of, of_lambda
 from stator_node.roles.role import CannotStart
-from stator_node.roles.settings import FunctionSettings
 from support.blackbox import wait_for
 from support.local_functions import ARN, Caller, calling
 

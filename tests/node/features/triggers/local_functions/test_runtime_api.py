@@ -14,10 +14,10 @@ import aiohttp
 import pytest
 import uvloop
 
+from stator_node.features.triggers.flags import FunctionSettings
 from stator_node.features.triggers.local_functions.listener import Listener
 from stator_node.features.triggers.local_functions.runtime_api import Runtimes
 from stator_node.roles.role import CannotStart
-from stator_node.roles.settings import FunctionSettings
 from support.blackbox import free_port
 from support.local_functions import ARN, Caller, calling
 

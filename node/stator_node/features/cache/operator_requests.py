@@ -1,4 +1,9 @@
-"""The operator API's handlers for `Cache` objects: see `requests.py`."""
+"""What the operator asks of a supervisor about `Cache` objects.
+
+PUT /v1/caches   {"caches", "problems", "taken"}: the objects; or {"refusal"}. The answer has the
+                 changes that clients have asked for
+GET /v1/caches   answers with nothing, as soon as there are further changes, or after 20 s
+"""
 
 from __future__ import annotations
 

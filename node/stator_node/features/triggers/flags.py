@@ -1,4 +1,4 @@
-"""The flags that bind functions, which `local` and `supervisor` have."""
+"""The flags that bind functions and Kinesis, and the settings that they make."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ import argparse
 import math
 import os
 import re
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Final
 from urllib.parse import urlsplit
@@ -16,23 +17,48 @@ from stator_core.features.triggers.trigger import (
     TIMEOUT_SECONDS,
     TIMEOUT_SECONDS_MAX,
 )
-from stator_node.cli import topics
-from stator_node.cli.topics import group
-from stator_node.roles.settings import HANDLER_PROCESSES, FunctionSettings
+from stator_node.roles import topics
+from stator_node.roles.flag_values import endpoint_of
+from stator_node.roles.settings import ServerSettings
+from stator_node.roles.topics import group
 
-FLAGS: Final = (
-    "function",
-    "function_timeout",
-    "function_concurrency",
-    "function_maximum_concurrency",
-)
+SERVERS: Final = ("local", "supervisor")
+HANDLER_PROCESSES: Final = 4  # that run a Python handler, unless a flag says otherwise
 _URL: Final = "http[s]://HOST[:PORT][/PATH]"
 _HANDLER: Final = re.compile(r"(?:[\w-]+\.)+[^\W\d]\w*")
 _NAME: Final = re.compile(r"[\w-]{1,64}", re.ASCII)
 
 
-def add(parser: argparse.ArgumentParser, *, is_local: bool) -> None:
-    """Only `stator local` runs handlers."""
+@dataclass(frozen=True, slots=True)
+class FunctionSettings:
+    """A function that a flag binds: to a URL, a handler, or a port of Lambda's Runtime API."""
+
+    name: str
+    timeout_seconds: float
+    concurrency: int
+    url: str = field(default="", repr=False)
+    handler: str = ""  # MODULE.FUNCTION
+    runtime_port: int = 0
+    limit: int | None = None  # of calls at once from all processes together
+    folder: str = ""  # the root of a handler's code; empty: the current folder
+    environment: tuple[tuple[str, str], ...] = field(default=(), repr=False)  # a handler's own
+
+
+@dataclass(frozen=True, slots=True)
+class TargetSettings:
+    """The targets that flags bind."""
+
+    functions: tuple[FunctionSettings, ...] = ()
+    kinesis_endpoint: str | None = None
+    kinesis_credentials: Path | None = None  # None: the environment has them
+
+
+def targets_of(settings: ServerSettings) -> TargetSettings:
+    return settings.of(TargetSettings) or TargetSettings()
+
+
+def add(parser: argparse.ArgumentParser, server: str) -> None:
+    is_local = server == "local"  # Only it runs handlers.
     local = (
         ", a Python [FOLDER:]MODULE.HANDLER, or runtime:PORT for Lambda's Runtime API" * is_local
     )
@@ -63,9 +89,28 @@ def add(parser: argparse.ArgumentParser, *, is_local: bool) -> None:
         metavar="COUNT",
         help="the most concurrent calls to a function from all processes together (no limit)",
     )
+    flags.add_argument(
+        "--kinesis-endpoint",
+        type=endpoint_of,
+        metavar="URL",
+        help="the Kinesis endpoint for tables' streaming destinations (none)",
+    )
+    flags.add_argument(
+        "--kinesis-credentials",
+        type=Path,
+        metavar="FOLDER",
+        help="a folder with files such as AWS_ACCESS_KEY_ID (the environment's credentials)",
+    )
 
 
-def settings_of(
+def settings_of(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> TargetSettings:
+    endpoint, credentials = parsed.kinesis_endpoint, parsed.kinesis_credentials
+    if credentials and not endpoint:
+        parser.error("--kinesis-credentials needs --kinesis-endpoint")
+    return TargetSettings(_functions(parser, parsed), endpoint, credentials)
+
+
+def _functions(
     parser: argparse.ArgumentParser, parsed: argparse.Namespace
 ) -> tuple[FunctionSettings, ...]:
     if not parsed.function and (parsed.function_timeout or parsed.function_concurrency):

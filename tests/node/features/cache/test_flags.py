@@ -4,15 +4,17 @@ import pytest
 
 from stator_core.features.cache.rules import CacheRules
 from stator_node.cli.commands import parse
-from stator_node.roles.settings import CacheSettings
+from stator_node.features.cache.flags import CacheSettings
 
 GATEWAY = ["gateway", "--cluster-id=c", "--seeds=pods:8002"]
 
 
 @pytest.mark.parametrize("command", [["local"], GATEWAY])
 def test_there_is_no_cache_unless_a_port_is_given(command):
-    assert parse(command).cache is None
-    assert parse([*command, "--dax-port=0"]).cache == CacheSettings(CacheRules(), 0, None)
+    assert parse(command).of(CacheSettings) is None
+    assert parse([*command, "--dax-port=0"]).of(CacheSettings) == CacheSettings(
+        CacheRules(), 0, None
+    )
 
 
 def test_each_flag_sets_its_rule():
@@ -20,7 +22,9 @@ def test_each_flag_sets_its_rule():
     words += " --cache-item-ttl-seconds=0 --cache-query-ttl-seconds=1.5 --cache-staleness=dax"
 
     rules = CacheRules("orders", 2**21, 0, 1.5, is_fresh=False)
-    assert parse(["local", *words.split()]).cache == CacheSettings(rules, 1, 2, ("pod", 0))
+    assert parse(["local", *words.split()]).of(CacheSettings) == CacheSettings(
+        rules, 1, 2, ("pod", 0)
+    )
 
 
 @pytest.mark.parametrize(

@@ -5,6 +5,8 @@ from __future__ import annotations
 import argparse
 from typing import Final
 
+from stator_node.roles.flag_values import port_of
+
 DATA: Final = "data"
 CLIENTS: Final = "clients"
 CLUSTER: Final = "cluster"
@@ -29,3 +31,9 @@ def group(parser: argparse.ArgumentParser, topic: str) -> argparse._ArgumentGrou
     if topic not in groups:
         groups = {each: parser.add_argument_group(each) for each in _ORDER}
     return groups[topic]
+
+
+def add_port(
+    parser: argparse.ArgumentParser, topic: str, flag: str, purpose: str, default: int | None = None
+) -> None:
+    group(parser, topic).add_argument(flag, type=port_of, default=default, help=purpose)

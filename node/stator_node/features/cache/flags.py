@@ -1,9 +1,9 @@
-"""The flags of the cache, which `local` and `gateway` have."""
+"""The flags of the cache, and the settings that they make."""
 
 from __future__ import annotations
 
 import argparse
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import Final
 
 from stator_core.features.cache.rules import (
@@ -14,10 +14,12 @@ from stator_core.features.cache.rules import (
     CacheRules,
     is_cache_name,
 )
-from stator_node.cli import options, topics
-from stator_node.cli.topics import group
-from stator_node.roles.settings import CacheSettings, Seed
+from stator_node.roles import topics
+from stator_node.roles.flag_values import seeds_of, size_of
+from stator_node.roles.settings import Seed
+from stator_node.roles.topics import add_port, group
 
+SERVERS: Final = ("local", "gateway")
 # The flags that set a rule, and its name.
 _RULES: Final = {
     "cache_name": "name",
@@ -25,16 +27,26 @@ _RULES: Final = {
     "cache_item_ttl_seconds": "item_ttl_seconds",
     "cache_query_ttl_seconds": "query_ttl_seconds",
 }
-FLAGS: Final = ("dax_port", "cache_port", "dax_address", "cache_staleness", *_RULES)
+_FLAGS: Final = ("dax_port", "cache_port", "dax_address", "cache_staleness", *_RULES)
 MEMORY_BYTES_MIN: Final = 2**20
 
 
-def add(parser: argparse.ArgumentParser) -> None:
+@dataclass(frozen=True, slots=True)
+class CacheSettings:
+    """A gateway's cache. It has at least one of its ports."""
+
+    rules: CacheRules
+    dax_port: int | None
+    http_port: int | None
+    dax_address: Seed | None = None  # that DAX's clients are told; port 0: `dax_port`
+
+
+def add(parser: argparse.ArgumentParser, _server: str) -> None:
     cache = group(parser, topics.CACHE)
     purpose = f"port for DAX's clients, usually {DAX_PORT} (none)"
-    options.add_port(parser, topics.CACHE, "--dax-port", purpose)
+    add_port(parser, topics.CACHE, "--dax-port", purpose)
     purpose = f"HTTP port of the same cache, for every SDK, usually {HTTP_PORT} (none)"
-    options.add_port(parser, topics.CACHE, "--cache-port", purpose)
+    add_port(parser, topics.CACHE, "--cache-port", purpose)
     cache.add_argument(
         "--dax-address",
         type=_address,
@@ -50,7 +62,7 @@ def add(parser: argparse.ArgumentParser) -> None:
     )
     cache.add_argument(
         "--cache-memory",
-        type=lambda text: options.size_of(text, MEMORY_BYTES_MIN),
+        type=lambda text: size_of(text, MEMORY_BYTES_MIN),
         metavar="SIZE",
         help=f"the most memory that this node's cache uses ({MEMORY_BYTES >> 20}Mi)",
     )
@@ -77,7 +89,7 @@ def add(parser: argparse.ArgumentParser) -> None:
 def settings_of(
     parser: argparse.ArgumentParser, parsed: argparse.Namespace
 ) -> CacheSettings | None:
-    given = {name: value for name in FLAGS if (value := getattr(parsed, name)) is not None}
+    given = {name: value for name in _FLAGS if (value := getattr(parsed, name)) is not None}
     if parsed.dax_address is not None and parsed.dax_port is None:
         parser.error("--dax-address needs --dax-port")
     if parsed.dax_port is None and parsed.cache_port is None:
@@ -92,7 +104,7 @@ def settings_of(
 def _address(text: str) -> Seed:
     """Port 0 stands for the one that is listened on."""
     has_port = text.count(":") == 1 or "]:" in text
-    found = options.seeds_of(text if has_port else f"{text}:0")
+    found = seeds_of(text if has_port else f"{text}:0")
     if len(found) > 1:
         raise argparse.ArgumentTypeError(f"{text!r} is more than one address")
     return found[0]

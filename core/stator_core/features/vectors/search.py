@@ -13,13 +13,13 @@ from typing import Any, Final
 import orjson
 
 from stator_core.errors import ValidationException
+from stator_core.features.vectors.condition import Condition, from_json, to_json
 from stator_core.limits import VECTOR_REQUEST_BYTES_MIN
 from stator_core.model.expressions.projection import compile_projection
 from stator_core.model.expressions.substitutions import Substitutions
 from stator_core.model.tables.table import VectorDefinition
 from stator_core.model.values.item import Item, item_size
 from stator_core.model.values.vector import ELEMENT_BYTES, value_of
-from stator_core.requests.vectors.condition import Condition, from_json, to_json
 
 ANSWER_BYTES_MAX: Final = 16 * 1024 * 1024
 TOO_LARGE: Final = (

@@ -10,7 +10,6 @@ from functools import partial
 from typing import Final
 
 from stator_core.features.access.authorization.required import (
-    CACHE,
     EVERY,
     Body,
     Keys,
@@ -25,6 +24,8 @@ from stator_core.features.cache.rules import cache_arn
 from stator_core.model.policies.context import TAG_KEYS
 from stator_core.model.tables.arn import region_in_arns
 from stator_core.services import DAX
+
+CACHE: Final = "cache"  # the kind of resource that is looked up
 
 
 def _on_clusters(operation: str, body: Body, table_lookup: TableLookup) -> list[Permission]:

@@ -9,6 +9,10 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from stator_core.errors import ValidationException
+from stator_core.features.vectors import condition
+from stator_core.features.vectors.condition import ANY_ENTRY, PARAMETER, Condition
+from stator_core.features.vectors.members import Body, checked
+from stator_core.features.vectors.search import Search
 from stator_core.model.expressions.projection import compile_projection
 from stator_core.model.expressions.substitutions import NAMES, VALUES, Layer, Substitutions
 from stator_core.model.keys import keys
@@ -17,10 +21,6 @@ from stator_core.model.tables.table import Index, Table
 from stator_core.model.values.vector import ELEMENT_BYTES
 from stator_core.requests.members.constraints import table_name_of
 from stator_core.requests.members.return_values import NONE
-from stator_core.requests.vectors import condition
-from stator_core.requests.vectors.condition import ANY_ENTRY, PARAMETER, Condition
-from stator_core.requests.vectors.members import Body, checked
-from stator_core.requests.vectors.search import Search
 
 PROJECTION = "ProjectionExpression"
 

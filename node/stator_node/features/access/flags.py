@@ -1,21 +1,31 @@
-"""The flags of the audit, which `local` and `gateway` have."""
+"""The flags of the audit, and the settings that they make."""
 
 from __future__ import annotations
 
 import argparse
 import re
+from dataclasses import dataclass
 from typing import Final
 
-from stator_node.cli import topics
-from stator_node.cli.topics import group
 from stator_node.features.access.audit.choices import KINDS, TABLE, VALUES
-from stator_node.roles.settings import AuditSettings
+from stator_node.roles import topics
+from stator_node.roles.topics import group
 
-FLAGS: Final = ("audit", "audit_data", "audit_tables", "audit_values")
+SERVERS: Final = ("local", "gateway")
 _TABLE_NAME: Final = re.compile(r"[\w.-]{3,255}", re.ASCII)
 
 
-def add(parser: argparse.ArgumentParser) -> None:
+@dataclass(frozen=True, slots=True)
+class AuditSettings:
+    """What is audited, and where to."""
+
+    sink: str  # a file's path, `-`, or `table:NAME`
+    kinds: frozenset[str] = frozenset()  # of acts on data
+    tables: frozenset[str] = frozenset()  # none: all
+    values: str = "none"
+
+
+def add(parser: argparse.ArgumentParser, _server: str) -> None:
     group(parser, topics.ACCESS).add_argument(
         "--audit",
         metavar="SINK",

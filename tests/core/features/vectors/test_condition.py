@@ -4,9 +4,9 @@ import orjson
 import pytest
 
 from stator_core.errors import ValidationException
+from stator_core.features.vectors import condition
 from stator_core.model.expressions.substitutions import Substitutions
 from stator_core.model.tables.table import KeyAttribute, VectorDefinition
-from stator_core.requests.vectors import condition
 
 SCHEMA = KeyAttribute("shop", "S"), KeyAttribute("price", "N"), KeyAttribute("kind", "S")
 INDEX = VectorDefinition("v", 1, "COSINE", SCHEMA, "shop")

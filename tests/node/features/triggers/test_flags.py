@@ -5,7 +5,8 @@ from __future__ import annotations
 import pytest
 
 from stator_node.cli import commands
-from stator_node.roles.settings import FunctionSettings, LocalSettings, SupervisorSettings
+from stator_node.features.triggers.flags import FunctionSettings, targets_of
+from stator_node.roles.settings import LocalSettings, SupervisorSettings
 
 SUPERVISOR = ("supervisor", "--folder", "f", "--cluster-id", "c", "--seeds", "h:1")
 
@@ -13,7 +14,7 @@ SUPERVISOR = ("supervisor", "--folder", "f", "--cluster-id", "c", "--seeds", "h:
 def functions(*words: str) -> tuple[FunctionSettings, ...]:
     settings = commands.parse(list(words))
     assert isinstance(settings, LocalSettings | SupervisorSettings)
-    return settings.functions
+    return targets_of(settings).functions
 
 
 @pytest.mark.parametrize("command", [("local",), SUPERVISOR])

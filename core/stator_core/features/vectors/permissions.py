@@ -1,0 +1,11 @@
+"""The permission that SearchVectors needs: that of its name, on the index."""
+
+from __future__ import annotations
+
+from stator_core.features.access.authorization.required import Body, Permission, TableLookup
+from stator_core.features.vectors import search_vectors
+
+
+def of_search(body: Body, table_lookup: TableLookup) -> list[Permission]:
+    request = search_vectors.parse(body)
+    return [table_lookup.on_table("SearchVectors", request.table_name, {}, request.index_name)]
