@@ -16,7 +16,7 @@ write is applied here. So the applied state answers a strong read. It holds beca
 
 What would break it: counting from the answer's arrival. After a slow answer the lease would outlast
 the promise, and the old leader would serve items that a new one has overwritten. So would a clock
-that stands still while its machine is paused. docs/design/replication.md goes through the cases.
+that stands still while its machine is paused. See docs/design/replication.md.
 
 Check-quorum (thesis 6.2) is only for availability. A leader that has not heard from a quorum for an
 election timeout steps down, so that its clients go elsewhere. Its own messages may still arrive, so

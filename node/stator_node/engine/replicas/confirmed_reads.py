@@ -8,7 +8,7 @@ A lease shows that without a message, because a quorum has promised not to vote 
 its commit index and asks a quorum, and the read runs once that index is applied (thesis, 6.4).
 
 What would break it: reading because `raft.leads` is true. A leader that was cut off or paused still
-believes so while its successor answers writes. docs/design/replication.md has the lease's proof.
+believes so while its successor answers writes. `raft/lease.py` has the lease's proof.
 """
 
 from __future__ import annotations

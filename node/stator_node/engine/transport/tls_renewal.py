@@ -2,6 +2,7 @@
 
 The files are checked every second, and open connections stay as they are. Invariant: files that do
 not fit each other, as when one has been replaced and the next one not yet, change nothing.
+New files get a new TLS context, because a context cannot forget an authority.
 """
 
 from __future__ import annotations
