@@ -1,6 +1,8 @@
 """Tracing, put in place where a collector takes traces: wiring.
 
 Invariant: without one nothing is wrapped, and neither the SDK nor a module that traces is imported.
+A span is current only in its own call and tasks, because requests share callbacks, which would
+otherwise mix their traces.
 """
 
 from __future__ import annotations
