@@ -203,7 +203,8 @@ spec:
                   bytesPerSecond:
                     type: string
                     description: How fast a pod copies, in all its moves together, such as 100Mi. Without
-                      it, as fast as it can. A change restarts the storage pods one by one.
+                      it, as fast as it can, but 16Mi a second while clients wait for a processor. A change
+                      restarts the storage pods one by one.
                     minLength: 1
                     maxLength: 20
                     x-kubernetes-validations:

@@ -428,7 +428,8 @@ MOVES = Structure(
         ),
         "bytesPerSecond": quantity(
             "How fast a pod copies, in all its moves together, such as 100Mi. Without it, as fast"
-            " as it can. A change restarts the storage pods one by one.",
+            " as it can, but 16Mi a second while clients wait for a processor. A change restarts"
+            " the storage pods one by one.",
             Rule(
                 "!isQuantity(self) || quantity(self).compareTo(quantity('1Mi')) >= 0"
                 " && quantity(self).compareTo(quantity('1Ti')) <= 0",
