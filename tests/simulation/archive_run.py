@@ -43,7 +43,8 @@ from stator_node.features.backups.archive.management import (
 )
 from stator_node.features.backups.archive.reading import state
 from stator_node.features.backups.archive.reading.reader import Reader
-from stator_node.features.backups.archive.wiring import cluster_archive_manager
+from stator_node.features.backups.archive.remote import RemotePartitions
+from stator_node.features.backups.archive.wiring import make_archive_manager
 from stator_node.features.backups.archive.writing import (
     archiver,
     archivers,
@@ -114,9 +115,9 @@ class ArchiveRun:
 
     def _keep(self, node, catalog, view, supervisor):
         self.tables = catalog.tables
-        describe = supervisor.descriptions.describe
-        self.archive_manager = cluster_archive_manager(
-            node.disk, catalog, view, describe, self.store, node.time, probes=False
+        partitions = RemotePartitions(view, supervisor.descriptions.describe, node.time)
+        self.archive_manager = make_archive_manager(
+            node.disk, catalog, partitions, self.store, node.time
         )
         node.loop.create_task(self.archive_manager.run())
         self.restore.serve(node, catalog, view, supervisor)

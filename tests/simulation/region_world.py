@@ -33,7 +33,7 @@ from stator_node.engine.transport.frame_format import Status
 from stator_node.features.global_tables.links.calls import RegionCalls
 from stator_node.features.global_tables.links.server import RegionServer
 from stator_node.features.global_tables.membership.service import GlobalTables
-from stator_node.features.global_tables.node_requests import replicate
+from stator_node.features.global_tables.node_requests import ReplicationRequests
 from stator_node.features.global_tables.replication.local import LocalReplication
 from stator_node.features.global_tables.replication.remote import ClusterReplication
 from stator_node.interfaces import Caller
@@ -110,7 +110,7 @@ class OneProcess(Region):
         commit = GroupCommit(disk, node.loop, clock, sync=True, thread=ExecutorSyncs)
         executor = ItemExecutor(commit, node.loop, clock, commit.stamps, counter.writes)
         streams = LocalStreams(catalog, commit, clock)
-        items = LocalReplication(catalog, commit, executor, streams, calls.carry, clock)
+        items = LocalReplication(catalog, executor, streams, calls.carry, clock)
         life, own = self._control(catalog, LocalTableWork(catalog, executor, counter), items, calls)
         self.router = Router(catalog, executor, life, StreamOperations(streams, clock), own)
         expiries = LocalExpiries(catalog, executor, clock, round_seconds=TTL_ROUND_SECONDS)
@@ -147,7 +147,7 @@ class ThreeZones(Region):
         return [node for node, each in leaders if place in each.state.descriptor.range]
 
     def _boot_storage(self, node, product):
-        replicate(product, self._calls(node).carry)
+        ReplicationRequests(product, self._calls(node).carry)
         handle = product.items.handle
 
         def handle_or_refuse(request, **options):

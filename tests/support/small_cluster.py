@@ -37,10 +37,11 @@ from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle
 from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import Address, Answer, Links
-from stator_node.features.backups.archive.wiring import cluster_archive_manager
+from stator_node.features.backups.archive.remote import RemotePartitions
+from stator_node.features.backups.archive.wiring import make_archive_manager
 from stator_node.features.backups.jobs.item_sinks import ClusterSink
 from stator_node.features.backups.jobs.service import BackupService
-from stator_node.features.global_tables.node_requests import replicate
+from stator_node.features.global_tables.node_requests import ReplicationRequests
 from stator_node.interfaces import Caller
 from stator_node.memory import MemoryItemStore
 from stator_node.pending import Pending, wait
@@ -94,7 +95,7 @@ class Pod:
         if self.keys is not None:
             self.node.host.keys, self.keys.on_changed = self.keys, self.node.host.keys_changed
         if self.carrier is not None:
-            replicate(self.node, self.carrier)
+            ReplicationRequests(self.node, self.carrier)
         await self.node.server.start("127.0.0.1", self.port)
         self.port = self.node.server.port
         self.node.host.start()
@@ -159,8 +160,9 @@ class SmallCluster:
         parts = self.catalog, self.view, clock, CONFIGURATION
         self.supervisor = Supervisor(Leadership(self.store), *parts)
         describe, archive = self.supervisor.descriptions.describe, self.object_store.archive
-        self.archive_manager = cluster_archive_manager(
-            self.store, self.catalog, self.view, describe, archive, clock
+        partitions = RemotePartitions(self.view, describe, clock)
+        self.archive_manager = make_archive_manager(
+            self.store, self.catalog, partitions, archive, clock, probes=True
         )
         self.keeping = asyncio.get_running_loop().create_task(self.archive_manager.run())
         self.tables = TableLifecycle(

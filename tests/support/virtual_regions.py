@@ -36,7 +36,7 @@ class Region(LoopClock):
     def start(self, store=None):
         node = self.node = Node(store, clock=self)
         node.life._delay_seconds = 0.05
-        parts = node.catalog, node.commit, node.executor, node.streams
+        parts = node.catalog, node.executor, node.streams
         self.control(node.life, LocalReplication(*parts, self.carry, self))
         self.running.append(asyncio.create_task(self.plane.run()))
         return self

@@ -13,7 +13,7 @@ from resource_changes import an_object
 from sample_regions import AP, EU, REGION, US, global_table_spec, strong_spec
 from stator_node.features.global_tables.links.calls import RegionUnreachable
 from stator_node.features.global_tables.membership.service import GlobalTables
-from stator_node.features.global_tables.node_requests import replicate
+from stator_node.features.global_tables.node_requests import ReplicationRequests
 from stator_node.features.global_tables.replication.remote import ClusterReplication
 from stator_operator.backups.outcome import condition_of
 from stator_operator.metrics import Metrics
@@ -36,7 +36,7 @@ class Regions:
         cluster = await stack.enter_async_context(SmallCluster())
         server = await stack.enter_async_context(FakeApi())
         for pod in cluster.pods:
-            replicate(pod.node, partial(self._carry, name))
+            ReplicationRequests(pod.node, partial(self._carry, name))
         data, ask = ClusterReplication(cluster.partition_calls), partial(self._ask, name)
         tables = GlobalTables(name, {}, cluster.catalog, cluster.tables, data, ask, cluster.clock)
         self._endpoints[name] = tables.receive, data.arrivals.take

@@ -7,7 +7,10 @@
         async def take_items(self, items: Items) -> None:
             await send([item_format.payload_of(*each) async for each in items])
 
-    consumers.wake(source, name, partial(Printer, source))  # whenever the partition has changed
+    def wake(source: Source) -> None:
+        consumers.wake(source, name, partial(Printer, source))
+
+    led_partitions.watch(lambda table: table.is_printed, wake, outlasts_table=False)
 
 The partition's state must have a cursor of that name (`partitions/changes.py` in the core), which
 keeps the feed from being trimmed. docs/design/change-feed.md has the reasons.

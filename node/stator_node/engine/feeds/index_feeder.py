@@ -46,7 +46,6 @@ from stator_node.engine.feeds.local_index_filling import LocalIndexFilling
 from stator_node.engine.feeds.portions import Changes, FeedReader, Items, Limit
 from stator_node.engine.feeds.sources import HostedSource
 from stator_node.engine.ingestion.file_sinks import ClusterFileSink
-from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.interfaces import Clock
 from stator_node.pending import wait
@@ -98,18 +97,14 @@ class IndexFeeder:
         self.fill_turns = FillTurns()
         self.file_sink = ClusterFileSink(partition_calls)  # `node.py` sets one that copies less.
 
-    def wake(self, hosted: HostedReplica) -> None:
-        """Wake or start a partition's consumers after a change, an election or a description."""
-        state = hosted.state
-        if state is None or not state.cursors or not hosted.may_propose or state.is_of_index:
-            return
-        source = HostedSource(self._host, hosted, outlasts_table=True)
-        if source.is_led():
-            for index in state.table.global_indexes:
-                make = partial(IndexConsumer, self, source, index.identifier)
-                self._global.wake(source, index_consumer(index.identifier), make)
-            if state.table.fill is not None:
-                self._local.wake(source, LOCAL_INDEXES, partial(LocalIndexFilling, source))
+    def wake(self, source: HostedSource) -> None:
+        """Wake or start the consumers of a led partition. An index's own has no cursors."""
+        table = source.table()
+        for index in table.global_indexes:
+            make = partial(IndexConsumer, self, source, index.identifier)
+            self._global.wake(source, index_consumer(index.identifier), make)
+        if table.fill is not None:
+            self._local.wake(source, LOCAL_INDEXES, partial(LocalIndexFilling, source))
 
     def late(self, partition_id: int, table: Table) -> Index | None:
         """Return an index that is so far behind that writes must be throttled, or None."""

@@ -1,10 +1,14 @@
-"""What a feed consumer needs of its partition: its table, its cursors, and whether it leads.
+"""The partitions that this process leads, as all that follows their feeds sees them.
 
-`HostedSource` implements that for a cluster, and `local/feed_source.py` for one process.
+`LedPartitions` finds them and tells of their changes, and a `Source` is one of them. What uses only
+these two runs unchanged on a storage node and in one process. This module implements them for a
+storage node, and `local/streams.py` for one process, where each table is one partition.
 """
 
 from __future__ import annotations
 
+from collections.abc import Callable, Iterator
+from functools import partial
 from typing import TYPE_CHECKING, Protocol
 
 from stator_core.clock import HybridClock
@@ -62,6 +66,23 @@ class Source(Protocol):
         """Begin to rebuild a damaged partition. Return False if there is no other copy."""
 
 
+TableFilter = Callable[[Table], object]
+
+
+class LedPartitions(Protocol):
+    def sources(self) -> Iterator[Source]:
+        """Yield each led partition. One that has no feed may be left out."""
+
+    def watch(
+        self, is_wanted: TableFilter, wake: Callable[[Source], None], *, outlasts_table: bool
+    ) -> Callable[[], None]:
+        """Call `wake` with the led partitions of wanted tables, and return what ends that.
+
+        It is called now, and after each change, description or election. With `outlasts_table` a
+        partition stays led after its table is deleted, as the table's stream does.
+        """
+
+
 async def until_durable(commit: Commit) -> None:
     """Wait for the sync under way, and fail if it does: one process shows its writes early."""
     if commit.reads_failed:
@@ -79,11 +100,39 @@ async def settle(commit: Commit) -> None:
     await wait(commit.answer_after(commit.stage_beside(()), b""))
 
 
-class HostedSource:
-    """The `Source` of a replica in one term. Its cursors are stored in the log.
+class HostedPartitions:
+    """The `LedPartitions` of a storage node."""
 
-    With `outlasts_table` it stays led after its table is deleted, as the table's stream does.
-    """
+    def __init__(self, host: ReplicaHost) -> None:
+        self._host = host
+        self._watchers: list[Callable[[HostedReplica], None]] = []
+        host.on_feed_changed = self._changed
+
+    def sources(self) -> Iterator[Source]:
+        sources = (HostedSource(self._host, each) for each in self._host.partitions.values())
+        return filter(HostedSource.is_led, sources)
+
+    def watch(
+        self, is_wanted: TableFilter, wake: Callable[[HostedSource], None], *, outlasts_table: bool
+    ) -> Callable[[], None]:
+        def watcher(hosted: HostedReplica) -> None:
+            if hosted.state is not None and is_wanted(hosted.state.table):
+                source = HostedSource(self._host, hosted, outlasts_table=outlasts_table)
+                if source.is_led():
+                    wake(source)
+
+        self._watchers.append(watcher)
+        for hosted in self._host.partitions.values():
+            watcher(hosted)
+        return partial(self._watchers.remove, watcher)
+
+    def _changed(self, hosted: HostedReplica) -> None:
+        for watcher in self._watchers:
+            watcher(hosted)
+
+
+class HostedSource:
+    """The `Source` of a replica in one term. Its cursors are stored in the log."""
 
     def __init__(
         self, host: ReplicaHost, hosted: HostedReplica, *, outlasts_table: bool = False

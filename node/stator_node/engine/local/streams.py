@@ -6,7 +6,8 @@
 Each table has one feed, and its identifier stands for the partition. When the catalog stores a
 descriptor, the shards that follow from it go into the same batch (`Catalog.feeds`). `run` rolls
 open shards after four hours, and deletes records after a day unless a feed consumer lacks them.
-`LocalStreams` is the `StreamSource` of `operations/streams.py`, which explains the readers' order.
+`LocalStreams` is the `StreamSource` of `operations/streams.py`, which explains the readers' order,
+and the `LedPartitions` of `feeds/sources.py`.
 
 Invariants: a shard is on disk before anybody is shown it; a record lies in exactly one shard of its
 stream, because the stamps at which shards begin and end come from the clock of the writes; a feed
@@ -18,7 +19,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import suppress
 from dataclasses import asdict, dataclass, replace
 from functools import partial
 from typing import Any
@@ -27,6 +28,7 @@ import orjson
 
 from stator_core.clock import stamp_at
 from stator_core.engine.partitions import feed_retention
+from stator_core.engine.partitions.archive_spans import Span, Spans
 from stator_core.engine.partitions.state import (
     FeedCursor,
     archive_consumer,
@@ -42,13 +44,15 @@ from stator_core.model.feeds.stream import Stream
 from stator_core.model.feeds.stream_shards import Shard, Shards
 from stator_core.model.formats import change_format, item_format
 from stator_core.model.formats.change_format import ChangeDamaged
-from stator_core.model.keys.key_format import IDENTIFIER_BYTES, identifier_of
+from stator_core.model.keys.key_format import HASH_SPACE, IDENTIFIER_BYTES, identifier_of
 from stator_core.model.tables import table
 from stator_core.model.tables.table import Table
 from stator_core.requests.streams.get_records import FeedPage
-from stator_node.engine.commit.group_commit import STORAGE_FAILED, Group, GroupCommit
+from stator_node.engine.commit.group_commit import STORAGE_FAILED, Commit, Group, GroupCommit
+from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.commit.storage_errors import DAMAGED, STORAGE_ERRORS, for_client
 from stator_node.engine.feeds.feed_reading import first_stamp, read_feed
+from stator_node.engine.feeds.sources import Source, TableFilter
 from stator_node.engine.operations.items import Answer
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.interfaces import Clock, ItemStore, Operation, StorageFailed, StorageLocked
@@ -119,20 +123,34 @@ class LocalStreams:
         self._watchers: list[Callable[[int], None]] = []
         catalog.feeds = self
 
-    @contextmanager
-    def watched(self, wake: Callable[[int], None]) -> Iterator[None]:
-        """Call `wake` with each feed's identifier: now, and after each write or description."""
-        if not self._watchers:
+    # What feed consumers ask: `feeds.sources.LedPartitions`.
+
+    def source(self, identifier: int) -> Source:
+        return LocalSource(self, self._commit, identifier)
+
+    def sources(self) -> Iterator[Source]:
+        return map(self.source, tuple(self.feeds))
+
+    def watch(
+        self, is_wanted: TableFilter, wake: Callable[[Source], None], *, outlasts_table: bool
+    ) -> Callable[[], None]:
+        """Every feed here outlasts its table, but loses its Regions with it (`described`)."""
+
+        def watcher(identifier: int) -> None:
+            if is_wanted(self.feeds[identifier].table):
+                wake(self.source(identifier))
+
+        if not self._watchers:  # Writes pay for this only while somebody watches.
             self._commit.on_written.append(self._written)
-        self._watchers.append(wake)
-        try:
-            for identifier in list(self.feeds):
-                wake(identifier)
-            yield
-        finally:
-            self._watchers.remove(wake)
-            if not self._watchers:
-                self._commit.on_written.remove(self._written)
+        self._watchers.append(watcher)
+        for identifier in tuple(self.feeds):
+            watcher(identifier)
+        return partial(self._unwatch, watcher)
+
+    def _unwatch(self, watcher: Callable[[int], None]) -> None:
+        self._watchers.remove(watcher)
+        if not self._watchers:
+            self._commit.on_written.remove(self._written)
 
     def _written(self, group: Group) -> None:
         for prefix in {key[:IDENTIFIER_BYTES] for key in group.values}:
@@ -329,6 +347,57 @@ class LocalStreams:
 
     def _milliseconds(self) -> int:
         return int(self._clock.now() * 1000)
+
+
+class LocalSource:
+    """The `Source` of a table. It is led for as long as the table has a feed."""
+
+    def __init__(self, streams: LocalStreams, commit: GroupCommit, identifier: int) -> None:
+        self.partition_id = identifier
+        self.commit: Commit = commit
+        self.stamps = commit.stamps
+        self._streams = streams
+
+    def is_led(self) -> bool:
+        return self.partition_id in self._streams.feeds
+
+    def table(self) -> Table:
+        return self._feed().table
+
+    def shards(self) -> Shards:
+        return self._feed().shards
+
+    def held(self) -> tuple[int, int]:
+        return 0, HASH_SPACE
+
+    def range_epoch(self) -> int:
+        return 0
+
+    def is_frozen(self) -> bool:
+        return False
+
+    def owed_spans(self) -> Spans:
+        return (Span(0, HASH_SPACE),)
+
+    async def confirm(self) -> None:
+        """Do nothing, since there is no other leader."""
+
+    def cursor(self, name: str) -> FeedCursor | None:
+        return self._feed().cursor(name)
+
+    def save_cursor(self, cursor: FeedCursor) -> None:
+        self._streams.save_cursor(self.partition_id, cursor)
+
+    def note_bundled(self, stamp: int) -> None:
+        """Do nothing, since only merges need this stamp."""
+
+    def repair(self) -> bool:
+        return False
+
+    def _feed(self) -> Feed:
+        if not self.is_led():
+            raise NotLeading
+        return self._streams.feeds[self.partition_id]
 
 
 def feed_operation(feed: Feed) -> Operation:

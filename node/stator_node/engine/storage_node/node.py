@@ -27,6 +27,7 @@ from stator_node.engine.feeds.cluster_expiries import ClusterExpiries
 from stator_node.engine.feeds.expiry_sweep import ROUND_SECONDS
 from stator_node.engine.feeds.feed_maintenance import FeedMaintenance
 from stator_node.engine.feeds.index_feeder import IndexFeeder
+from stator_node.engine.feeds.sources import HostedPartitions, LedPartitions
 from stator_node.engine.ingestion.file_sinks import ClusterFileSink
 from stator_node.engine.replicas.peer_contact import PeerContact
 from stator_node.engine.replicas.replica_host import ReplicaHost
@@ -94,6 +95,7 @@ class Node:
     spaces: PartitionSpaces
     walker: Walker
     file_sink: ClusterFileSink
+    led_partitions: LedPartitions
     reserve_bytes: Callable[[], int] = lambda: 0  # of its volume
     sources: Sources = field(default_factory=Sources)  # the sources of its metrics
     failed: bool = False
@@ -186,7 +188,8 @@ def build(
     # Nobody polls a node's view, so these calls refresh it whenever they have to wait.
     looking = PartitionCalls(view, clock, chance.random, lock_resolver.look)
     feeder = IndexFeeder(host, view, looking, clock)
-    host.on_feed_changed = feeder.wake
+    led = HostedPartitions(host)
+    led.watch(lambda table: table.global_indexes or table.fill, feeder.wake, outlasts_table=True)
     contact = PeerContact(host, Contacts(links))
     items = PartitionRequests(host, loads, feeder, lock_resolver, contact.age_of)
     members = ClusterMembers(store, view, sync.write_now)
@@ -212,7 +215,7 @@ def build(
     disks = loads.free_bytes, *_watch_disks(host, view, requests, background), walker
     taking = host, items, requests, folder, lambda: node.room_bytes(), background
     feeder.file_sink = ClusterFileSink(looking, ingestion_requests.register(*taking))
-    node: Node = Node(*parts, catching_up, background, ended, *disks, feeder.file_sink)
+    node: Node = Node(*parts, catching_up, background, ended, *disks, feeder.file_sink, led)
     return node
 
 

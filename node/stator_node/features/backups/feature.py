@@ -14,14 +14,10 @@ from stator_node.roles.settings import LocalSettings, SupervisorSettings
 
 if TYPE_CHECKING:
     from stator_core.model.tables.table import Table
-    from stator_core.problems import PartProblem
-    from stator_node.engine.ingestion.file_sinks import FileSink
-    from stator_node.engine.object_store.bucket import Objects
-    from stator_node.engine.operations.streams import StreamOperation
+    from stator_node.engine.object_store.bucket import Store
     from stator_node.features.backups.archive.management.archive_manager import ArchiveManager
-    from stator_node.features.backups.jobs.item_sinks import ItemSink
     from stator_node.features.backups.jobs.service import BackupService
-    from stator_node.roles.control import ControlRole
+    from stator_node.roles.control import ClusterData, ControlRole, LocalData
     from stator_node.roles.storage import StorageRole
 
 
@@ -63,28 +59,20 @@ class Backups(Feature):
         from stator_node.engine.object_store.store import open_store
         from stator_node.engine.system_partition.confirmed_objects import ConfirmedStore
         from stator_node.features.backups.archive.problems import WatchedStore
-        from stator_node.features.backups.jobs.service import BackupService
         from stator_node.features.backups.jobs.task_requests import SCRATCH
         from stator_node.roles.control import LocalData
 
         settings, objects = role.settings, open_store(role.settings.store)
         objects = objects and ConfirmedStore(WatchedStore(objects, role.problems), role.leadership)
-        archive, sink, scan = _by_data(role, objects.archive if objects else None)
-        archive.pool_problems = partial(_pool_problems, role)
         scratch = settings.folder / SCRATCH
         if isinstance(settings, SupervisorSettings) and settings.tables_by_operator:
             # A pod's volume is small, and a large restore must not fill the disk of the catalog.
             scratch = Path(tempfile.gettempdir()) / f"{SCRATCH}-{settings.cluster_id}"
-        self.archive = archive if objects else None
-        parts = role.store, role.catalog, role.life, sink, archive, objects, role.clock, scan
         if isinstance(role.data, LocalData):
-            consumed, walker = role.data.meters.consumed, role.data.walker
-            self.service = BackupService(
-                *parts, scratch, consumed=consumed, walker=walker, file_sink=_file_sink(role)
-            )
+            archive, self.service = _of_one_process(role, role.data, objects, scratch)
         else:
-            view = role.data.view
-            self.service = BackupService(*parts, scratch, view=view, file_sink=_file_sink(role))
+            archive, self.service = _of_cluster(role, role.data, objects, scratch)
+        self.archive = archive if objects else None
         if settings.store is not None:
             self._add_pool_records(role, archive, is_named=not settings.store.makes_keys)
         role.operations |= self.service.operations()
@@ -126,58 +114,60 @@ class Backups(Feature):
         objects = role.objects and WatchedStore(role.objects, role.problems)
         if objects is not None:
             task_requests.register(node, objects, role.folder)
-        archive = objects.archive if objects else None
-        archiving = ArchiveRequests(node.host, archive, node.free_bytes, node.walker)
-        node.background.append(archiving.register(node.items, node.requests))
+        archiving = ArchiveRequests(node, objects.archive if objects else None)
         role.add_metrics(archiving.archivers.families)
 
 
-def _pool_problems(role: ControlRole) -> list[PartProblem]:
-    from stator_node.engine.cluster_client.problem_notes import of_process
-    from stator_node.engine.supervisor.pool_problems import pool_problems
-
-    return pool_problems(role.view) if role.view else of_process("local", "", role.problems)
-
-
-def _file_sink(role: ControlRole) -> FileSink | None:
+def _of_one_process(
+    role: ControlRole, data: LocalData, objects: Store | None, scratch: Path
+) -> tuple[ArchiveManager, BackupService]:
     from stator_core.engine.scheduling import Clients
+    from stator_node.engine.cluster_client.problem_notes import of_process
     from stator_node.engine.ingestion.file_maker import FileMaker
-    from stator_node.engine.ingestion.file_sinks import ClusterFileSink, LocalFileSink
-    from stator_node.roles.control import LocalData
-
-    if not isinstance(data := role.data, LocalData):
-        return ClusterFileSink(data.partition_calls)
-    if (walker := data.walker) is None:
-        return None
-    files = FileMaker(walker, Clients(data.meters.consumed))
-    return LocalFileSink(
-        data.executor, walker.staging, files, data.room_bytes, role.catalog.tables.get
-    )
-
-
-def _by_data(
-    role: ControlRole, archive: Objects | None
-) -> tuple[ArchiveManager, ItemSink, StreamOperation]:
-    """What keeps the archive, what fills a table, and Scan, for where the items are."""
+    from stator_node.engine.ingestion.file_sinks import LocalFileSink
     from stator_node.engine.operations.items import ItemOperations
-    from stator_node.features.backups.archive.wiring import (
-        cluster_archive_manager,
-        local_archive_manager,
+    from stator_node.features.backups.archive.local import LocalPartitions
+    from stator_node.features.backups.archive.problems import NoArchive
+    from stator_node.features.backups.archive.wiring import make_archive_manager
+    from stator_node.features.backups.jobs.item_sinks import LocalSink
+    from stator_node.features.backups.jobs.service import BackupService
+
+    catalog, clock, walker, consumed = role.catalog, role.clock, data.walker, data.meters.consumed
+    archive = objects.archive if objects else NoArchive()
+    partitions = LocalPartitions(
+        catalog, data.commit, data.streams, archive, clock, data.free_bytes, walker
     )
-    from stator_node.features.backups.jobs.item_sinks import ClusterSink, LocalSink
-    from stator_node.roles.control import LocalData
+    manager = make_archive_manager(role.store, catalog, partitions, archive, clock)
+    manager.pool_problems = partial(of_process, "local", "", role.problems)
+    scan = ItemOperations(catalog.serving, data.executor).by_name()["Scan"]
+    sink, file_sink = LocalSink(data.executor, data.room_bytes, catalog.serving), None
+    if walker is not None:
+        files = walker.staging, FileMaker(walker, Clients(consumed))
+        file_sink = LocalFileSink(data.executor, *files, data.room_bytes, catalog.tables.get)
+    parts = role.store, catalog, role.life, sink, manager, objects, clock, lambda it, _: scan(it)
+    return manager, BackupService(
+        *parts, scratch, consumed=consumed, walker=walker, file_sink=file_sink
+    )
 
-    data, catalog, clock = role.data, role.catalog, role.clock
-    if isinstance(data, LocalData):
-        local = local_archive_manager(
-            catalog, data.commit, data.streams, archive, clock, data.free_bytes, data.walker
-        )
-        scan = ItemOperations(catalog.serving, data.executor).by_name()["Scan"]
-        sink = LocalSink(data.executor, data.room_bytes, catalog.serving)
-        return local, sink, lambda body, _: scan(body)
+
+def _of_cluster(
+    role: ControlRole, data: ClusterData, objects: Store | None, scratch: Path
+) -> tuple[ArchiveManager, BackupService]:
+    from stator_node.engine.ingestion.file_sinks import ClusterFileSink
     from stator_node.engine.routing.router import ClusterRouter
+    from stator_node.engine.supervisor.pool_problems import pool_problems
+    from stator_node.features.backups.archive.problems import NoArchive
+    from stator_node.features.backups.archive.remote import RemotePartitions
+    from stator_node.features.backups.archive.wiring import make_archive_manager
+    from stator_node.features.backups.jobs.item_sinks import ClusterSink
+    from stator_node.features.backups.jobs.service import BackupService
 
-    parts = role.store, catalog, data.view, data.supervisor.descriptions.describe, archive, clock
-    remote = cluster_archive_manager(*parts, probes=isinstance(role.settings, SupervisorSettings))
-    router = ClusterRouter(data.view, data.partition_calls, {})
-    return remote, ClusterSink(data.partition_calls), partial(router.execute, "Scan")
+    catalog, clock, view, calls = role.catalog, role.clock, data.view, data.partition_calls
+    archive = objects.archive if objects else NoArchive()
+    partitions = RemotePartitions(view, data.supervisor.descriptions.describe, clock)
+    probes = objects is not None and isinstance(role.settings, SupervisorSettings)
+    manager = make_archive_manager(role.store, catalog, partitions, archive, clock, probes=probes)
+    manager.pool_problems = partial(pool_problems, view)
+    scan = partial(ClusterRouter(view, calls, {}).execute, "Scan")
+    parts = role.store, catalog, role.life, ClusterSink(calls), manager, objects, clock, scan
+    return manager, BackupService(*parts, scratch, view=view, file_sink=ClusterFileSink(calls))

@@ -79,7 +79,7 @@ class GlobalTables(Feature):
 
         data, calls = role.data, _calls(role, regions)
         if isinstance(data, LocalData):
-            parts = role.catalog, data.commit, data.executor, data.streams
+            parts = role.catalog, data.executor, data.streams
             local = LocalReplication(*parts, calls.carry, role.clock, data.walker, data.room_bytes)
             self._local = local
             role.run(local.run)
@@ -150,9 +150,10 @@ class GlobalTables(Feature):
 
     def storage(self, role: StorageRole) -> None:
         if role.regions is not None:
-            from stator_node.features.global_tables.node_requests import replicate
+            from stator_node.features.global_tables.node_requests import ReplicationRequests
 
-            role.add_metrics(replicate(role.node, _calls(role, role.regions).carry).families)
+            carrier = _calls(role, role.regions).carry
+            role.add_metrics(ReplicationRequests(role.node, carrier).families)
 
 
 def _calls(role: Role, regions: RegionSettings) -> RegionCalls:

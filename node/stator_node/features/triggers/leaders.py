@@ -3,29 +3,21 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterator, Sequence
-from contextlib import ExitStack
+from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol
 
 import orjson
 from xxhash import xxh3_128_hexdigest
 
 from stator_core.errors import ServiceUnavailable
-from stator_core.exposition import Family
 from stator_core.features.triggers.progress import DEAD_LETTERS, DROPPED, UNREPORTED, Progress
 from stator_core.features.triggers.trigger import Definition, additions_of, definition_json
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.operation_codes import OperationCode
-from stator_node.engine.commit.group_commit import GroupCommit
-from stator_node.engine.local.feed_source import LocalSource
-from stator_node.engine.local.streams import LocalStreams
+from stator_node.engine.feeds.sources import LedPartitions
 from stator_node.engine.transport.frame_format import Status
-from stator_node.features.triggers.dead_letter_table import DeadLetterTables
-from stator_node.features.triggers.delivery.context import Call, DeliveryContext
 from stator_node.features.triggers.delivery.deliverers import Deliverers
 from stator_node.features.triggers.turns.keeper import TURNS
-from stator_node.features.triggers.turns.taking import Turns
-from stator_node.interfaces import Clock
 from stator_node.pending import wait
 
 if TYPE_CHECKING:
@@ -55,22 +47,12 @@ class Leaders(Protocol):
 
 
 class LocalLeaders:
-    """It watches the feeds only once there is a trigger."""
+    """It watches the partitions only once there is a trigger, because each write pays for that."""
 
-    def __init__(
-        self,
-        streams: LocalStreams,
-        commit: GroupCommit,
-        call: Call,
-        dead_letters: DeadLetterTables,
-        clock: Clock,
-        turns: Turns,
-    ) -> None:
-        self._streams = streams
-        self._commit = commit
-        context = DeliveryContext(call, dead_letters, lambda *_: 0, clock, turns)
-        self._deliverers = Deliverers(context)
-        self._watching: ExitStack | None = None
+    def __init__(self, partitions: LedPartitions, deliverers: Deliverers) -> None:
+        self._partitions = partitions
+        self._deliverers = deliverers
+        self._unwatch: Callable[[], None] | None = None
 
     def check_able(self) -> None:
         """There is no other process."""
@@ -80,23 +62,16 @@ class LocalLeaders:
 
     async def tell(self, definitions: Sequence[Definition]) -> Reports:
         self._deliverers.define(definitions)
-        if self._watching is None and any(it.table.triggers for it in self._streams.feeds.values()):
-            self._watching = ExitStack()
-            self._watching.enter_context(self._streams.watched(self._wake))
+        if self._unwatch is None and any(it.table().triggers for it in self._partitions.sources()):
+            self._unwatch = self._deliverers.watch(self._partitions)
         return Reports([self._deliverers.report()], True)
-
-    def families(self) -> Iterator[Family]:
-        return self._deliverers.families()
 
     def stop(self) -> None:
         """The next start sends nothing twice, but what is being sent now."""
-        if self._watching is not None:
-            self._watching.close()
+        if self._unwatch is not None:
+            self._unwatch()
         self._deliverers.save_cursors()
         self._deliverers.stop()
-
-    def _wake(self, identifier: int) -> None:
-        self._deliverers.wake(LocalSource(self._streams, self._commit, identifier))
 
 
 class ClusterLeaders:

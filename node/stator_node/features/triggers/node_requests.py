@@ -11,18 +11,14 @@ The definitions are only in memory, since a target's headers may be secret.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
 import orjson
 
-from stator_core.exposition import Family
 from stator_core.features.triggers.trigger import Json, definition_of
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.operation_codes import OperationCode
-from stator_node.engine.feeds.sources import HostedSource
-from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.storage_node.node import Node
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.server import Request
@@ -50,21 +46,12 @@ class TriggerRequests:
         cluster_keeper.serve(node)
         context = DeliveryContext(call, tables, self._cursor_of, self._host.clock, turns)
         self._deliverers = Deliverers(context)
+        self.families = self._deliverers.families
         self._version = ""
-        self._wake_others, self._host.on_feed_changed = self._host.on_feed_changed, self._wake
+        self._deliverers.watch(node.led_partitions)
         node.requests.register({OperationCode.TRIGGERS: self._answer})
         node.requests.reported[TRIGGERS] = lambda: 1
         node.background += when_cancelled(self._deliverers.stop), when_cancelled(turns.stop)
-
-    def families(self) -> Iterator[Family]:
-        return self._deliverers.families()
-
-    def _wake(self, hosted: HostedReplica) -> None:
-        self._wake_others(hosted)
-        if hosted.state is not None and hosted.state.table.triggers:
-            source = HostedSource(self._host, hosted, outlasts_table=True)
-            if source.is_led():
-                self._deliverers.wake(source)
 
     def _answer(self, request: Request) -> None:
         told = orjson.loads(request.body)

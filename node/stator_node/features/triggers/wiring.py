@@ -13,7 +13,8 @@ from stator_node.engine.storage.records import Records
 from stator_node.features.triggers import dead_letter_keeping, functions, service
 from stator_node.features.triggers.dead_letter_keeping import DeadLetterKeeping
 from stator_node.features.triggers.dead_letter_table import DeadLetterTables
-from stator_node.features.triggers.delivery.context import Call
+from stator_node.features.triggers.delivery.context import Call, DeliveryContext
+from stator_node.features.triggers.delivery.deliverers import Deliverers
 from stator_node.features.triggers.flags import FunctionSettings, targets_of
 from stator_node.features.triggers.functions import Functions
 from stator_node.features.triggers.leaders import ClusterLeaders, Leaders, LocalLeaders
@@ -60,8 +61,7 @@ def control(
     def are_turns_kept() -> bool:
         return role.view is None or role.view.all_know(TURNS)
 
-    turns = _turns(role)
-    leaders, tables = _by_data(role, call, turns)
+    leaders, tables, turns = _by_data(role, call)
     bound = Functions(records(functions.KIND), records(functions.KIND_WITH_SCHEME), role.pool_key)
     keeping = DeadLetterKeeping(
         records(dead_letter_keeping.KIND),
@@ -112,26 +112,22 @@ def _bind_with_credentials(role: ControlRole, function: FunctionSettings, to: Fu
     role.run(renew)
 
 
-def _turns(role: ControlRole) -> Turns:
-    if isinstance(data := role.data, LocalData):
-        return Turns(MemoryKeeper(), "local")
-    from stator_node.features.triggers.turns.cluster_keeper import ClusterKeeper
-
-    process = f"{data.view.links.hello.sender_id} {role.clock.now()}"
-    return Turns(ClusterKeeper(data.partition_calls), process)
-
-
-def _by_data(role: ControlRole, call: Call, turns: Turns) -> tuple[Leaders, DeadLetterTables]:
+def _by_data(role: ControlRole, call: Call) -> tuple[Leaders, DeadLetterTables, Turns]:
     data = role.data
     if not isinstance(data, LocalData):
         from stator_node.engine.routing.router import ClusterRouter
+        from stator_node.features.triggers.turns.cluster_keeper import ClusterKeeper
 
         router = ClusterRouter(data.view, data.partition_calls, {})
         execute = lambda operation, body: router.execute(operation, body, role.caller)
-        return ClusterLeaders(data.view), DeadLetterTables(execute, role.clock)
+        process = f"{data.view.links.hello.sender_id} {role.clock.now()}"
+        turns = Turns(ClusterKeeper(data.partition_calls), process)
+        return ClusterLeaders(data.view), DeadLetterTables(execute, role.clock), turns
     items = ItemOperations(role.catalog.serving, data.executor).by_name()
     tables = DeadLetterTables(lambda operation, body: items[operation](body), role.clock)
-    leaders = LocalLeaders(data.streams, data.commit, call, tables, role.clock, turns)
+    turns = Turns(MemoryKeeper(), "local")
+    deliverers = Deliverers(DeliveryContext(call, tables, lambda *_: 0, role.clock, turns))
+    leaders = LocalLeaders(data.streams, deliverers)
     role.at_stop(leaders.stop)
-    role.add_metrics(leaders.families)
-    return leaders, tables
+    role.add_metrics(deliverers.families)
+    return leaders, tables, turns

@@ -13,7 +13,7 @@ from stator_node.engine.storage_node.node import Node
 from stator_node.engine.storage_node.requests.control_requests import OK, led
 from stator_node.engine.storage_node.requests.partition_requests import RequestKinds
 from stator_node.engine.transport.frame_format import EVENTUAL, Status
-from stator_node.features.global_tables.node_requests import replicate
+from stator_node.features.global_tables.node_requests import ReplicationRequests
 from support import virtual_hosts
 from support.small_cluster import SmallCluster
 
@@ -71,7 +71,7 @@ def test_no_number_gets_a_second_owner() -> None:
     async def run() -> None:
         async with SmallCluster() as cluster:
             node = cluster.pods[0].node
-            replicate(node, None)
+            ReplicationRequests(node, None)
             node.requests.register({OperationCode.FIGURES: lambda _: None})  # as its process does
             for kind in EntryKind:
                 with pytest.raises(ValueError, match=kind.name):

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Sequence
 
 from stator_core.engine.partitions.state import place_key
 from stator_core.errors import ServiceUnavailable
@@ -14,8 +13,9 @@ from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.table import Table
 from stator_node.engine.commit.group_commit import GroupCommit
-from stator_node.engine.local.feed_source import LocalSource
-from stator_node.engine.local.streams import LocalStreams
+from stator_node.engine.feeds.sources import LedPartitions
+from stator_node.engine.object_store.bucket import Objects
+from stator_node.engine.storage.worker.range_walks import Walker
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.features.backups.archive.partitions import (
     Checkpoint,
@@ -26,24 +26,27 @@ from stator_node.features.backups.archive.partitions import (
 from stator_node.features.backups.archive.writing.archivers import Archivers
 from stator_node.features.backups.archive.writing.checkpoints import take_checkpoint
 from stator_node.features.backups.archive.writing.slices import Slices
-from stator_node.features.backups.archive.writing.timeline_feed import TimelineFeed
 from stator_node.interfaces import Clock, Operation, StorageDamaged
 from stator_node.pending import wait
 
 
-async def save(commit: GroupCommit, operation: Operation) -> None:
-    """Write an operation durably, as a `bundle_writer.Save`."""
-    await wait(commit.answer_after(commit.stage_beside([operation]), b""))
-
-
-@dataclass
 class LocalPartitions:
-    catalog: Catalog
-    commit: GroupCommit
-    streams: LocalStreams
-    archivers: Archivers
-    clock: Clock
-    slices: Slices
+    def __init__(
+        self,
+        catalog: Catalog,
+        commit: GroupCommit,
+        led: LedPartitions,
+        archive: Objects,
+        clock: Clock,
+        free_bytes: Callable[[], int],
+        walker: Walker | None = None,
+    ) -> None:
+        self.catalog = catalog
+        self.commit = commit
+        self.led = led
+        self.clock = clock
+        self.archivers = Archivers(archive, commit.store, self._save, clock, free_bytes)
+        self.slices = Slices(walker or Walker(commit.store))
 
     def known_owner(self) -> str:
         return ""  # The record is in the tables' own store.
@@ -84,11 +87,12 @@ class LocalPartitions:
         return made, stamp
 
     async def progress(self, owner: str, requests: dict[str, CheckpointRequest]) -> list[Progress]:
-        for table in self.catalog.tables.values():
-            if table.archive_line is not None and self.archivers.of(table.identifier) is None:
-                source = LocalSource(self.streams, self.commit, table.identifier)
-                self.archivers.start(TimelineFeed(source, table.archive_line, self.clock))
+        for source in self.led.sources():  # Not by a watch, for which each write would pay.
+            self.archivers.wake(source)
         return self.archivers.progress(requests)
 
     def stop(self) -> None:
         self.archivers.tasks.cancel()
+
+    async def _save(self, operation: Operation) -> None:
+        await wait(self.commit.answer_after(self.commit.stage_beside([operation]), b""))

@@ -29,12 +29,9 @@ from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.feeds.sources import HostedSource
 from stator_node.engine.object_store.bucket import Objects
 from stator_node.engine.replicas.hosted_replica import HostedReplica
-from stator_node.engine.replicas.replica_host import ReplicaHost
-from stator_node.engine.storage.worker.range_walks import Walker
-from stator_node.engine.storage_node.requests.node_requests import NodeRequests
+from stator_node.engine.storage_node.node import Node
 from stator_node.engine.storage_node.requests.partition_requests import (
     OfBytes,
-    PartitionRequests,
     RequestKinds,
 )
 from stator_node.engine.transport.frame_format import Status
@@ -57,24 +54,16 @@ SLICING = "writing a slice of a base"
 
 
 class ArchiveRequests:
-    def __init__(
-        self,
-        host: ReplicaHost,
-        archive: Objects | None,
-        free_bytes: Callable[[], int],
-        walker: Walker,
-    ) -> None:
-        self.archivers = Archivers(
-            archive or NoArchive(), host.store, self._save, host.clock, free_bytes
-        )
-        self._host = host
-        self._slices = Slices(walker)
-        self._has_archive = archive is not None
-        self._owner = (host.store.get_from("meta", OWNER_KEY) or b"").decode()
+    """Make it before the node starts."""
 
-    def register(self, items: PartitionRequests, requests: NodeRequests) -> asyncio.Task[None]:
-        """Register the handlers, and return a task whose cancellation stops the archivers."""
-        host, tasks = self._host, self.archivers.tasks
+    def __init__(self, node: Node, archive: Objects | None) -> None:
+        self._host = host = node.host
+        self.archivers = Archivers(
+            archive or NoArchive(), host.store, self._save, host.clock, node.free_bytes
+        )
+        self._slices = Slices(node.walker)
+        self._owner = (host.store.get_from("meta", OWNER_KEY) or b"").decode()
+        requests, tasks = node.requests, self.archivers.tasks
 
         def of(hosted: HostedReplica, *_: object) -> dict[int, OfBytes]:
             return {
@@ -82,7 +71,7 @@ class ArchiveRequests:
             }
 
         cut = (OperationCode.ARCHIVE_CUT,)
-        items.register(RequestKinds(of, writes=cut, give_reasons=cut))
+        node.items.register(RequestKinds(of, writes=cut, give_reasons=cut))
         requests.register(
             {
                 OperationCode.ARCHIVE_SLICE: self._slice,
@@ -92,32 +81,17 @@ class ArchiveRequests:
                 OperationCode.ARCHIVE_SETTLE: partial(self._answer, self._settled_covers),
             }
         )
-        if self._has_archive:
+        if archive is not None:
             requests.reported[ARCHIVE] = lambda: self._owner
             requests.reported[BUNDLES] = lambda: True
-        host.on_feed_changed = partial(self._wake, host.on_feed_changed)
-        return when_cancelled(tasks.cancel)
-
-    def _wake(self, others: Callable[[HostedReplica], None], hosted: HostedReplica) -> None:
-        others(hosted)
-        state = hosted.state
-        if state is None or state.table.archive_line is None:
-            return
-        archiver = self.archivers.of(hosted.partition_id)
-        if archiver is None:
-            feed = self._feed(hosted, state.table.archive_line)
-            if feed.is_led():
-                self.archivers.start(feed)
-        elif state.frozen_for is not None:  # A merge holds up clients until segments have all.
-            archiver.write_all()
-
-    def _feed(self, hosted: HostedReplica, timeline: str) -> TimelineFeed:
-        source = HostedSource(self._host, hosted, outlasts_table=True)
-        return TimelineFeed(source, timeline, self._host.clock)
+        wake = self.archivers.wake
+        node.led_partitions.watch(lambda table: table.archive_line, wake, outlasts_table=True)
+        node.background.append(when_cancelled(tasks.cancel))
 
     async def _checkpoint(self, hosted: HostedReplica, body: bytes) -> bytes:
         line, place, above = orjson.loads(body)
-        feed = self._feed(hosted, line)
+        source = HostedSource(self._host, hosted, outlasts_table=True)
+        feed = TimelineFeed(source, line, self._host.clock)
         start, end, epoch = feed.held()
         if not (start <= place < end and hosted.may_write):
             raise NotLeading

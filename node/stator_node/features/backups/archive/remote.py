@@ -16,7 +16,7 @@ from stator_core.model.keys.key_format import HASH_SPACE, hash_of
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import NO_LEADER, PartitionCalls
-from stator_node.engine.cluster_client.view import NodeView
+from stator_node.engine.cluster_client.view import ClusterView, NodeView
 from stator_node.engine.object_store.bucket import StoreFailed
 from stator_node.engine.transport.frame_format import Status
 from stator_node.features.backups.archive.partitions import (
@@ -25,6 +25,7 @@ from stator_node.features.backups.archive.partitions import (
     CoversByTimeline,
     Progress,
 )
+from stator_node.interfaces import Clock
 from stator_node.pending import wait
 
 ARCHIVE = "archive"  # A node with an archive reports under this key the owner that it knows.
@@ -40,10 +41,10 @@ class RemotePartitions:
     """`describe` sends a table's descriptor to its partitions, and says whether all have it."""
 
     def __init__(
-        self, partition_calls: PartitionCalls, describe: Callable[[Table], Awaitable[bool]]
+        self, view: ClusterView, describe: Callable[[Table], Awaitable[bool]], clock: Clock
     ) -> None:
-        self._partition_calls = partition_calls
-        self._view = partition_calls.view
+        self._partition_calls = PartitionCalls(view, clock, lambda: 0.5)
+        self._view = view
         self._describe = describe
         self._may_begin = False  # whether all nodes have reported that they are no copy
 

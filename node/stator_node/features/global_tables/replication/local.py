@@ -3,35 +3,30 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 
 import orjson
 
 from stator_core.engine.scheduling import Clients
 from stator_core.errors import ServiceUnavailable
-from stator_core.exposition import Family
 from stator_core.features.global_tables import batches
 from stator_core.features.global_tables.batches import Head, Write
 from stator_core.model.tables.table import Table
-from stator_node.engine.commit.group_commit import GroupCommit
 from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.disk_reads import background
 from stator_node.engine.ingestion.file_maker import FileMaker
 from stator_node.engine.ingestion.file_sinks import LocalFileSink
-from stator_node.engine.local.feed_source import LocalSource
 from stator_node.engine.local.streams import LocalStreams
 from stator_node.engine.storage.worker.range_walks import Walker
 from stator_node.engine.tables.catalog import Catalog
-from stator_node.features.global_tables.replication import tombstone_sweep
-from stator_node.features.global_tables.replication.applying import BatchApplier, reads_of
+from stator_node.features.global_tables.replication.applying import reads_of
 from stator_node.features.global_tables.replication.copy_receiving import RunReceiver
 from stator_node.features.global_tables.replication.copy_sending import CopyMeans
 from stator_node.features.global_tables.replication.progress import Carrier, Conflict, Progress
 from stator_node.features.global_tables.replication.receiver import BatchReceiver
 from stator_node.features.global_tables.replication.region_log_client import RegionLogClient
-from stator_node.features.global_tables.replication.senders import Senders
-from stator_node.features.global_tables.strong.hosted_members import HostedMembers
+from stator_node.features.global_tables.replication.replicator import Replicator
 from stator_node.features.global_tables.strong.items import StrongItems
 from stator_node.interfaces import Clock
 from stator_node.pending import wait
@@ -43,7 +38,6 @@ class LocalReplication:
     def __init__(
         self,
         catalog: Catalog,
-        commit: GroupCommit,
         executor: ItemExecutor,
         streams: LocalStreams,
         carrier: Carrier,
@@ -51,7 +45,7 @@ class LocalReplication:
         walker: Walker | None = None,
         room_bytes: Callable[[], int] = lambda: sys.maxsize,
     ) -> None:
-        walker, consumed = walker or Walker(commit.store), executor.meters.consumed
+        walker, consumed = walker or Walker(executor.store), executor.meters.consumed
         files = walker.staging, FileMaker(walker, Clients(consumed))
         runs = RunReceiver(
             LocalFileSink(executor, *files, room_bytes, catalog.tables.get), consumed
@@ -61,34 +55,27 @@ class LocalReplication:
             lambda: catalog.tables, self._deliver, self.region_logs.receive, runs
         )
         self._catalog = catalog
-        self._commit = commit
         self._executor = executor
         self._streams = streams
-        self._senders = Senders(carrier, clock, CopyMeans(walker, Clients(consumed)))
-        self.samples = self._senders.samples
-        self._taking = BatchApplier(clock)
-        self._members = members = HostedMembers(carrier, self._deliver, clock)
+        self._replicator = Replicator(
+            carrier, self._deliver, CopyMeans(walker, Clients(consumed)), clock
+        )
+        self.samples = self._replicator.senders.samples
+        self.families = self._replicator.families
         executor.strong_items = StrongItems(
             executor,
-            lambda table: self._source(table.identifier),
+            lambda table: self._streams.source(table.identifier),
             self.region_logs,
-            members.tasks,
+            self._replicator.members.tasks,
             clock,
         )
 
     async def run(self) -> None:
         """Until cancelled."""
-        streams = self._streams
         try:
-            with streams.watched(self._wake):
-                await tombstone_sweep.run(lambda: map(self._source, streams.feeds))
+            await self._replicator.run(self._streams)
         finally:
-            self._senders.stop()
             self.arrivals.runs.stop()
-            self._members.tasks.cancel()
-
-    def families(self) -> Iterable[Family]:
-        return *self._senders.families(), *self._members.families(), self._taking.family()
 
     def check_able(self) -> None:
         """There is no other process."""
@@ -97,30 +84,23 @@ class LocalReplication:
         return 1
 
     async def progress(self) -> list[Progress]:
-        return self._senders.progress()
+        return self._replicator.senders.progress()
 
     async def conflicts(self, table: Table) -> list[Conflict]:
-        return self._taking.conflicts(table.identifier)
+        return self._replicator.applier.conflicts(table.identifier)
 
     async def _send(self, table: Table, place: int, body: bytes, once: bool) -> bytes:
         try:
-            return await self._members.answer(self._source(table.identifier), body)
+            return await self._replicator.members.answer(
+                self._streams.source(table.identifier), body
+            )
         except NotLeading:
             raise ServiceUnavailable("The table's journal does not run here now.") from None
 
     async def _deliver(self, table: Table, head: Head, writes: list[Write]) -> list[int]:
-        if await background.load(self._commit.store, reads_of(table, writes)):
+        if await background.load(self._executor.store, reads_of(table, writes)):
             present = self._catalog.tables.get(table.name)
             is_same = present is not None and present.identifier == table.identifier
             table, _ = batches.admitted(present if is_same else None, head)
-        return list(
-            orjson.loads(await wait(self._taking.take(self._executor, table, head, writes)))
-        )
-
-    def _wake(self, identifier: int) -> None:
-        source = self._source(identifier)
-        self._senders.wake(source)
-        self._members.wake(source)
-
-    def _source(self, identifier: int) -> LocalSource:
-        return LocalSource(self._streams, self._commit, identifier)
+        taken = self._replicator.applier.take(self._executor, table, head, writes)
+        return list(orjson.loads(await wait(taken)))

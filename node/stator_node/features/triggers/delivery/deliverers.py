@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -17,7 +17,7 @@ from stator_core.features.triggers.trigger import Definition
 from stator_core.model.tables.table import TableTrigger
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.feeds.consumer import Consumers
-from stator_node.engine.feeds.sources import Source
+from stator_node.engine.feeds.sources import LedPartitions, Source
 from stator_node.features.triggers.delivery.context import Calls, DeliveryContext
 from stator_node.features.triggers.delivery.deliverer import Deliverer
 from stator_node.interfaces import StorageFailed
@@ -40,8 +40,11 @@ class Deliverers:
         self._calls: dict[str, Calls] = {}  # by UUID
         self._running: Consumers[Deliverer] = Consumers()
 
-    def wake(self, source: Source) -> None:
-        """It is led here, and has changes or another description."""
+    def watch(self, partitions: LedPartitions) -> Callable[[], None]:
+        """Deliver the changes of these partitions. Return what ends the watch."""
+        return partitions.watch(lambda table: table.triggers, self._wake, outlasts_table=True)
+
+    def _wake(self, source: Source) -> None:
         for trigger in source.table().triggers:
             for group in range(trigger.groups):
                 make = partial(self._deliverer, source, trigger, group)

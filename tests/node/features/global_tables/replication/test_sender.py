@@ -38,7 +38,7 @@ class Side(LoopClock):
 
     def start(self, store):
         node = self.node = Node(store, clock=self)
-        parts = node.catalog, node.commit, node.executor, node.streams
+        parts = node.catalog, node.executor, node.streams
         self.plane = LocalReplication(*parts, self._carry, self)
         self.running = asyncio.create_task(self.plane.run())
 
@@ -166,7 +166,7 @@ async def test_the_last_writer_wins_even_if_it_changed_nothing_at_home(west, eas
     assert await settled(west, east) == {"same": "old", "other": "won"}
     lost = await east.plane.conflicts(east.table)
     assert [each.key for each in lost] == [key("other"), key("absent"), key("same")]
-    assert 'winning_region="west"} 3' in page([east.plane._taking.family()])
+    assert 'winning_region="west"} 3' in page([east.plane._replicator.applier.family()])
     east.skew = 3_601
     assert await east.plane.conflicts(east.table) == await west.plane.conflicts(west.table) == []
 
@@ -195,7 +195,7 @@ async def test_a_backlog_is_reported_and_outlives_a_crash_and_the_streams_day(we
     state = await west.state()
     assert (state.pending, state.trouble) == (600, "it is away") and state.lag_seconds > west.skew
     figure = 'stator_replication_pending{receiving_region="east",table="Music"} 600'
-    assert figure in page(west.plane._senders.families())
+    assert figure in page(west.plane._replicator.senders.families())
     assert len(await settled(west, east)) == 600
 
 
@@ -260,7 +260,7 @@ async def test_a_forgotten_tombstone_does_not_come_back(west, east):
     await west.write("new", None)
     await settled(west, east)
     west.link(forgets_before=link)
-    await tombstone_sweep.sweep(west.plane._source(west.table.identifier))
+    await tombstone_sweep.sweep(west.node.streams.source(west.table.identifier))
     east.link(round=1)
     await settled(west, east)
     assert (west.tombstones(), east.tombstones()) == (1, 2)

@@ -165,7 +165,7 @@ async def test_the_first_seal_ends_it_everywhere(west, east, south):
     east.node.catalog.save(east.table.changed(replication=None))
     await east.put("c")
     for each in (east, west):
-        await tombstone_sweep.sweep(each.plane._source(each.table.identifier))
+        await tombstone_sweep.sweep(each.node.streams.source(each.table.identifier))
         assert bool(stored(each, "transactions")) == (each is west)
     assert await east.held() == "ac"
 

@@ -17,6 +17,7 @@ from stator_core.exposition import Family, one
 from stator_core.features.backups.archive.bundles import Part
 from stator_core.features.backups.archive.schedule import BUNDLE_SECONDS
 from stator_node.engine.commit.raft_commit import NotLeading
+from stator_node.engine.feeds.sources import Source
 from stator_node.engine.object_store.bucket import Objects
 from stator_node.features.backups.archive.partitions import (
     CheckpointRequest,
@@ -73,11 +74,17 @@ class Archivers:
         """Whether the check for a copy's bundles is done, and has left no timeline lost."""
         return self._writer.is_checked and not self._writer.lost
 
-    def of(self, partition_id: int) -> Archiver | None:
-        found = self._running.get(partition_id)
-        return found if found is not None and found.feed.is_led() else None
+    def wake(self, source: Source) -> None:
+        """Have a led partition archived, if its table has a timeline."""
+        running = self._running.get(source.partition_id)
+        if running is not None and running.feed.is_led():
+            if source.is_frozen():  # A merge holds up clients until segments have all.
+                running.write_all()
+        elif (timeline := source.table().archive_line) is not None:
+            if (feed := TimelineFeed(source, timeline, self._clock)).is_led():
+                self._start(feed)
 
-    def start(self, feed: TimelineFeed) -> None:
+    def _start(self, feed: TimelineFeed) -> None:
         self._forget(feed.partition_id)
         parts = self.archive, self._clock, self.problems, self._slots, self._hurry.set
         self._running[feed.partition_id] = Archiver(feed, *parts)
