@@ -29,9 +29,6 @@ from stator_node.engine.feeds.expiry_sweep import (
     ROUND_SECONDS,
     Expiries,
     Pass,
-    SliceSizes,
-    SweepCounts,
-    SweepPass,
 )
 from stator_node.engine.feeds.index_feeder import IndexFeeder
 from stator_node.engine.feeds.sources import settle
@@ -58,42 +55,30 @@ class ClusterExpiries(Expiries):
         round_seconds: float = ROUND_SECONDS,
     ) -> None:
         """`writes` counts writes by table identifier, as for `ItemExecutor`."""
-        super().__init__(clock, round_seconds)
+        super().__init__(writes, clock, round_seconds)
         self._host = host
         self._feeder = feeder
-        self._writes = writes
-        self._counts: dict[int, SweepCounts] = {}
 
     def report(self, hosted: HostedReplica) -> dict[str, Any] | None:
         """Return the sweep's figures for a replica's report, or None if it is not swept here."""
-        counts = self._counts.get(hosted.partition_id)
+        counts = self.counts.get(hosted.partition_id)
         state = hosted.state
         cursor = None if state is None else state.cursor(EXPIRIES)
         if counts is None or cursor is None:
             return None
         return {**counts.report(), "filled": cursor.filled is None}
 
-    def _places(self) -> Iterator[ClusterSweptPartition]:
+    def _partitions(self) -> Iterator[ClusterSweptPartition]:
         for hosted in tuple(self._host.partitions.values()):
-            place = ClusterSweptPartition(hosted, self._host, self._feeder, self._writes)
-            if place.cursor() is not None:
-                yield place
+            partition = ClusterSweptPartition(hosted, self._host, self._feeder, self._writes)
+            if partition.cursor() is not None:
+                yield partition
 
     def _fills(self) -> Sequence[Pass]:
         return [
-            FillPass(place)
-            for place in self._places()
-            if (cursor := place.cursor()) is not None and cursor.filled is not None
-        ]
-
-    def _sweeps(self) -> Sequence[Pass]:
-        places = {place.partition_id: place for place in self._places()}
-        for partition_id in self._counts.keys() - places.keys():
-            del self._counts[partition_id]
-        counts, sizes = self._counts, SliceSizes(self._writes)
-        return [
-            SweepPass(place, self._clock, counts.setdefault(partition_id, SweepCounts()), sizes)
-            for partition_id, place in places.items()
+            FillPass(partition)
+            for partition in self._partitions()
+            if (cursor := partition.cursor()) is not None and cursor.filled is not None
         ]
 
 
@@ -155,10 +140,10 @@ class ClusterSweptPartition:
 class FillPass:
     """Backfills one partition's index by expiry, from the key in its cursor."""
 
-    def __init__(self, place: ClusterSweptPartition) -> None:
-        assert place.hosted.state is not None
-        self._place = place
-        self._setting = place.hosted.state.table.time_to_live
+    def __init__(self, partition: ClusterSweptPartition) -> None:
+        assert partition.hosted.state is not None
+        self._partition = partition
+        self._setting = partition.hosted.state.table.time_to_live
         self._position: bytes | None = None
         self._slices = 0
 
@@ -167,16 +152,16 @@ class FillPass:
         try:
             return await self._fill()
         except StorageDamaged as error:
-            self._place.damaged(error)
+            self._partition.damaged(error)
             raise
 
     async def _fill(self) -> bool:
-        place, hosted = self._place, self._place.hosted
+        partition, hosted = self._partition, self._partition.hosted
         if self._position is None:
-            if place.cursor() is None:
+            if partition.cursor() is None:
                 return True
             await settle(hosted.commit)
-        cursor, state = place.cursor(), hosted.state
+        cursor, state = partition.cursor(), hosted.state
         if cursor is None or cursor.filled is None or state is None:
             return True
         if state.table.time_to_live != self._setting:
@@ -187,11 +172,11 @@ class FillPass:
         self._position = await fill_slice(
             hosted.commit,
             state.table,
-            place.partition_id,
+            partition.partition_id,
             position,
             end,
-            place.damaged,
-            lambda: place.cursor() is not None and hosted.state is state,
+            partition.damaged,
+            lambda: partition.cursor() is not None and hosted.state is state,
         )
         if hosted.state is None or hosted.state.table.time_to_live != self._setting:
             return True

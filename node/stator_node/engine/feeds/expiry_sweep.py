@@ -127,9 +127,9 @@ class SweepPass:
     """One walk over what is due in one partition."""
 
     def __init__(
-        self, place: SweptPartition, clock: Clock, counts: SweepCounts, sizes: SliceSizes
+        self, partition: SweptPartition, clock: Clock, counts: SweepCounts, sizes: SliceSizes
     ) -> None:
-        self._place = place
+        self._partition = partition
         self._sizes = sizes
         self._clock = clock
         self._counts = counts
@@ -141,14 +141,14 @@ class SweepPass:
         try:
             return await self._sweep()
         except StorageDamaged as error:
-            self._place.damaged(error)
+            self._partition.damaged(error)
             raise
 
     async def _sweep(self) -> bool:
         batch, is_over = _Batch(SLICE_ENTRIES), False
         while not is_over and batch.entries_left > 0 and batch.item_bytes < SLICE_BYTES_MAX:
             await running_scheduler().next_slice(WorkClass.EXPIRY)
-            if (table := self._place.table()) is None:
+            if (table := self._partition.table()) is None:
                 is_over = True
                 break
             added = self._sizes.next(table)
@@ -166,8 +166,8 @@ class SweepPass:
 
     async def _load(self, table: Table, count: int) -> bool:
         """Load the next entries, and then their items. Return whether that had to wait."""
-        store = self._place.executor.store
-        start, end = expiry.due_bounds(self._place.partition_id, self._clock.now())
+        store = self._partition.executor.store
+        start, end = expiry.due_bounds(self._partition.partition_id, self._clock.now())
         start = max(start, self._position)
 
         def reads() -> Iterator[PointRead]:
@@ -180,12 +180,12 @@ class SweepPass:
 
     def _add_to(self, batch: _Batch, added: int) -> bool:
         """Stage one slice's deletes, and return whether nothing more is due."""
-        table = self._place.table()
+        table = self._partition.table()
         if table is None:
             return True
         now = self._clock.now()
-        start, end = expiry.due_bounds(self._place.partition_id, now)
-        commit = self._place.executor.commit
+        start, end = expiry.due_bounds(self._partition.partition_id, now)
+        commit = self._partition.executor.commit
         owed = self._sizes.next(table) - added  # for what was written during a load
         size = batch.entries_left + added
         found = commit.store.cursor("expiries", max(start, self._position), end).take(size)
@@ -208,7 +208,7 @@ class SweepPass:
 
         Moves the position past the entries that it has looked at.
         """
-        place, executor = self._place, self._place.executor
+        partition, executor = self._partition, self._partition.executor
         stale: list[Operation] = []
         for key, entry in found:
             if batch.item_bytes >= SLICE_BYTES_MAX:
@@ -222,11 +222,11 @@ class SweepPass:
             if item_key in executor.commit.open.locks:
                 continue  # A transaction has locked it, so leave it for the next round.
             # Includes writes in flight, which may have changed the item's expiry.
-            stored = executor.commit.item(item_key) if place.holds(item_key) else None
+            stored = executor.commit.item(item_key) if partition.holds(item_key) else None
             try:
                 payload = b"{}" if stored is None else item_format.payload_of(item_key, stored)
             except Damaged as error:
-                place.damaged(error)
+                partition.damaged(error)
                 continue
             batch.item_bytes += len(payload)
             item = orjson.loads(payload)
@@ -311,7 +311,9 @@ class Expiries(ABC):
     Filling and sweeping run concurrently, each in rounds of its own.
     """
 
-    def __init__(self, clock: Clock, round_seconds: float) -> None:
+    def __init__(self, writes: dict[int, int], clock: Clock, round_seconds: float) -> None:
+        self.counts: dict[int, SweepCounts] = {}  # of the partitions that are swept
+        self._writes = writes
         self._clock = clock
         self._filling = Rounds(self._fills, round_seconds=round_seconds)
         self._sweeping = Rounds(self._sweeps, round_seconds=round_seconds)
@@ -335,5 +337,16 @@ class Expiries(ABC):
         """Return a pass for each index that does not match its table's setting yet."""
 
     @abstractmethod
+    def _partitions(self) -> Iterable[SweptPartition]:
+        """Return the partitions that are written here, and whose tables have a time to live."""
+
     def _sweeps(self) -> Sequence[Pass]:
-        """Return a pass for each index in which something may be due."""
+        partitions, sizes = list(self._partitions()), SliceSizes(self._writes)
+        self.counts = {
+            each.partition_id: self.counts.get(each.partition_id, SweepCounts())
+            for each in partitions
+        }
+        return [
+            SweepPass(each, self._clock, self.counts[each.partition_id], sizes)
+            for each in partitions
+        ]

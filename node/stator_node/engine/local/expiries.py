@@ -25,9 +25,7 @@ from stator_node.engine.feeds.expiry_sweep import (
     ROUND_SECONDS,
     Expiries,
     Pass,
-    SliceSizes,
-    SweepCounts,
-    SweepPass,
+    SweptPartition,
 )
 from stator_node.engine.feeds.sources import settle
 from stator_node.engine.tables.catalog import SERVING, Catalog
@@ -64,10 +62,9 @@ class LocalExpiries(Expiries):
         round_seconds: float = ROUND_SECONDS,
     ) -> None:
         """Raises StorageFailed."""
-        super().__init__(clock, round_seconds)
+        super().__init__(executor.writes, clock, round_seconds)
         self._catalog = catalog
         self._executor = executor
-        self.counts: dict[int, SweepCounts] = {}  # by table identifier
         self._marks = Marks(executor.commit.store)
 
     def _fills(self) -> Sequence[Pass]:
@@ -79,19 +76,10 @@ class LocalExpiries(Expiries):
             if table.status in SERVING and self._marks.of(table) != setting_of(table)
         ]
 
-    def _sweeps(self) -> Sequence[Pass]:
-        tables = tuple(self._catalog.tables.values())
-        for identifier in self.counts.keys() - {table.identifier for table in tables}:
-            del self.counts[identifier]
-        sizes = SliceSizes(self._executor.writes)
+    def _partitions(self) -> Sequence[SweptPartition]:
         return [
-            SweepPass(
-                LocalSweptPartition(self._catalog, self._executor, table),
-                self._clock,
-                self.counts.setdefault(table.identifier, SweepCounts()),
-                sizes,
-            )
-            for table in tables
+            LocalSweptPartition(self._catalog, self._executor, table)
+            for table in self._catalog.tables.values()
             if table.expires_by is not None and table.status in SERVING
         ]
 
@@ -159,14 +147,14 @@ class FillPass:
         self._catalog = catalog
         self._commit = executor.commit
         self._marks = marks
-        self._place = LocalSweptPartition(catalog, executor, table)
+        self._partition = LocalSweptPartition(catalog, executor, table)
         self._name = table.name
         self._setting = setting_of(table)
         self._range: tuple[bytes, bytes] | None = None  # what is still to be walked
 
     async def slice(self) -> bool:
         """Begin, or go on with the next items. Raises DynamoDBError, StorageFailed."""
-        identifier = self._place.partition_id
+        identifier = self._partition.partition_id
         if self._range is None:
             await settle(self._commit)
         table = _serving(self._catalog, self._name, identifier)
@@ -185,8 +173,8 @@ class FillPass:
                 identifier,
                 start,
                 end,
-                self._place.damaged,
-                lambda: self._place.table() is table,
+                self._partition.damaged,
+                lambda: self._partition.table() is table,
             )
             if position is not None:
                 self._range = position, end

@@ -286,12 +286,12 @@ def test_nothing_is_swept_while_an_index_is_too_far_behind() -> None:
             leader = cluster.leader()
             hosted = leader.partitions[1]
             assert leader.node is not None
-            place = ClusterSweptPartition(hosted, leader.node.host, leader.node.feeder, {})
-            assert place.table() is None
+            partition = ClusterSweptPartition(hosted, leader.node.host, leader.node.feeder, {})
+            assert partition.table() is None
             for pod in cluster.pods:
                 assert pod.node is not None
                 pod.node.feeder.late = lambda *_: None  # type: ignore[method-assign]
-            assert place.table() == table
+            assert partition.table() == table
 
     virtual_hosts.run(run())
 
