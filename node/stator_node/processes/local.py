@@ -15,10 +15,11 @@ from functools import partial
 from stator_core.engine.scheduling import Clients
 from stator_core.model.formats.item_format import Damaged
 from stator_node.clock import SystemClock
+from stator_node.engine.commit import sync_watch
 from stator_node.engine.commit.group_commit import GroupCommit
 from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.disk_reads.waiting import ThreadedReads
-from stator_node.engine.local import clock_behind, sync_watch
+from stator_node.engine.local import clock_behind
 from stator_node.engine.local.expiries import LocalExpiries
 from stator_node.engine.local.router import Router
 from stator_node.engine.local.streams import LocalStreams

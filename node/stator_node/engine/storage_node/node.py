@@ -21,6 +21,7 @@ from stator_node.engine.cluster_client.members import ClusterMembers
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import PartitionCalls
 from stator_node.engine.cluster_client.view import UNREACHED, ClusterView
+from stator_node.engine.commit import sync_watch
 from stator_node.engine.commit.sync_thread import SyncThread
 from stator_node.engine.feeds import tombstone_sweep
 from stator_node.engine.feeds.cluster_expiries import ClusterExpiries
@@ -34,7 +35,6 @@ from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.engine.replicas.scrub_entries import Scrubbing
 from stator_node.engine.replicas.sync_loop import SyncLoop
 from stator_node.engine.storage.worker.range_walks import Walker
-from stator_node.engine.storage_node import sync_watch
 from stator_node.engine.storage_node.catching_up import CatchingUp
 from stator_node.engine.storage_node.partition_load import PartitionLoads
 from stator_node.engine.storage_node.partition_spaces import PartitionSpaces
@@ -241,7 +241,14 @@ def _watch_disks(
     peers = PeerHealth(host, view)
     host.may_lead = peers.may_lead
     requests.register({OperationCode.NODE_HEALTH: peers.answer})
-    background.append(host.loop.create_task(sync_watch.run(host, peers)))
+
+    def ask_peers() -> tuple[tuple[float, ...], int]:
+        peers.ask()
+        return peers.sync_seconds(), len(peers.in_reach())
+
+    owner, probe = f"node {host.node_id}", lambda: host.sync.probe(lambda: None)
+    watch = sync_watch.run(host.sync.times, host.problems, owner, ask_peers, probe)
+    background.append(host.loop.create_task(watch))
     background.append(host.loop.create_task(UnfitLeader(host, peers).run()))
     return peers, PartitionSpaces(host, peers)
 
