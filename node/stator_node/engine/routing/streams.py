@@ -28,7 +28,7 @@ from stator_node.engine.cluster_client.partition_call import PartitionCalls
 from stator_node.engine.cluster_client.view import ClusterView, FeedView
 from stator_node.engine.commit.storage_errors import DAMAGED
 from stator_node.engine.feeds.feed_reading import ChangesPage, read_answer, read_changes_body
-from stator_node.pending import Pending
+from stator_node.pending import Pending, then
 
 logger = logging.getLogger(__name__)
 
@@ -113,28 +113,22 @@ class ClusterStreams:
     ) -> Pending[bytes]:
         partition_id = stream_shards.partition_of(shard.shard_id)
         descriptor = self._view.feeds[partition_id].descriptor
-        result: Pending[bytes] = Pending()
 
-        def answered(done: Pending[bytes]) -> None:
-            if done.error is not None:
-                result.fail(done.error)
-                return
+        def decoded(body: bytes) -> bytes:
             try:
-                result.resolve(answer(read_answer(partition_id, done.result())))
+                return answer(read_answer(partition_id, body))
             except ChangeDamaged as error:
                 logger.error("a stream record is damaged: %s", error)
-                result.fail(InternalServerError(DAMAGED))
-            except Exception as error:  # noqa: BLE001  # The waiting server reports it.
-                result.fail(error)
+                raise InternalServerError(DAMAGED) from None
 
-        self._calls.send(
+        asked = self._calls.send(
             descriptor.table_identifier,
             (descriptor.range.start,),
             OperationCode.READ_CHANGES,
             read_changes_body(shard.shard_id, position, limit),
             eventual=eventual,
-        ).listen(answered)
-        return result
+        )
+        return then(asked, decoded)
 
     def _knows_children(self, shard: Shard) -> bool:
         """Return whether this gateway knows that the shard is closed, and all that follow it."""
