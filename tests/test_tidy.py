@@ -168,7 +168,6 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "node/engine/routing/own_tables.py": "system/test_replicated_store",
     "node/features/access/accounts/replica_account.py": "simulation/test_election",
     "node/cli/triggers/arguments.py": "test_actions",
-    "node/engine/feeds/sources.py": "by its consumers: triggers and senders to other Regions",
     "node/engine/feeds/index_reading.py": "test_index_rounds",
     "node/engine/feeds/local_index_filling.py": "backups/jobs/test_run_writing",
     "node/engine/ingestion/": "on running pods: backups/jobs/test_run_writing",
