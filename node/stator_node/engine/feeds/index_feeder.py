@@ -98,7 +98,7 @@ class IndexFeeder:
         self.file_sink = ClusterFileSink(partition_calls)  # `node.py` sets one that copies less.
 
     def wake(self, source: HostedSource) -> None:
-        """Wake or start the consumers of a led partition. An index's own has no cursors."""
+        """Wake or start the consumers of a led partition."""
         table = source.table()
         for index in table.global_indexes:
             make = partial(IndexConsumer, self, source, index.identifier)

@@ -70,6 +70,12 @@ TableFilter = Callable[[Table], object]
 
 
 class LedPartitions(Protocol):
+    """The partitions of tables that are led here. Those of global indexes are never among them.
+
+    An index's partition has its table's description too. Taken for one of the table's, it would
+    store the table's records through the wrong log.
+    """
+
     def sources(self) -> Iterator[Source]:
         """Yield each led partition. One that has no feed may be left out."""
 
@@ -109,8 +115,8 @@ class HostedPartitions:
         host.on_feed_changed = self._changed
 
     def sources(self) -> Iterator[Source]:
-        sources = (HostedSource(self._host, each) for each in self._host.partitions.values())
-        return filter(HostedSource.is_led, sources)
+        of_tables = filter(_is_of_table, self._host.partitions.values())
+        return filter(HostedSource.is_led, (HostedSource(self._host, each) for each in of_tables))
 
     def watch(
         self, is_wanted: TableFilter, wake: Callable[[HostedSource], None], *, outlasts_table: bool
@@ -122,13 +128,18 @@ class HostedPartitions:
                     wake(source)
 
         self._watchers.append(watcher)
-        for hosted in self._host.partitions.values():
+        for hosted in filter(_is_of_table, self._host.partitions.values()):
             watcher(hosted)
         return partial(self._watchers.remove, watcher)
 
     def _changed(self, hosted: HostedReplica) -> None:
-        for watcher in self._watchers:
-            watcher(hosted)
+        if _is_of_table(hosted):
+            for watcher in self._watchers:
+                watcher(hosted)
+
+
+def _is_of_table(hosted: HostedReplica) -> bool:
+    return hosted.state is not None and not hosted.state.is_of_index
 
 
 class HostedSource:

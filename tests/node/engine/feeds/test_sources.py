@@ -8,14 +8,16 @@ import pytest
 from support import virtual_hosts
 from support.one_node import Node, item, table_body
 from support.small_cluster import SmallCluster
+from support.table_bodies import index
 
+INDEXED = table_body(GlobalSecondaryIndexes=[index("by-a", "a")])
 RECOVERY = {"PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": True}}
 
 
 @asynccontextmanager
 async def one_process():
     node = Node()
-    await node.create(table_body())
+    await node.create(INDEXED)
     yield node.call, [node.streams]
     await node.crash()
 
@@ -23,7 +25,7 @@ async def one_process():
 @asynccontextmanager
 async def three_nodes():
     async with SmallCluster() as cluster:
-        await cluster.execute("CreateTable", **table_body())
+        await cluster.execute("CreateTable", **INDEXED)
         await cluster.active()
         yield cluster.execute, [pod.node.led_partitions for pod in cluster.pods]
 
@@ -41,7 +43,7 @@ def test_a_watch_tells_of_led_partitions_of_wanted_tables_until_it_is_ended(star
             (led,) = (source for each in processes for source in each.sources())
             assert [each.partition_id for each in woken] == [led.partition_id]
 
-            await call("PutItem", TableName="Music", Item=item())
+            await call("PutItem", TableName="Music", Item=item(a="x"))
             await asyncio.sleep(1)
             assert len(woken) > 1 and all(each.is_led() for each in woken)
 
