@@ -150,6 +150,7 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "node/cli/migration/": "node/features/migration/test_command",
     "node/features/migration/": "one command: the tests there, and cluster/test_migration",
     "core/features/migration/failure.py": "types alone",
+    "node/cli/command.py": "test_commands",
     "node/cli/settings.py": "dataclasses alone; test_arguments makes them",
     "node/cli/usage/arguments.py": "test_actions, test_insights_and_cost",
     "node/clock.py": "the machine's own: tests/cluster/test_machine_faults.py",
@@ -513,6 +514,7 @@ def test_no_pattern_repeats_a_group_possessively() -> None:
 def test_no_module_is_dead() -> None:
     product = python_files(*PRODUCT)
     imported = set().union(*(imports_of(path) for path in product), set())
+    imported.update(*(re.findall(r'run_of\("([\w.]+)"', text_of(path)) for path in product))
     dead = {
         module_name(path)
         for path in product

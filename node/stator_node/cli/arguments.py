@@ -14,6 +14,7 @@ from typing import Any, TypeVar
 from stator_core.features.capacity.strict.rules import EASY, STRICT
 from stator_node import features
 from stator_node.cli import options, seed_flags
+from stator_node.cli.command import settings_from
 from stator_node.cli.global_tables import flags as region_flags
 from stator_node.cli.settings import ClusterSettings, DrainSettings, VerifySettings
 from stator_node.cli.templates import arguments as template_flags
@@ -45,7 +46,7 @@ def _server(
     own = [flags.settings_of(parser, parsed) for flags in features.flags_of(parsed.command)]
     by_type = {type(each): each for each in own if each is not None}
     telemetry = options.telemetry_of(parser, parsed)
-    return options.settings_from(kind, parsed, telemetry=telemetry, features=by_type, **made)
+    return settings_from(kind, parsed, telemetry=telemetry, features=by_type, **made)
 
 
 def add_local(parser: argparse.ArgumentParser) -> None:
@@ -178,7 +179,7 @@ def add_verify(parser: argparse.ArgumentParser) -> None:
 def verify_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> VerifySettings:
     options.check_kms_sockets(parser, parsed)
     parsed.others = tuple(parsed.others)
-    return options.settings_from(VerifySettings, parsed)
+    return settings_from(VerifySettings, parsed)
 
 
 def add_node(parser: argparse.ArgumentParser) -> None:
@@ -330,7 +331,7 @@ def add_drain(parser: argparse.ArgumentParser) -> None:
 
 
 def drain_settings(_parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> DrainSettings:
-    return options.settings_from(DrainSettings, parsed)
+    return settings_from(DrainSettings, parsed)
 
 
 def add_cluster(parser: argparse.ArgumentParser) -> None:
@@ -375,7 +376,7 @@ def add_cluster(parser: argparse.ArgumentParser) -> None:
 def cluster_settings(
     _parser: argparse.ArgumentParser, parsed: argparse.Namespace
 ) -> ClusterSettings:
-    return options.settings_from(ClusterSettings, parsed)
+    return settings_from(ClusterSettings, parsed)
 
 
 def _hash(text: str) -> str:

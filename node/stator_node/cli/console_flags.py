@@ -1,4 +1,4 @@
-"""The arguments of `stator console`, named in the table of `commands.py`."""
+"""The arguments of `stator console`."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Final
 
 from stator_node.cli.backups.arguments import ENDPOINT, default_endpoint
+from stator_node.cli.command import Command, run_of
 from stator_node.roles.flag_values import endpoint_of, port_of
 from stator_node.roles.settings import ConsoleSettings
 
@@ -90,3 +91,8 @@ def _name(text: str) -> str:
             f"{text!r} is no DNS name: write it without scheme, port or wildcard"
         )
     return text.lower()
+
+
+CONSOLE = Command(
+    "serve the web console for an endpoint", add, settings, run_of("stator_node.processes.console")
+)

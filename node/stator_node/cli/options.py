@@ -8,9 +8,8 @@ from __future__ import annotations
 import argparse
 import os
 import re
-from dataclasses import fields, replace
+from dataclasses import replace
 from pathlib import Path
-from typing import Any, TypeVar
 
 from stator_core.features.capacity.strict.rules import EASY
 from stator_node.api.certificate_files import CertificateFiles
@@ -27,14 +26,6 @@ from stator_node.telemetry.settings import (
     attributes_of,
     settings_of,
 )
-
-T = TypeVar("T")
-
-
-def settings_from(kind: type[T], parsed: argparse.Namespace, **made: Any) -> T:
-    """Each member of the dataclass has the flag of its name, unless it is among `made`."""
-    names = {each.name for each in fields(kind)}  # type: ignore[arg-type]
-    return kind(**{name: value for name, value in vars(parsed).items() if name in names} | made)
 
 
 def add_host(parser: argparse.ArgumentParser) -> None:

@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from stator_node.api.certificate_files import CertificateFiles
 from stator_node.engine.object_store.settings import StoreSettings
-from stator_node.engine.transport.links import Address
 from stator_node.engine.transport.tls_files import TlsFiles
 from stator_node.telemetry.settings import TelemetrySettings
 
 if TYPE_CHECKING:
+    from stator_node.engine.transport.links import Address
     from stator_node.roles.steps import Step
 
 T = TypeVar("T")

@@ -1,11 +1,26 @@
-"""The arguments of `stator access`, named in the table of `commands.py`."""
+"""The arguments of `stator access`."""
 
 from __future__ import annotations
 
 import argparse
+from dataclasses import dataclass
 
 from stator_node.cli.backups.arguments import add_endpoint
-from stator_node.cli.settings import ExplainSettings
+from stator_node.cli.command import Command, run_of, settings_from
+
+
+@dataclass(frozen=True, slots=True)
+class ExplainSettings:
+    """What `stator access explain` asks a gateway."""
+
+    endpoint_url: str
+    output: str
+    user: str | None
+    role: str | None  # NAME or NAME/SESSION
+    action: str
+    resource: str | None
+    request: str | None  # JSON, or file://FILE
+    context: list[tuple[str, str]]
 
 
 def add(parser: argparse.ArgumentParser) -> None:
@@ -34,8 +49,7 @@ def add(parser: argparse.ArgumentParser) -> None:
 
 
 def settings(_: argparse.ArgumentParser, parsed: argparse.Namespace) -> ExplainSettings:
-    given = {k: v for k, v in vars(parsed).items() if k not in ("command", "verb")}
-    return ExplainSettings(**given)
+    return settings_from(ExplainSettings, parsed)
 
 
 def _pair(text: str) -> tuple[str, str]:
@@ -43,3 +57,11 @@ def _pair(text: str) -> tuple[str, str]:
     if not key or not equals:
         raise argparse.ArgumentTypeError(f"{text} is not KEY=VALUE")
     return key, value
+
+
+ACCESS = Command(
+    "explain why a user or role is allowed or refused",
+    add,
+    settings,
+    run_of("stator_node.cli.access.explain"),
+)

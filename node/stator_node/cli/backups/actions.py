@@ -13,6 +13,7 @@ import uuid
 from collections.abc import Callable
 from typing import Any
 
+from stator_node.cli.backups.arguments import ArchiveSettings
 from stator_node.cli.backups.endpoint import Endpoint, Refused, Unanswered
 from stator_node.cli.backups.listing import (
     listing,
@@ -22,7 +23,6 @@ from stator_node.cli.backups.listing import (
     window_cells,
 )
 from stator_node.cli.backups.progress import StatusLine, progress_text
-from stator_node.cli.settings import ArchiveSettings
 
 Json = dict[str, Any]
 PAUSE_SECONDS_MIN = 0.05

@@ -1,16 +1,36 @@
-"""The arguments of `stator archive` and `stator rehearse`, named in the table of `commands.py`."""
+"""The arguments of `stator archive` and `stator rehearse`."""
 
 from __future__ import annotations
 
 import argparse
 import os
 import re
+from dataclasses import dataclass
 from datetime import datetime
 
-from stator_node.cli.settings import ArchiveSettings
+from stator_node.cli.command import Command, run_of, settings_from
 
 ENDPOINT = "http://127.0.0.1:8000"
 UNIT_SECONDS = {"s": 1, "m": 60, "h": 3600, "d": 86_400}
+
+
+@dataclass(frozen=True, slots=True)
+class ArchiveSettings:
+    """What `stator archive` and `stator rehearse` ask a gateway for. Times are in seconds."""
+
+    endpoint_url: str
+    action: str  # "status", "list", "restore", "cancel" or "rehearse"
+    output: str
+    table: str | None = None
+    table_id: str | None = None
+    backup: str | None = None
+    target: str | None = None
+    time: float | None = None
+    dry_run: bool = False
+    full_speed: bool = False
+    every: float | None = None
+    all: bool = False
+    owner: str | None = None
 
 
 def add_archive(parser: argparse.ArgumentParser) -> None:
@@ -70,7 +90,7 @@ def add_rehearse(parser: argparse.ArgumentParser) -> None:
 
 
 def settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> ArchiveSettings:
-    made = ArchiveSettings(**{k: v for k, v in vars(parsed).items() if k != "command"})
+    made = settings_from(ArchiveSettings, parsed)
     if made.backup is not None and (made.time is not None or made.table_id is not None):
         parser.error("--time and --table-id go with --table: a backup has one table and one time")
     if made.all and made.full_speed:
@@ -132,3 +152,18 @@ def period(text: str) -> float:
     if found is None:
         raise argparse.ArgumentTypeError(f"{text} is no period: write 90s, 30m, 6h or 1d")
     return int(found[1]) * UNIT_SECONDS[found[2]]
+
+
+ARCHIVE = Command(
+    "inspect the archive, restore a table, or cancel a job",
+    add_archive,
+    settings,
+    run_of("stator_node.cli.backups.actions"),
+)
+
+REHEARSE = Command(
+    "restore a table into a scratch table, and compare the two",
+    add_rehearse,
+    settings,
+    run_of("stator_node.cli.backups.actions"),
+)

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator
 
 from stator_node.cli.backups.endpoint import Endpoint, Refused
 from stator_node.cli.backups.listing import Json, table_text, time_text
-from stator_node.cli.settings import ReplicationSettings
+from stator_node.cli.global_tables.arguments import ReplicationSettings
 
 READS = {"status": "StatorDescribeReplication", "conflicts": "StatorListConflicts"}
 # No Region has this name, so the endpoint's own answers, unless the environment names another.

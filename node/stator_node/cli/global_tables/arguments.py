@@ -1,11 +1,12 @@
-"""The arguments of `stator regions`, named in the table of `commands.py`."""
+"""The arguments of `stator regions`."""
 
 from __future__ import annotations
 
 import argparse
+from dataclasses import dataclass
 
 from stator_node.cli.backups.arguments import add_endpoint
-from stator_node.cli.settings import ReplicationSettings
+from stator_node.cli.command import Command, run_of, settings_from
 
 OF_A_REGION = {
     "pause": "stop replication with a Region, both ways",
@@ -16,6 +17,18 @@ OF_A_WHOLE_REGION = {
     "evacuate": "fail a Region's health check, so that load balancers move its clients",
     "readmit": "end a Region's evacuation",
 }
+
+
+@dataclass(frozen=True, slots=True)
+class ReplicationSettings:
+    """What `stator regions` asks a gateway for."""
+
+    endpoint_url: str
+    action: str
+    output: str
+    table: str | None = None
+    region: str | None = None
+    accept_loss: bool = False
 
 
 def add(parser: argparse.ArgumentParser) -> None:
@@ -39,4 +52,12 @@ def add(parser: argparse.ArgumentParser) -> None:
 
 
 def settings(_: argparse.ArgumentParser, parsed: argparse.Namespace) -> ReplicationSettings:
-    return ReplicationSettings(**{k: v for k, v in vars(parsed).items() if k != "command"})
+    return settings_from(ReplicationSettings, parsed)
+
+
+REGIONS = Command(
+    "inspect the replication of global tables; pause or give up a Region",
+    add,
+    settings,
+    run_of("stator_node.cli.global_tables.actions"),
+)

@@ -5,13 +5,15 @@ from __future__ import annotations
 import argparse
 import re
 from pathlib import Path
+from typing import TYPE_CHECKING
 
-from stator_node.engine.transport.links import Address
 from stator_node.engine.transport.tls_files import is_loopback
-from stator_node.features.global_tables.links.protocol import address_of
 from stator_node.roles import topics
 from stator_node.roles.settings import RegionSettings
 from stator_node.roles.topics import group
+
+if TYPE_CHECKING:
+    from stator_node.engine.transport.links import Address
 
 FLAGS = ("own_region", "regions", "region_port", "region_tls")
 PORT = 8002
@@ -45,7 +47,7 @@ def of_local(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> Reg
         return None
     if parsed.region not in parsed.regions:
         parser.error(f"--region must be one of --regions: {', '.join(parsed.regions)}")
-    return _settings(parser, parsed, parsed.region, address_of(parsed.regions[parsed.region]))
+    return _settings(parser, parsed, parsed.region, _address(parsed.regions[parsed.region]))
 
 
 def of_pod(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> RegionSettings | None:
@@ -59,6 +61,8 @@ def of_pod(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> Regio
     if "region" in parsed:
         parsed.region = parsed.own_region
     if "region_port" in parsed:
+        from stator_node.engine.transport.links import Address
+
         listens = Address(parsed.host, PORT if parsed.region_port is None else parsed.region_port)
     return _settings(parser, parsed, parsed.own_region, listens)
 
@@ -70,7 +74,7 @@ def _settings(
     for name in (own, *endpoints):
         if not re.fullmatch(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?", name):
             parser.error(f"{name!r} is no name of a Region: up to 63 of a-z, 0-9 and inner dashes")
-    for address in (listens, *map(address_of, endpoints.values())):
+    for address in (listens, *map(_address, endpoints.values())):
         if tls is None and address is not None and not is_loopback(address.host):
             parser.error(f"links between Regions need --region-tls: {address.host} is no loopback")
     return RegionSettings(own, endpoints, tls and tls.absolute(), listens)
@@ -81,10 +85,17 @@ def endpoints_of(text: str) -> dict[str, str]:
     for each in text.split(","):
         name, _, endpoint = each.partition("=")
         try:
-            address_of(endpoint)
+            _address(endpoint)
         except ValueError:
             raise argparse.ArgumentTypeError(f"{each!r} is no NAME=HOST:PORT") from None
         if name in endpoints or endpoint in endpoints.values():
             raise argparse.ArgumentTypeError(f"{each!r} repeats a name or an address")
         endpoints[name] = endpoint
     return endpoints
+
+
+def _address(endpoint: str) -> Address:
+    """Raises ValueError. The transport is imported late, because most commands need none."""
+    from stator_node.features.global_tables.links.protocol import address_of
+
+    return address_of(endpoint)

@@ -1,14 +1,17 @@
-"""The arguments of `stator migrate`, named in the table of `commands.py`."""
+"""The arguments of `stator migrate`."""
 
 from __future__ import annotations
 
 import argparse
 import math
+import sys
 from dataclasses import fields
 from functools import partial
+from importlib.util import find_spec
 from typing import Any, Final
 
 from stator_core.requests.members.constraints import is_table_name
+from stator_node.cli.command import Command
 from stator_node.features.migration.settings import (
     PROGRESS_TABLE,
     WAIT_SECONDS,
@@ -175,3 +178,17 @@ def _names(text: str) -> Names:
     if not all(map(is_table_name, names)):
         raise argparse.ArgumentTypeError(f"{text!r} is no table's name, nor SOURCE=TARGET")
     return names
+
+
+def _migrate(settings: MigrateSettings) -> int:
+    if find_spec("boto3") is None:
+        print("stator migrate needs boto3: pip install 'stator[migrate]'", file=sys.stderr)
+        return 1
+    from stator_node.cli.migration import actions
+
+    return actions.run(settings)
+
+
+MIGRATE = Command(
+    "copy tables that are in use from one DynamoDB endpoint to another", add, settings, _migrate
+)

@@ -5,13 +5,14 @@ from __future__ import annotations
 import argparse
 import os
 import re
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
 from stator_node.cli import options
 from stator_node.cli.backups.arguments import ENDPOINT, default_endpoint
+from stator_node.cli.command import Command, run_of
 from stator_node.cli.global_tables.flags import endpoints_of
-from stator_node.cli.settings import ApplySettings
 from stator_node.roles import topics
 from stator_node.roles.flag_values import endpoint_of
 from stator_node.roles.settings import TemplateSettings
@@ -21,6 +22,19 @@ _FILE: Final = (
     "CloudFormation, SAM, cdk.out, serverless.yml, a NoSQL Workbench model, the JSON of "
     "create-table or describe-table, or Table objects"
 )
+
+
+@dataclass(frozen=True, slots=True)
+class ApplySettings:
+    """What `stator apply` reads, and where its tables go."""
+
+    templates: TemplateSettings
+    region: str
+    account: str
+    endpoint: str | None  # None: they are printed as objects, for which the last two are
+    dry_run: bool
+    pool: str
+    region_endpoints: dict[str, str]
 
 
 def add_to_local(parser: argparse.ArgumentParser) -> None:
@@ -138,3 +152,11 @@ def _pool(text: str) -> str:
     if not re.fullmatch("[a-z]([-a-z0-9]{0,28}[a-z0-9])?", text):
         raise argparse.ArgumentTypeError(f"{text!r} is no name of a StoragePool")
     return text
+
+
+APPLY = Command(
+    "create or update a template's tables, or print them as Kubernetes objects",
+    add,
+    settings,
+    run_of("stator_node.cli.templates.actions"),
+)

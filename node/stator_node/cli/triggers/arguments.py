@@ -1,17 +1,29 @@
-"""The arguments of `stator triggers`, named in the table of `commands.py`."""
+"""The arguments of `stator triggers`."""
 
 from __future__ import annotations
 
 import argparse
+from dataclasses import dataclass
 
 from stator_node.cli.backups.arguments import add_endpoint
-from stator_node.cli.settings import TriggersSettings
+from stator_node.cli.command import Command, run_of
 
 _ON_DEAD_LETTERS = {
     "dead-letters": "list the records that a trigger has given up on, oldest first",
     "redrive": "resend a trigger's dead letters, and delete those that are delivered",
     "purge": "delete a trigger's dead letters",
 }
+
+
+@dataclass(frozen=True, slots=True)
+class TriggersSettings:
+    """What `stator triggers` asks a gateway for."""
+
+    endpoint_url: str
+    output: str
+    action: str = "list"
+    table: str | None = None
+    uuid: str | None = None
 
 
 def add(parser: argparse.ArgumentParser) -> None:
@@ -31,3 +43,11 @@ def add(parser: argparse.ArgumentParser) -> None:
 def settings(_: argparse.ArgumentParser, parsed: argparse.Namespace) -> TriggersSettings:
     given = {k: v for k, v in vars(parsed).items() if k != "command" and v is not None}
     return TriggersSettings(**given)
+
+
+TRIGGERS = Command(
+    "inspect triggers; list, resend or delete their dead letters",
+    add,
+    settings,
+    run_of("stator_node.cli.triggers.actions"),
+)

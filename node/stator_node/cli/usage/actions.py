@@ -12,7 +12,7 @@ from stator_core.features.capacity.cost.estimate import MONTH_HOURS
 from stator_node.cli.backups.endpoint import Endpoint, Refused
 from stator_node.cli.backups.listing import Json
 from stator_node.cli.global_tables.actions import OWN_REGION
-from stator_node.cli.settings import CostSettings, HotSettings
+from stator_node.cli.usage.arguments import CostSettings, HotSettings
 from stator_node.cli.usage.listing import cost_listing, hot_listing
 from stator_node.features.capacity.cost import price_file
 

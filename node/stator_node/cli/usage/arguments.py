@@ -1,4 +1,4 @@
-"""The arguments of `stator hot` and `stator cost`, named in the table of `commands.py`.
+"""The arguments of `stator hot` and `stator cost`.
 
 The ranges of their numbers are the server's to check.
 """
@@ -6,14 +6,38 @@ The ranges of their numbers are the server's to check.
 from __future__ import annotations
 
 import argparse
+from dataclasses import dataclass
 from pathlib import Path
 
 from stator_node.cli.backups.arguments import add_endpoint, period
-from stator_node.cli.settings import CostSettings, HotSettings
+from stator_node.cli.command import Command, run_of, settings_from
 from stator_node.roles import topics
 from stator_node.roles.topics import group
 
 HOT_PURPOSE = "show the most accessed and throttled keys of tables with Contributor Insights"
+
+
+@dataclass(frozen=True, slots=True)
+class HotSettings:
+    """What `stator hot` asks a gateway for. None leaves the choice to it."""
+
+    endpoint_url: str
+    output: str
+    subject: str | None  # a table
+    minutes: int | None
+    top: int | None
+
+
+@dataclass(frozen=True, slots=True)
+class CostSettings:
+    """What `stator cost` asks a gateway for. None leaves the choice to it."""
+
+    endpoint_url: str
+    output: str
+    table: str | None
+    window: float | None  # seconds
+    prices: Path | None
+    print_prices: bool
 
 
 def add_ranking(parser: argparse.ArgumentParser) -> None:
@@ -29,7 +53,7 @@ def add_hot(parser: argparse.ArgumentParser) -> None:
 
 
 def hot_settings(_: argparse.ArgumentParser, parsed: argparse.Namespace) -> HotSettings:
-    return HotSettings(**{k: v for k, v in vars(parsed).items() if k != "command"})
+    return settings_from(HotSettings, parsed)
 
 
 def add_prices(parser: argparse.ArgumentParser, default: str = "AWS's in us-east-1") -> None:
@@ -53,10 +77,20 @@ def add_cost(parser: argparse.ArgumentParser) -> None:
 
 
 def cost_settings(_: argparse.ArgumentParser, parsed: argparse.Namespace) -> CostSettings:
-    return CostSettings(**{k: v for k, v in vars(parsed).items() if k != "command"})
+    return settings_from(CostSettings, parsed)
 
 
 def _count(text: str) -> int:
     if not text.isdecimal() or len(text) > 9:
         raise argparse.ArgumentTypeError(f"{text} is no small whole number")
     return int(text)
+
+
+HOT = Command(HOT_PURPOSE, add_hot, hot_settings, run_of("stator_node.cli.usage.actions"))
+
+COST = Command(
+    "estimate what the measured traffic and storage would cost on AWS",
+    add_cost,
+    cost_settings,
+    run_of("stator_node.cli.usage.actions"),
+)

@@ -1,0 +1,31 @@
+"""What declares a command of `stator`. A feature declares its own, beside their arguments."""
+
+from __future__ import annotations
+
+import argparse
+from collections.abc import Callable
+from dataclasses import fields
+from importlib import import_module
+from typing import Any, NamedTuple, TypeVar
+
+T = TypeVar("T")
+
+
+class Command(NamedTuple):
+    """One word behind `stator`. `run` takes what `settings` makes, and returns the exit code."""
+
+    purpose: str
+    add_arguments: Callable[[argparse.ArgumentParser], None]
+    settings: Callable[[argparse.ArgumentParser, argparse.Namespace], object]
+    run: Callable[[Any], int]
+
+
+def run_of(module: str) -> Callable[[Any], int]:
+    """That module's `run`. It is imported at the call, so no command loads the code of another."""
+    return lambda settings: int(import_module(module).run(settings))
+
+
+def settings_from(kind: type[T], parsed: argparse.Namespace, **made: Any) -> T:
+    """Each member of the dataclass has the flag of its name, unless it is among `made`."""
+    names = {each.name for each in fields(kind)}  # type: ignore[arg-type]
+    return kind(**{name: value for name, value in vars(parsed).items() if name in names} | made)
