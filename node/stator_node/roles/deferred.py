@@ -2,7 +2,7 @@
 
 Backups, alarms, auto scaling, triggers, vector indexes and DAX's clusters take a fifth of a start,
 and most servers on a laptop never use them. A feature hands such a part to `add`. It is attached at
-once, unless `processes/preloading.py` finds that neither a flag nor a record asks for any of them.
+once, unless `processes/preloading.py` finds that no feature and no record needs any of them.
 
 The parts are attached together and in their order, because they build on each other, and because a
 restore of the pool needs all of them. So attaching them late is like a restart in which none of

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import contextlib
 import math
-import os
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -36,7 +35,7 @@ class MemoryBudget:
 
 def allowance(setting: int | None, processes: int = 1, proc: Path = Path("/proc/self")) -> int:
     """Return each process' share of the setting, or else of the limit or the default."""
-    together = setting or min([DEFAULT_BYTES * processes, *_limits(proc)])
+    together = setting or min([DEFAULT_BYTES * processes, *container_limits(proc)])
     return max(together // processes, PROCESS_BYTES)
 
 
@@ -51,21 +50,8 @@ def node_budget(
     budget = MemoryBudget.of(allowance(setting, proc=proc))
     if setting or not requested:
         return budget
-    of_pod = MemoryBudget.of(min([requested, *_limits(proc)]))
+    of_pod = MemoryBudget.of(min([requested, *container_limits(proc)]))
     return replace(budget, cache_bytes=max(budget.cache_bytes, of_pod.cache_bytes))
-
-
-def vector_allowance(setting: int | None, proc: Path = Path("/proc/self")) -> int:
-    """Return the bytes for vectors: half of what is left, since a graph grows in a copy.
-
-    What a pod's request adds to the cache comes out of the other half, so that an index which fits
-    without the request fits with it.
-    """
-    machine = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
-    limit = setting or min([machine // 2, *_limits(proc)])
-    budget = MemoryBudget.of(allowance(setting, proc=proc))
-    left = limit - PROCESS_BYTES - budget.cache_bytes - budget.write_buffers_bytes
-    return max(left, SPARE_BYTES_MIN) // 2
 
 
 def bytes_below_limit(proc: Path = Path("/proc/self")) -> float:
@@ -80,7 +66,7 @@ def bytes_below_limit(proc: Path = Path("/proc/self")) -> float:
     return min(left)
 
 
-def _limits(proc: Path) -> list[int]:
+def container_limits(proc: Path) -> list[int]:
     """Return the memory limits of the process' control group and its visible ancestors."""
     limits = []
     with contextlib.suppress(OSError, ValueError):  # A system without control groups.

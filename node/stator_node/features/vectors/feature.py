@@ -5,11 +5,18 @@ from __future__ import annotations
 import os
 from collections.abc import Iterable
 from functools import partial
+from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from stator_core.errors import ServiceUnavailable
 from stator_node.engine.storage.folder import VECTOR_GRAPHS
-from stator_node.engine.storage.memory_budget import vector_allowance
+from stator_node.engine.storage.memory_budget import (
+    PROCESS_BYTES,
+    SPARE_BYTES_MIN,
+    MemoryBudget,
+    allowance,
+    container_limits,
+)
 from stator_node.roles.feature import Feature
 from stator_node.roles.settings import LocalSettings, NodeSettings, ServerSettings
 
@@ -83,3 +90,16 @@ class Vectors(Feature):
         role.node.requests.reported[VECTORS] = lambda: 1
         role.node.requests.reported[CONDITIONS] = lambda: 1
         HostedIndexes(role, vector_allowance(self._memory))
+
+
+def vector_allowance(setting: int | None, proc: Path = Path("/proc/self")) -> int:
+    """Return the bytes for vectors: half of what is left, since a graph grows in a copy.
+
+    What a pod's request adds to the cache comes out of the other half, so that an index which fits
+    without the request fits with it.
+    """
+    machine = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
+    limit = setting or min([machine // 2, *container_limits(proc)])
+    budget = MemoryBudget.of(allowance(setting, proc=proc))
+    left = limit - PROCESS_BYTES - budget.cache_bytes - budget.write_buffers_bytes
+    return max(left, SPARE_BYTES_MIN) // 2
