@@ -16,6 +16,7 @@ from stator_node.api.http.limits import HttpLimits
 from stator_node.cli import commands as cli
 from stator_node.cli.kubectl import command_line
 from stator_node.cli.settings import ClusterSettings
+from stator_node.features.triggers.flags import targets_of
 from stator_node.roles.settings import LocalSettings
 
 REFERENCE = ROOT / "docs" / "reference"
@@ -51,7 +52,8 @@ def test_the_defaults_of_the_options_are_on_their_page() -> None:
 
     for option, (default, _) in page.items():
         if not re.search("sync|tls|https|archive|otlp|audit|function|cache|seed|template", option):
-            value = getattr(settings, option.removeprefix("--").replace("-", "_"))
+            holder = targets_of(settings) if "kinesis" in option else settings
+            value = getattr(holder, option.removeprefix("--").replace("-", "_"))
             assert default == ("none" if value is None or value is False else f"`{value}`"), option
     assert isinstance(settings, LocalSettings)
     assert settings.sync
