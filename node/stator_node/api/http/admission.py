@@ -127,14 +127,20 @@ class Admission:
         if queue is None:
             queue = self._queues[key] = Queue()
         own, is_heavy = len(queue.waiting), self._waiting_bytes > WAITING_BYTES_MAX
-        is_full = self.waiting >= (WAITING_MIN if is_heavy else WAITING_MAX)
-        if own >= queue.waiting_max or (is_full and own * len(self._queues) >= self.waiting):
+        if own >= queue.waiting_max or (
+            self.waiting >= (WAITING_MIN if is_heavy else WAITING_MAX)
+            and own * len(self._queues) >= self.waiting
+        ):
             if queue.rate is not None:
                 self._overload(queue, queue.rate)
             self.shed += 1
             queue.refused += 1
-            self._refusals.append(refuse)
-            self._refuse_some()
+            if self._refusals or self._refusals_allowed < 1:
+                self._refusals.append(refuse)
+                self._refuse_some()
+            else:
+                self._refusals_allowed -= 1
+                refuse()
             return
         if is_heavy and own:  # Few and large: rather than hold more, the oldest goes ahead.
             self._begin(queue)

@@ -16,12 +16,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Protocol, cast
 
-from stator_core.errors import (
-    DynamoDBError,
-    InternalServerError,
-    ServiceUnavailable,
-    ThrottlingException,
-)
+from stator_core.errors import DynamoDBError, InternalServerError, ServiceUnavailable
 from stator_node.api.http.admission import Admission, UnderWay
 from stator_node.api.http.codings import accepted_coding, compress
 from stator_node.api.http.cors import REFUSED, Cors
@@ -44,6 +39,7 @@ from stator_node.api.http.request import (
 from stator_node.api.http.response import (
     CONTINUE,
     JSON_TYPE,
+    OVERLOADED,
     Answer,
     Answers,
     error_body,
@@ -56,10 +52,6 @@ from stator_node.pending import Pending
 
 TOO_SLOW = Answer(408, content_type=b"")
 NO_ROOM = Answer(503, error_body(ServiceUnavailable()))
-OVERLOADED = Answer(
-    400,
-    error_body(ThrottlingException("Too many requests are waiting. Nothing was begun: try again.")),
-)
 
 log = logging.getLogger(__name__)
 
@@ -298,7 +290,12 @@ class HttpConnection(asyncio.Protocol):
 
     def _not_admitted(self) -> None:
         self._busy = False
-        self._answer(OVERLOADED)
+        server, headers = self._server, self._headers
+        if self._transport is None or self._closing or b"origin" in headers:
+            self._answer(OVERLOADED)
+        else:
+            self._since = server.tick
+            self._transport.write(server.answers.overloaded(headers.get(b"content-type")))
         self._work_soon()
 
     def _admitted(self, method: bytes, url: bytes, body: Body, under_way: UnderWay) -> None:

@@ -1,8 +1,9 @@
 """Serializes HTTP responses: status line, headers and body, in one piece.
 
 Called by `connection.py` once per request; the server's sweep calls `set_date` once a second.
-The usual answer (200, JSON, connection kept) is one formatting of a prepared head. Invariant: the
-CRC-32 and the length are those of the bytes as sent, after compression (SDKs retry on a mismatch).
+The usual answer (200, JSON, connection kept) is one formatting of a prepared head, and so is the
+refusal under overload. Invariant: the CRC-32 and the length are those of the bytes as sent, after
+compression (SDKs retry on a mismatch).
 """
 
 from __future__ import annotations
@@ -10,12 +11,12 @@ from __future__ import annotations
 import time
 import zlib
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from http import HTTPStatus
 
 import orjson
 
-from stator_core.errors import DynamoDBError
+from stator_core.errors import DynamoDBError, ThrottlingException
 
 JSON_TYPE = b"application/x-amz-json-1.0"
 PLAIN_JSON_TYPE = b"application/json"
@@ -37,6 +38,17 @@ class Answer:
     request_id: bytes | None = None  # where the body names it too
 
 
+def error_body(error: DynamoDBError) -> bytes:
+    """The JSON of an error."""
+    return orjson.dumps(error.body())
+
+
+OVERLOADED = Answer(
+    400,
+    error_body(ThrottlingException("Too many requests are waiting. Nothing was begun: try again.")),
+)
+
+
 class Answers:
     """Writes answers. `request_id()` gives a new id each time."""
 
@@ -44,6 +56,7 @@ class Answers:
         self._request_id = request_id
         self._date = b""
         self._usual: dict[bytes | None, bytes] = {}  # by content type
+        self._overloaded: dict[bytes | None, bytes] = {}  # the same
 
     def set_date(self, now: float) -> None:
         """Date every following answer `now`, in seconds since the epoch."""
@@ -54,11 +67,18 @@ class Answers:
                 b"Content-Length: %%d\r\nConnection: keep-alive\r\nx-amzn-RequestId: %%b\r\n"
                 b"x-amz-crc32: %%d\r\n\r\n%%b" % (self._date, content_type)
             )
+            refusal = replace(OVERLOADED, content_type=content_type)
+            self._overloaded[content_type] = self.write(refusal, request_id=b"%b")
 
     def usual(self, body: bytes, asked_in: bytes | None = JSON_TYPE) -> bytes:
         """A result on a connection that stays open, for a request of this content type."""
         form = self._usual.get(asked_in) or self._usual[json_type(asked_in)]
         return form % (len(body), self._request_id(), zlib.crc32(body), body)
+
+    def overloaded(self, asked_in: bytes | None) -> bytes:
+        """OVERLOADED on a connection that stays open, for a request of this content type."""
+        form = self._overloaded.get(asked_in) or self._overloaded[json_type(asked_in)]
+        return form % self._request_id()
 
     def write(self, answer: Answer, request_id: bytes | None = None) -> bytes:
         """Any other answer."""
@@ -83,11 +103,6 @@ class Answers:
     def new_request_id(self) -> bytes:
         """An id for an answer that is also logged."""
         return self._request_id()
-
-
-def error_body(error: DynamoDBError) -> bytes:
-    """The JSON of an error."""
-    return orjson.dumps(error.body())
 
 
 def json_type(asked_in: bytes | None) -> bytes:
