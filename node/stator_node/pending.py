@@ -1,9 +1,9 @@
-"""A lightweight future for the hot path: one result, one listener.
+"""A lightweight future for the hot path: one result, and those who listen for it.
 
 An asyncio.Future defers every callback by one turn of the loop and costs microseconds; a write here
 is answered straight from the completion of its sync. Made by `item_executor.py` and `router.py`,
-listened to by the servers. Invariants: resolved once; one listener; a listener set late is called
-at once.
+listened to by the servers. Invariants: resolved once; listeners are called in the order in which
+they came, and one that comes late is called at once.
 """
 
 from __future__ import annotations
@@ -19,38 +19,38 @@ U = TypeVar("U")
 
 
 class Pending(Generic[T]):
-    """Holds the value or the error of work under way, and tells its one listener."""
+    """Holds the value or the error of work under way, and tells its listeners."""
 
-    __slots__ = ("_listener", "done", "error", "value")
+    __slots__ = ("_listeners", "done", "error", "value")
 
     def __init__(self) -> None:
         self.done = False
         self.value: T | None = None
         self.error: BaseException | None = None
-        self._listener: Callable[[Pending[T]], None] | None = None
+        self._listeners: tuple[Callable[[Pending[T]], None], ...] = ()
 
     def resolve(self, value: T) -> None:
         """Give the result. Must not have been given before."""
         assert not self.done
         self.done = True
         self.value = value
-        if self._listener is not None:
-            self._listener(self)
+        for listener in self._listeners:
+            listener(self)
 
     def fail(self, error: BaseException) -> None:
         """Give the error instead of a result."""
         assert not self.done
         self.done = True
         self.error = error
-        if self._listener is not None:
-            self._listener(self)
+        for listener in self._listeners:
+            listener(self)
 
     def listen(self, listener: Callable[[Pending[T]], None]) -> None:
         """Call `listener(self)` once, when done; at once if it is done already."""
-        assert self._listener is None
-        self._listener = listener
         if self.done:
             listener(self)
+        else:
+            self._listeners += (listener,)
 
     def result(self) -> T:
         """The value; raises the error. Only when `done`."""

@@ -1,4 +1,4 @@
-"""A `Pending` is resolved once and calls its listener once, and waiting never loses its result."""
+"""A `Pending` is resolved once and calls each listener once, and waiting never loses its result."""
 
 from __future__ import annotations
 
@@ -19,6 +19,16 @@ def test_a_listener_hears_of_the_result_whenever_it_came() -> None:
     late.resolve(2)
     late.listen(lambda pending: heard.append(pending.result()))
     assert heard == [1, 2]
+
+
+@pytest.mark.parametrize("end", [Pending.resolve, Pending.fail])
+def test_listeners_are_called_in_the_order_in_which_they_came(end) -> None:
+    heard: list[str] = []
+    pending: Pending[object] = Pending()
+    pending.listen(lambda _: heard.append("first"))
+    pending.listen(lambda _: heard.append("second"))
+    end(pending, ValueError())
+    assert heard == ["first", "second"]
 
 
 def test_an_error_is_raised_where_the_result_is_asked_for() -> None:

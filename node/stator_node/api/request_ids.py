@@ -24,25 +24,19 @@ def base32(number: int, characters: int) -> bytes:
 
 
 class RequestIds:
-    """Makes ids. `random_bytes(n)` gives n random bytes: `os.urandom` in the product."""
+    """Makes ids. `random_bytes(n)` gives n random bytes: `os.urandom` in the product.
+
+    `next()` gives one that was not given before: 52 characters of 0-9 and A-V.
+    """
 
     def __init__(self, random_bytes: Callable[[int], bytes]) -> None:
         number = int.from_bytes(random_bytes(_PREFIX_CHARACTERS * 5 // 8), "big")
         self._prefix = base32(number, _PREFIX_CHARACTERS)
-        self._block = 0
-        self._suffixes: Iterator[bytes] = iter(())
-        self._head = b""
+        blocks = map(self._block, itertools.count())
+        self.next: Callable[[], bytes] = itertools.chain.from_iterable(blocks).__next__
 
-    def next(self) -> bytes:
-        """An id that was not given before: 52 characters of 0-9 and A-V."""
-        for suffix in self._suffixes:
-            return self._head + suffix
-        self._next_block()
-        return self._head + next(self._suffixes)
-
-    def _next_block(self) -> None:
-        self._head = self._prefix + base32(self._block, _BLOCK_CHARACTERS)
-        self._block += 1
+    def _block(self, number: int) -> Iterator[bytes]:
+        """A million ids, which are counted without a call of Python."""
+        head = self._prefix + base32(number, _BLOCK_CHARACTERS)
         letters = [ALPHABET[i : i + 1] for i in range(32)]
-        # The counter runs in C: a million ids until the next block.
-        self._suffixes = map(b"".join, itertools.product(letters, repeat=_COUNTER_CHARACTERS))
+        return map(b"".join, itertools.product([head], *[letters] * _COUNTER_CHARACTERS))

@@ -121,19 +121,16 @@ def _explain(value: Any, depth: int) -> None:
 
 def _accept_members(members: Any, depth: int) -> int:
     """Names and values of an item or a map, the values at nesting level `depth`: their bytes."""
-    size = 0
-    for name, value in members.items():
-        ((kind, content),) = value.items()
-        if kind == "S":
-            if content.isascii() and name.isascii():
-                size += len(name) + len(content)
-            else:
-                size += len(name.encode()) + len(content.encode())
-        else:
-            size += _ACCEPT[kind](value, content, depth)
-            size += len(name) if name.isascii() else len(name.encode())
+    names = "".join(members)
+    size = len(names) if names.isascii() else len(names.encode())
     if "" in members or (size > ATTRIBUTE_NAME_BYTES_MAX and _has_long_name(members)):
         raise _Odd
+    for value in members.values():
+        ((kind, content),) = value.items()
+        if kind == "S" and content.isascii():
+            size += len(content)
+        else:
+            size += _ACCEPT[kind](value, content, depth)
     return size
 
 

@@ -71,30 +71,20 @@ class CountedExecutor:
             raise
         if isinstance(answer, bytes):
             self._succeeded(operation, body, began, answer)
-            return answer
-        counted: Pending[bytes] = Pending()
-        answer.listen(partial(self._pass_on, operation, body, began, counted))
-        return counted
+        else:
+            answer.listen(partial(self._ended, operation, body, began))
+        return answer
 
     def turned_away(self, operation: str, body: Body, error: BaseException) -> None:
         """Count a request that a server or the authorizer has refused (a `RefusalCallback`)."""
         self._failed(operation, body, self._monotonic(), error)
 
-    def _pass_on(
-        self,
-        operation: str,
-        body: Body,
-        began: float,
-        counted: Pending[bytes],
-        done: Pending[bytes],
-    ) -> None:
+    def _ended(self, operation: str, body: Body, began: float, done: Pending[bytes]) -> None:
         if (answer := done.value) is not None:
             self._succeeded(operation, body, began, answer)
-            counted.resolve(answer)
         else:
             assert done.error is not None
             self._failed(operation, body, began, done.error)
-            counted.fail(done.error)
 
     def _succeeded(self, operation: str, body: Body, began: float, answer: bytes) -> None:
         seconds = self._monotonic() - began
