@@ -19,6 +19,7 @@ from typing import Any
 import orjson
 
 from stator_core.engine.placement.types import Configuration
+from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.raft.settings import Settings
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import PartitionCalls
@@ -284,6 +285,14 @@ class SmallCluster:
             )
 
         await self.until(is_active)
+
+    async def split_in_two(self, child_id: int = 2) -> None:
+        """Split partition 1 of Music in the middle, and wait until the gateway knows of it."""
+        body = {"at_hash": f"{HASH_SPACE // 2:017x}", "child_id": child_id}
+        await self.ask(self.leader().node_id, 1, OperationCode.SPLIT, body)
+        await self.until(lambda: self.has_leader(child_id))
+        identifier = self.view.tables["Music"].identifier
+        await self.until(lambda: len(self.view.partitions_of(identifier, 0, HASH_SPACE)) == 2)
 
     def leader(self, partition_id: int = 1) -> Pod:
         """The pod that leads a partition now; fails where nobody does."""

@@ -1,8 +1,8 @@
 """A gateway's router: sends a request to its partitions, and merges their answers.
 
 A request is parsed and checked against its table here, so that a mistake costs no call. Its body
-then goes to the partitions that hold its keys (`cluster_client/partition_call.py`). A batch or Scan
-goes out in parts, and a part that a split has divided is sent anew as smaller ones.
+then goes to the partitions that hold its keys (`cluster_client/partition_call.py`). A Scan goes out
+in parts, as does a batch (`batches.py`). A part that a split has divided is sent anew, smaller.
 Invariant: an item operation needs only this process's view, and never the supervisor.
 """
 
@@ -10,26 +10,20 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
 from typing import Any
 
 import orjson
 
-from stator_core.capacity import merge_consumed
 from stator_core.engine.partitions.descriptor import PartitionDescriptor
 from stator_core.engine.partitions.partition import WriteRequest
-from stator_core.engine.throttling.refusals import THROTTLED
 from stator_core.errors import (
     ServiceUnavailable,
-    TransactionConflictException,
     UnknownOperationException,
 )
 from stator_core.model.keys import keys
 from stator_core.model.keys.key_format import HASH_SPACE, hash_of, identifier_of
 from stator_core.model.tables.table import Table
 from stator_core.requests.items import (
-    batch_get_item,
-    batch_write_item,
     delete_item,
     get_item,
     put_item,
@@ -44,6 +38,7 @@ from stator_node.engine.operations.plain import is_plain_get, is_plain_put, put_
 from stator_node.engine.operations.statements import StatementOperations
 from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.operations.transactions import TransactionOperations
+from stator_node.engine.routing.batches import Batches
 from stator_node.engine.routing.pages import ScanOverPartitions
 from stator_node.engine.transactions.coordinator import Coordinator
 from stator_node.engine.transactions.deduplication import SINGLE_WRITES, Repeatable, call_of
@@ -55,16 +50,6 @@ PARTITION_TRIES_MAX = 40
 PARTITION_RETRY_SECONDS = 0.2
 # Bound once, because an enumeration's members cost a lookup by name each time.
 _PLAIN_GET, _PLAIN_PUT = OperationCode.PLAIN_GET, OperationCode.PLAIN_PUT
-
-
-@dataclass(frozen=True, slots=True)
-class BatchEntry:
-    """One key or write of a batch: its JSON as the client `sent` it, its table and its hash."""
-
-    table: Table
-    name: str  # of the table, as the client has it
-    place: int
-    sent: Body | orjson.Fragment
 
 
 class ClusterRouter:
@@ -86,6 +71,7 @@ class ClusterRouter:
             **TransactionOperations(view.serving, self._engine).operations(),
             **StatementOperations(view.serving, self.execute, self._engine).operations(),
         }
+        batches = Batches(view, partition_calls)
         self._items: dict[str, Callable[[Body], bytes | Pending[bytes]]] = {
             "PutItem": self._put_item,
             "UpdateItem": self._update_item,
@@ -93,8 +79,8 @@ class ClusterRouter:
             "GetItem": self._get_item,
             "Query": self._query,
             "Scan": self._scan,
-            "BatchGetItem": self._batch_get_item,
-            "BatchWriteItem": self._batch_write_item,
+            "BatchGetItem": batches.get,
+            "BatchWriteItem": batches.write,
         }
         self.operations = frozenset(self._items) | frozenset(self._others)
 
@@ -199,111 +185,6 @@ class ClusterRouter:
 
         return self._tasks.start(walk())
 
-    def _batch_get_item(self, body: Body) -> Pending[bytes]:
-        request = batch_get_item.parse(body)
-        entries: list[BatchEntry] = []
-        tables = [self._view.serving(wanted.table_name) for wanted in request.tables]
-        for wanted, table in zip(request.tables, tables, strict=True):
-            wanted.check(table)
-            # As written: the node would take 1 and 1.0, once canonical, for one key given twice.
-            entries += [
-                BatchEntry(table, wanted.sent_name, keys.hash_place(table, key), sent)
-                for key, sent in zip(wanted.keys, map(orjson.Fragment, wanted.written), strict=True)
-            ]
-        eventual = {wanted.sent_name: not wanted.consistent_read for wanted in request.tables}
-
-        def of(part: list[BatchEntry]) -> Body:
-            name = part[0].name
-            return {name: {**body["RequestItems"][name], "Keys": [entry.sent for entry in part]}}
-
-        def left(part: list[BatchEntry]) -> Body:
-            return {"Responses": {part[0].name: []}, "UnprocessedKeys": of(part)}
-
-        def send(part: list[BatchEntry]) -> Pending[bytes]:
-            return self._calls.send(
-                part[0].table.identifier,
-                [entry.place for entry in part],
-                OperationCode.BATCH_GET_ITEM,
-                orjson.dumps({**body, "RequestItems": of(part)}),
-                eventual=eventual[part[0].name],
-            )
-
-        return self._tasks.start(self._in_parts(entries, send, left))
-
-    def _batch_write_item(self, body: Body) -> Pending[bytes]:
-        request = batch_write_item.parse(body)
-        entries: list[BatchEntry] = []
-        tables = [self._view.serving(wanted.table_name) for wanted in request.tables]
-        for wanted, table in zip(request.tables, tables, strict=True):
-            wanted.check(table)
-            entries += [
-                BatchEntry(table, wanted.sent_name, keys.hash_place(table, write.key_item()), sent)
-                for write, sent in zip(wanted.writes, wanted.sent, strict=True)
-            ]
-
-        def of(part: list[BatchEntry]) -> Body:
-            return {part[0].name: [entry.sent for entry in part]}
-
-        def send(part: list[BatchEntry]) -> Pending[bytes]:
-            return self._calls.send(
-                part[0].table.identifier,
-                [entry.place for entry in part],
-                OperationCode.BATCH_WRITE_ITEM,
-                orjson.dumps({**body, "RequestItems": of(part)}),
-                is_write=True,
-            )
-
-        left = lambda part: {"UnprocessedItems": of(part)}
-        return self._tasks.start(self._in_parts(entries, send, left))
-
-    async def _in_parts(
-        self,
-        entries: list[BatchEntry],
-        send: Callable[[list[BatchEntry]], Pending[bytes]],
-        left: Callable[[list[BatchEntry]], Body],
-    ) -> bytes:
-        """Send a batch's entries to their partitions, and merge the answers.
-
-        `left` reports entries as unprocessed: those that a transaction has locked, and throttled
-        ones. If all are throttled, the batch fails instead.
-        Source: AWS API Reference, BatchWriteItem: "If none of the items can be processed ...".
-        """
-        parts: dict[tuple[int, int, str], list[BatchEntry]] = {}
-        for entry in entries:
-            partition = self._view.partition_of(entry.table.identifier, entry.place)
-            # While a split is only half known, both halves may have the parent's id.
-            known = (0, 0) if partition is None else (partition.partition_id, partition.range_epoch)
-            parts.setdefault((*known, entry.name), []).append(entry)
-
-        async def answer_of(part: list[BatchEntry]) -> bytes:
-            try:
-                return await wait(send(part))
-            except Scattered:
-                return await self._in_parts(part, send, left)
-            except TransactionConflictException:
-                # Nothing of the part was begun. Send its entries singly, to find the locked ones.
-                if len(part) == 1:
-                    return orjson.dumps(left(part))
-                return await joined([[entry] for entry in part])
-
-        async def joined(several: list[list[BatchEntry]]) -> bytes:
-            answers = []
-            throttled: list[BaseException] = []
-            found = await asyncio.gather(*map(answer_of, several), return_exceptions=True)
-            for part, answer in zip(several, found, strict=True):
-                if isinstance(answer, bytes):
-                    answers.append(orjson.loads(answer))
-                elif isinstance(answer, THROTTLED):
-                    throttled.append(answer)
-                    answers.append(left(part))
-                else:
-                    raise answer
-            if len(throttled) == len(answers):
-                raise throttled[0]
-            return merge_batch(answers)
-
-        return await (answer_of(entries) if len(parts) == 1 else joined([*parts.values()]))
-
 
 async def partition_holding(view: ClusterView, identifier: int, place: int) -> PartitionDescriptor:
     """Return the partition of a hash, waiting for the view. Raises ServiceUnavailable."""
@@ -331,24 +212,3 @@ def places_of(ranges: list[tuple[bytes, bytes]]) -> tuple[int, int]:
         return start, HASH_SPACE
     end = hash_of(last.ljust(12, b"\0"))
     return start, end + 1 if len(last) > 12 else end
-
-
-def merge_batch(parts: list[Body]) -> bytes:
-    """Merge the answers to a batch's parts: join each table's lists, and add up capacity."""
-    answer: Body = {}
-    consumed: dict[str, list[Body]] = {}
-    for part in parts:
-        for member in ("Responses", "ItemCollectionMetrics", "UnprocessedItems"):
-            if member in part:
-                joined = answer.setdefault(member, {})
-                for name, entries in part[member].items():
-                    joined.setdefault(name, []).extend(entries)
-        if "UnprocessedKeys" in part:
-            joined = answer.setdefault("UnprocessedKeys", {})
-            for name, rest in part["UnprocessedKeys"].items():
-                joined.setdefault(name, {**rest, "Keys": []})["Keys"].extend(rest["Keys"])
-        for capacity in part.get("ConsumedCapacity", ()):
-            consumed.setdefault(capacity["TableName"], []).append(capacity)
-    if consumed:
-        answer["ConsumedCapacity"] = [merge_consumed(each) for each in consumed.values()]
-    return orjson.dumps(answer)

@@ -27,7 +27,7 @@ async def test_requests_that_fan_out_at_once_stay_each_in_its_own_trace(cluster)
     )
     traced = Traced(cluster)
     puts = [{"PutRequest": {"Item": {"pk": {"S": f"key {number}"}}}} for number in range(10)]
-    batch = {"RequestItems": {HOME: puts, AWAY: puts}}
+    batch = {"RequestItems": {HOME: puts, AWAY: puts}, "ReturnConsumedCapacity": "TOTAL"}
     await asyncio.gather(
         traced.call("BatchWriteItem", 1, **batch),
         traced.call("BatchWriteItem", None, **batch),
