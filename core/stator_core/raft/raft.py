@@ -71,7 +71,13 @@ from stator_core.raft.refusals import (
     TooManyReads,
     TooMuchUncommitted,
 )
-from stator_core.raft.replication import advance_commit, append, ask_quorum, broadcast_heartbeat
+from stator_core.raft.replication import (
+    advance_commit,
+    append,
+    ask_quorum,
+    broadcast_heartbeat,
+    postpone_heartbeat,
+)
 from stator_core.raft.settings import Settings
 from stator_core.raft.state import LONG_AGO, ReplicaState
 
@@ -219,7 +225,7 @@ class Raft:
             end_transfer(state)
         if not state.others:
             return
-        if state.heartbeat_at > state.now:
+        if state.heartbeat_at > state.now or postpone_heartbeat(state):
             notice_at = state.commit_notice_at
             if notice_at is not None and notice_at <= state.now and may_quiesce(state):
                 quiesce(state)  # Quiesce carries the commit index too, and needs no answer.
@@ -238,8 +244,11 @@ class Raft:
             state.now = now
         handle(state, message)
 
-    def propose(self, now: int, data: bytes) -> int:
+    def propose(self, now: int, data: bytes, *, announce: bool = True) -> int:
         """Append an entry to this leader's log, in the current term, and return its index.
+
+        Without `announce`, its commit causes no message. Followers then learn of it from the next
+        append, or a heartbeat interval after the last one.
 
         Raises NotLeader, LeadershipMoving, TooMuchUncommitted.
         """
@@ -252,7 +261,7 @@ class Raft:
             state.settings.uncommitted_bytes_max
         ):
             raise TooMuchUncommitted(f"{waiting} bytes wait to be committed")
-        return append(state, NORMAL, data)
+        return append(state, NORMAL, data, announce=announce)
 
     def propose_change(self, now: int, change: MembershipChange) -> int:
         """Append a membership change and return its index. It takes effect when handed out.

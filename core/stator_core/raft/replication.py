@@ -33,13 +33,15 @@ from stator_core.raft.state import ReplicaState
 # ------------------------------------------------------------------------------- leader: sending
 
 
-def append(state: ReplicaState, kind: EntryKind, data: bytes) -> int:
+def append(state: ReplicaState, kind: EntryKind, data: bytes, *, announce: bool = True) -> int:
     """Append an entry to the leader's log and return its index. The next Ready sends it."""
     assert state.role is LEADER
     index = state.log.last_index + 1
     state.log.append(Entry(index, state.term, kind, data))
     state.uncommitted_bytes += len(data) + ENTRY_OVERHEAD_BYTES
     state.append_due = True
+    if announce:
+        state.announced_index = index
     return index
 
 
@@ -134,6 +136,23 @@ def broadcast_heartbeat(state: ReplicaState) -> None:
         send_heartbeat(state, peer, context)
 
 
+def postpone_heartbeat(state: ReplicaState) -> bool:
+    """Let unannounced appends stand in for the heartbeat that is due. Return whether they do.
+
+    Every peer must have answered a message of the last interval. That has renewed the lease and
+    restarted the peer's election timer, as a heartbeat would. A peer that is slow, or has lost an
+    append, stops answering, so heartbeats resume within an interval, and check-quorum with them.
+    """
+    if state.announced_index == state.log.last_index or state.reads.has_batches:
+        return False
+    answered = min(peer.acknowledged_send_time for peer in state.others)
+    due = answered + state.settings.heartbeat_interval
+    if due <= state.now:
+        return False
+    state.heartbeat_at = due
+    return True
+
+
 def notify_commit(state: ReplicaState) -> None:
     """Send the commit index to the peers that no append has told of it."""
     state.commit_notice_at = None
@@ -167,12 +186,11 @@ def handle_append_response(state: ReplicaState, message: AppendEntriesResponse) 
     elif peer.state is PROBE or peer.match + 1 >= state.log.first_index:
         # Also from SNAPSHOT: the log reaches back to what the peer has, so entries will do.
         peer.become_replicate()
-    commit = state.log.commit
-    if peer.match > commit:
+    if peer.match > state.log.commit:
         advance_commit(state)
-    elif peer.commit_sent < peer.match and state.commit_notice_at is None:
+    elif peer.commit_sent < state.announced_index and peer.commit_sent < peer.match:
         # The commit index that this peer was sent was capped at the entries it had then.
-        state.commit_notice_at = state.now + state.settings.commit_notice_delay
+        _plan_commit_notice(state)
     if peer.next <= state.log.last_index:
         state.append_due = True
     if peer.replica == state.transfer_target and peer.match == state.log.last_index:
@@ -224,14 +242,19 @@ def advance_commit(state: ReplicaState) -> bool:
         return False
     before = log.commit
     log.commit_to(index)
-    if state.others and state.commit_notice_at is None:
-        state.commit_notice_at = state.now + state.settings.commit_notice_delay
+    if before < state.announced_index and state.others:
+        _plan_commit_notice(state)
     if before < state.term_start and state.postponed_reads:
         # Only now is the commit index known to cover every earlier leader's (thesis 6.4).
         reads, state.postponed_reads = state.postponed_reads, []
         for context in reads:
             ask_quorum(state, context)
     return True
+
+
+def _plan_commit_notice(state: ReplicaState) -> None:
+    if state.commit_notice_at is None:
+        state.commit_notice_at = state.now + state.settings.commit_notice_delay
 
 
 def release_committed_bytes(state: ReplicaState, entries: list[Entry]) -> None:

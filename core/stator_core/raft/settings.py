@@ -24,6 +24,8 @@ class Settings:
     clock_drift_max: int = 100
     # A follower hears of a new commit index by the next append, or by a heartbeat this much later.
     commit_notice_delay: int = 5
+    # With this many groups awake, the shell does not announce the commits of writes.
+    busy_groups: int = 50
     # How long a group stays awake after anything but a write or a read, such as an election. With 0
     # it never goes quiet.
     quiesce_after: int = 5_000

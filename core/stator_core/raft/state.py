@@ -35,6 +35,7 @@ class ReplicaState:
 
     __slots__ = (
         "active_at",
+        "announced_index",
         "append_due",
         "awaited_at",
         "awaited_commit",
@@ -132,6 +133,7 @@ class ReplicaState:
         self.append_due = False  # the next Ready sends peers the entries that they lack
         self.heartbeat_at = 0
         self.commit_notice_at: int | None = None
+        self.announced_index = 0  # the last entry whose commit is worth a message of its own
         self.active_at = 0  # when something other than a write or a read last happened
         self.lease_until = LONG_AGO
         self.lease_surrendered = False

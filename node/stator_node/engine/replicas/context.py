@@ -63,6 +63,7 @@ class ReplicaContext(Protocol[Hosted_contra]):
     settings: Settings
     random_below: Callable[[int], int]
     is_unfit: bool  # whether the pod should lead only what no other can
+    is_busy: bool  # whether so many partitions are awake that commits of writes go unannounced
 
     @property
     def lifecycle(self) -> Lineage:

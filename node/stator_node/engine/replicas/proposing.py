@@ -92,21 +92,20 @@ class Proposing(Generic[Hosted]):
 
     def propose_writes(self, *, all_of_it: bool = False) -> None:
         """Propose the collected groups, a few at a time, and none during a split or a freeze."""
-        hosted = self._hosted
+        hosted, context = self._hosted, self._context
         commit = hosted.commit
         while commit.has_more() and not self.wall:
             if hosted.writing >= PROPOSED_MAX and not all_of_it:
                 return
             if not hosted.may_write:
-                commit.lead_no_more(self._context.now(), hosted.raft.term)
+                commit.lead_no_more(context.now(), hosted.raft.term)
                 return
             group = commit.take()
             if group is None:
                 return
+            data = encode_writes(self._timestamp(), stored_writes(group))
             try:
-                index = hosted.raft.propose(
-                    self._context.now(), encode_writes(self._timestamp(), stored_writes(group))
-                )
+                index = hosted.raft.propose(context.now(), data, announce=not context.is_busy)
             except Refusal:
                 commit.refuse(group)
                 continue

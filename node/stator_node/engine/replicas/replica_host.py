@@ -121,6 +121,7 @@ class ReplicaHost:
         self.is_ending = False  # the pod is handing over, and should lead nothing again
         self.space = Space.AMPLE  # of its own disk
         self.is_unfit = False  # the pod has a problem with which it should not lead
+        self.is_busy = False
         self.may_lead: Callable[[str], bool] = links.is_up  # whether a peer may be given a lead
         self.problems.listen(self._problems_changed)
         self.lifecycle: ReplicaLifecycle = ReplicaLifecycle(self)
@@ -419,6 +420,7 @@ class ReplicaHost:
                 self._state_asking.ask(hosted, now)
             else:
                 self._tick_one(hosted, now)
+        self.is_busy = len(self._timed) >= self.settings.busy_groups
         # Tick less often the more are awake. Commit indexes then ride on appends more often, too.
         seconds = min(len(self._timed) * TICK_SECONDS_EACH, self.settings.heartbeat_interval / 1000)
         self.loop.call_later(max(TICK_SECONDS, seconds), self._tick)
