@@ -46,6 +46,7 @@ def campaign(state: ReplicaState, *, transfer: bool = False) -> bool:
 
     The election timer restarts either way, so that a replica that cannot stand tries again later.
     """
+    state.defers_applying = False  # No leader is left to end the wait.
     if not can_campaign(state):
         state.restart_election_timer()
         return False

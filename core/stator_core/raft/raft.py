@@ -164,6 +164,10 @@ class Raft:
         return self._state.quiesced
 
     @property
+    def defers_applying(self) -> bool:
+        return self._state.defers_applying
+
+    @property
     def ignored(self) -> dict[str, int]:
         """Messages that changed nothing, counted by reason."""
         return self._state.ignored
@@ -237,12 +241,28 @@ class Raft:
         else:
             broadcast_heartbeat(state)
 
-    def step(self, now: int, message: Message) -> None:
-        """Handle a message from a peer. Raises MessageRefused, ReplicaDamaged."""
+    def step(self, now: int, message: Message, *, may_defer: bool = False) -> None:
+        """Handle a message from a peer. Raises MessageRefused, ReplicaDamaged.
+
+        `may_defer` is for appends with entries. A follower then keeps a few committed entries back,
+        so that they are applied together. Any other message, a campaign or `resume_applying` hands
+        them out. No timer is needed, since a heartbeat or a Quiesce follows the last append.
+        """
         state = self._state
         if now > state.now:
             state.now = now
+        state.defers_applying = False
         handle(state, message)
+        if may_defer and state.role is FOLLOWER and not state.quiesced:
+            log, settings = state.log, state.settings
+            state.defers_applying = (
+                0 < log.commit - log.handed_out < settings.deferred_entries_max
+                and log.tail_bytes < settings.deferred_bytes_max
+            )
+
+    def resume_applying(self) -> None:
+        """Have the next Ready hand out the committed entries that `step` has kept back."""
+        self._state.defers_applying = False
 
     def propose(self, now: int, data: bytes, *, announce: bool = True) -> int:
         """Append an entry to this leader's log, in the current term, and return its index.
@@ -401,7 +421,9 @@ class Raft:
         elif state.role is CANDIDATE and state.durable_term == state.term:
             if state.replica not in state.votes:
                 count_own_vote(state)
-        return state.role is not FOLLOWER or state.log.handed_out < state.log.commit
+        return state.role is not FOLLOWER or (
+            state.log.handed_out < state.log.commit and not state.defers_applying
+        )
 
     def applied(self, now: int, index: int) -> None:
         """Note that the state machine has applied the entries up to `index`."""

@@ -54,7 +54,7 @@ def take_ready(state: ReplicaState) -> Ready | None:
     log = state.log
     committed: list[Entry] = []
     configuration = None
-    if log.handed_out < log.commit:
+    if log.handed_out < log.commit and not state.defers_applying:
         committed = log.take_committed(state.settings.apply_bytes_max)
         configuration = _hand_out(state, committed)
         if state.campaign_due:

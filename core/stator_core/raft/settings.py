@@ -32,6 +32,8 @@ class Settings:
 
     append_bytes_max: int = 1 << 20  # of one AppendEntries, though never less than one entry
     apply_bytes_max: int = 4 << 20  # of one Ready's committed entries, but at least one entry
+    deferred_entries_max: int = 8  # that a follower collects, to apply them together
+    deferred_bytes_max: int = 64 << 10
     inflight_messages_max: int = 64  # AppendEntries under way to one peer
     inflight_bytes_max: int = 16 << 20  # their bytes
     uncommitted_bytes_max: int = 64 << 20  # proposed and not yet committed

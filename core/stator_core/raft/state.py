@@ -43,6 +43,7 @@ class ReplicaState:
         "commit_notice_at",
         "configuration",
         "current_at",
+        "defers_applying",
         "durable_term",
         "election_timeout",
         "election_timer_start",
@@ -113,6 +114,7 @@ class ReplicaState:
         self.quiesced = False
         self.campaign_due = False  # TimeoutNow came, but a membership change must take effect first
         self.is_reluctant = False  # it leads only if nobody else does: see `Raft.set_reluctant`
+        self.defers_applying = False  # Readies hand out no committed entries: see `Raft.step`
 
         # How current a follower knows itself to be: see `currency`.
         self.in_step = False
@@ -294,6 +296,7 @@ class ReplicaState:
         assert leads == (self.leader == self.replica)
         assert leads == bool(self.progress)
         assert leads or self.lease_until == LONG_AGO
+        assert not self.defers_applying or (self.role is FOLLOWER and not self.quiesced)
         assert leads or not (self.reads.pending or self.postponed_reads or self.transfer_target)
         assert self.role is FOLLOWER or self.leader in (NO_REPLICA, self.replica)
         for peer in self.progress.values():

@@ -67,6 +67,13 @@ class WriteBarrier(Protocol):
 Hosted = TypeVar("Hosted", bound=AppliedTo)
 
 
+def are_writes(entries: list[Entry]) -> bool:
+    for entry in entries:  # noqa: SIM110  # A generator costs twice as much.
+        if entry.kind is not NORMAL or entry.data[:2] != BEGINNING_OF_WRITES:
+            return False
+    return True
+
+
 class Applying(Generic[Hosted]):
     """The state machine of one replica."""
 
@@ -102,12 +109,9 @@ class Applying(Generic[Hosted]):
 
     def take(self, entries: list[Entry], configuration: Configuration | None) -> None:
         """Apply newly committed entries, or leave them to the turn's end if all are writes."""
-        may_wait = not self.committed
+        self.has_only_writes = not self.committed and are_writes(entries)
         self.committed.add(entries, configuration)
-        for entry in entries:
-            may_wait = may_wait and entry.kind is NORMAL and entry.data[:2] == BEGINNING_OF_WRITES
-        self.has_only_writes = may_wait
-        if may_wait:
+        if self.has_only_writes:
             self._context.apply_soon(self._hosted)
         else:
             self.apply()

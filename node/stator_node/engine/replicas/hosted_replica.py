@@ -4,6 +4,9 @@
 in the order that `stator_core.raft.raft` lays down. `proposing.py` decides what enters the log,
 `applying.py` applies it, and strong reads wait in `confirmed_reads.py`.
 
+A follower applies writes several at a time, because most of the cost is for each batch. Nobody waits
+for that: an eventual read first calls `apply_deferred`, and other kinds of entry are not deferred.
+
 A replica is `rebuilding` while its state cannot be trusted or a snapshot replaces it. Its Raft then
 neither votes nor acknowledges, like a stopped process. Its log and its vote are kept, or it could
 later elect a leader that lacks an answered write. When a whole snapshot has arrived
@@ -27,6 +30,7 @@ from stator_core.engine.ingestion.tickets import Tickets
 from stator_core.engine.partitions.state import PartitionState
 from stator_core.model.formats.entry_format import EntryKind
 from stator_core.raft.messages import (
+    AppendEntries,
     InstallSnapshot,
     Message,
     Role,
@@ -38,7 +42,7 @@ from stator_core.raft.refusals import Refusal, ReplicaDamaged
 from stator_core.raft.state import LONG_AGO
 from stator_node.engine.commit.committed import Batch
 from stator_node.engine.commit.raft_commit import RaftCommit
-from stator_node.engine.replicas.applying import Applying
+from stator_node.engine.replicas.applying import Applying, are_writes
 from stator_node.engine.replicas.arrival import Arrival
 from stator_node.engine.replicas.confirmed_reads import PendingReads
 from stator_node.engine.replicas.context import ReplicaContext
@@ -92,6 +96,7 @@ class HostedReplica:
         self._arrived: tuple[PartitionState, SnapshotMetadata, int] | None = None
         self.next_chunk: tuple[str, int] | None = None  # of a snapshot: transfer and sequence
         self.arrival: Arrival | None = None  # of the snapshot that it gets, or got last
+        self._prompt_until = log.last_index()  # Only writes follow this index, so they may wait.
         self._reading = PendingReads()
         self._proposing: Proposing[HostedReplica] = Proposing(self, replica_context)
         self.applying: Applying[HostedReplica] = Applying(self, replica_context, self._proposing)
@@ -146,8 +151,13 @@ class HostedReplica:
         """Give Raft a peer's message, unless this replica is paused."""
         if self.rebuilding or self.lacks_room:
             return
+        may_defer = False
+        if type(message) is AppendEntries and (entries := message.entries):
+            if not are_writes(entries):
+                self._prompt_until = max(self._prompt_until, entries[-1].index)
+            may_defer = self._prompt_until <= self.log.applied
         try:
-            self.raft.step(self._context.now(), message)
+            self.raft.step(self._context.now(), message, may_defer=may_defer)
         except Refusal as refusal:
             logger.warning("partition %d: %s", self.partition_id, refusal)
         self._context.process_soon(self)
@@ -213,6 +223,13 @@ class HostedReplica:
             self.handle(ready)
             if not ready.committed:
                 return  # Only applying makes more for Raft to do.
+
+    def apply_deferred(self) -> None:
+        """Apply at once the committed writes that this follower has kept back."""
+        self.raft.resume_applying()
+        self.process()
+        if self.applying.has_only_writes:
+            self.applying.apply()
 
     def stored(self, batch: Batch) -> None:
         """Finish a batch of `applying.gather` that the pod has stored, and release its reads."""
