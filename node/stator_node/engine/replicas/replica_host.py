@@ -2,7 +2,7 @@
 
 It delivers Raft messages, and creates an empty replica if a peer addresses one that is not here
 yet. Replicas with events do their work once per turn of the event loop, so that the pod writes one
-batch for their logs, makes one write to each peer, and stores one batch of applied writes.
+batch for their logs, sends one frame to each peer, and stores one batch of applied writes.
 `lifecycle.py` creates and ends replicas, and `snapshots.py` copies them.
 
 Invariant: damage that one replica finds stops no other (`guard`).
@@ -21,6 +21,7 @@ from stator_core.engine.partitions.changes import KINDS as OF_THE_PARTITION
 from stator_core.engine.partitions.state import PartitionState
 from stator_core.model.formats import raft_message_format
 from stator_core.model.formats.entry_format import EntryKind, EntryRefused
+from stator_core.model.formats.raft_message_format import MessageGarbled, decode_bundle
 from stator_core.model.tables.table import Table
 from stator_core.problems import forbid_leading
 from stator_core.raft.messages import (
@@ -36,6 +37,7 @@ from stator_core.raft.settings import Settings
 from stator_node.engine.replicas.context import Applier
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.lifecycle import ReplicaLifecycle
+from stator_node.engine.replicas.outbox import Outbox
 from stator_node.engine.replicas.registration import check_free
 from stator_node.engine.replicas.snapshot_requests import SnapshotRequests
 from stator_node.engine.replicas.snapshot_resources import SnapshotResources
@@ -116,6 +118,7 @@ class ReplicaHost:
         self._scheduled = False
         self._peer_nodes: dict[tuple[int, int], str] = {}  # (partition, replica): node
         self._state_asking = SnapshotRequests(links, self._peer_nodes)
+        self._outbox = Outbox(links, self._message_lost)
         self._stopped = False
         self.is_started = False
         self.is_ending = False  # the pod is handing over, and should lead nothing again
@@ -267,7 +270,7 @@ class ReplicaHost:
         return int(self.clock.now() * 1000)
 
     def send(self, partition: HostedReplica, message: Message) -> None:
-        """Send a Raft message. If it cannot be sent it is dropped, and Raft is told."""
+        """Send a Raft message at the end of the turn. If it is dropped instead, Raft is told."""
         if type(message) is InstallSnapshot:
             self.snapshots.send(partition, message)
             return
@@ -276,27 +279,31 @@ class ReplicaHost:
         if node_id is None:
             return
         data = raft_message_format.encode(message)
-        if self.links.send_raft(node_id, partition_id, data):
+        self._outbox.waiting[node_id].append((partition_id, receiver, data))
+        if not self._scheduled:
+            self._schedule()
+
+    def _message_lost(self, node_id: str, partition_id: int, receiver: int) -> None:
+        hosted = self.partitions.get(partition_id)
+        if hosted is None:
             return
         if self.links.is_up(node_id):
-            partition.raft.unreachable(self.now(), receiver)
+            hosted.raft.unreachable(self.now(), receiver)
         else:
-            partition.raft.disconnected(self.now(), receiver)
-            self.process_soon(partition)  # It may have woken.
+            hosted.raft.disconnected(self.now(), receiver)
+            self.process_soon(hosted)  # It may have woken.
 
     def process_soon(self, partition: HostedReplica) -> None:
         if self.partitions.get(partition.partition_id) is not partition:
             return  # It was dropped or replaced, and its last write has just ended.
         self._dirty[partition.partition_id] = partition
         if not self._scheduled:
-            self._scheduled = True
-            self.loop.call_soon(self._process)
+            self._schedule()
 
     def apply_soon(self, partition: HostedReplica) -> None:
         self._to_apply.append(partition)
         if not self._scheduled:
-            self._scheduled = True
-            self.loop.call_soon(self._process)
+            self._schedule()
 
     def followed(self, partition: HostedReplica) -> None:
         self.on_feed_changed(partition)
@@ -310,13 +317,25 @@ class ReplicaHost:
     # What arrives.
 
     def raft_received(self, sender: Hello, partition_id: int, message: bytes) -> None:
-        """Deliver a Raft message. If its replica is not here yet, create it where that is safe."""
+        """Deliver a Raft message, or a bundle of them. One that fails costs the others nothing."""
+        node_id, decode = sender.sender_id, raft_message_format.decode
         try:
-            decoded = raft_message_format.decode(message)
-        except raft_message_format.MessageGarbled as error:
-            logger.error("from %s: %s", sender.sender_id, error)
+            is_bundle = partition_id == raft_message_format.BUNDLE
+            messages = decode_bundle(message) if is_bundle else ((partition_id, message),)
+        except MessageGarbled as error:
+            logger.error("from %s: %s", node_id, error)
             return
-        self._peer_nodes[partition_id, decoded.sender] = sender.sender_id
+        for addressed, data in messages:
+            try:
+                self._deliver(node_id, addressed, decode(data))
+            except MessageGarbled as error:
+                logger.error("from %s: %s", node_id, error)
+            except Exception:
+                logger.exception("a Raft message for partition %d could not be handled", addressed)
+
+    def _deliver(self, node_id: str, partition_id: int, decoded: Message) -> None:
+        """Give a replica its message. If it is not here yet, create it where that is safe."""
+        self._peer_nodes[partition_id, decoded.sender] = node_id
         hosted = self.partitions.get(partition_id)
         if hosted is None:
             if not isinstance(decoded, FROM_LEADERS | RequestVote):
@@ -326,7 +345,7 @@ class ReplicaHost:
             hosted = self.lifecycle.begin_empty(partition_id, decoded.receiver)
         if hosted.replica_id == decoded.receiver:
             self.guard(hosted, hosted.step, decoded)
-            if type(decoded) is Quiesce and not self.links.is_up(sender.sender_id):
+            if type(decoded) is Quiesce and not self.links.is_up(node_id):
                 hosted.raft.wake(self.now())  # The link is down already, so no event will wake it.
         elif hosted.replica_id < decoded.receiver and isinstance(decoded, FROM_LEADERS):
             # A node holds one replica per partition, so a greater id means that ours was removed.
@@ -334,18 +353,23 @@ class ReplicaHost:
 
     # Turns of the event loop, and time.
 
+    def _schedule(self) -> None:
+        self._scheduled = True
+        self.loop.call_soon(self._process)
+
     def _process(self) -> None:
         dirty, self._dirty = self._dirty, {}
         try:
             if not self._stopped:
                 for hosted in dirty.values():
                     self.guard(hosted, hosted.process)
+            self._outbox.flush()  # Even when stopped: a leader that resigns names its successor.
             if self._to_apply and not self._stopped:
                 self._apply_writes()
         finally:
-            self._scheduled = bool(self._dirty or self._to_apply) and not self._stopped
-            if self._scheduled:
-                self.loop.call_soon(self._process)
+            self._scheduled = False
+            if self._outbox.waiting or ((self._dirty or self._to_apply) and not self._stopped):
+                self._schedule()
 
     def _apply_writes(self) -> None:
         """Store the committed writes of all partitions in one batch. The logs make it durable."""

@@ -96,6 +96,11 @@ class FrameConnection(asyncio.Protocol):
             self._loop.call_soon(self._flush)
         return True
 
+    def flush(self) -> None:
+        """Write the queued frames now, and not in the next turn, unless the socket is full."""
+        if not self._paused:
+            self._flush()
+
     def silent_for(self) -> int:
         """Return how many calls in a row have found nothing received since the call before.
 

@@ -122,6 +122,11 @@ class Link:
         connection = self._attempt.connection
         return self.is_up and connection is not None and connection.send(kind, head, body)
 
+    def flush(self) -> None:
+        """Write the queued frames now."""
+        if (connection := self._attempt.connection) is not None:
+            connection.flush()
+
     def ask(
         self, number: int, header: bytes, body: bytes, deadline: float, answered: Answered
     ) -> None:

@@ -1,0 +1,53 @@
+"""Collects a pod's Raft messages during a turn of the event loop, and sends one frame to each peer.
+
+A peer whose HELLO lacks `knows_bundles` gets a frame for each message, as releases expect.
+Invariants: the messages for one node leave in order. `lost` is called for each that cannot be sent.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable
+
+from stator_core.model.formats.raft_message_format import BUNDLE, encode_bundle
+from stator_node.engine.transport.links import Links
+
+# Larger messages gain nothing from sharing a frame, and together they might not fit into one.
+BUNDLE_BYTES_MAX = 1024 * 1024
+
+Addressed = tuple[int, int, bytes]  # the partition, the receiving replica, and the encoded message
+
+
+class Outbox:
+    """The Raft messages that have not been handed to a link yet."""
+
+    def __init__(self, links: Links, lost: Callable[[str, int, int], None]) -> None:
+        """`lost` gets the node, the partition and the replica that a dropped message was for."""
+        self._links = links
+        self._lost = lost
+        self.waiting: defaultdict[str, list[Addressed]] = defaultdict(list)  # by node
+
+    def flush(self) -> None:
+        """Write all that waits to the peers' sockets."""
+        if not self.waiting:
+            return
+        waiting, self.waiting = self.waiting, defaultdict(list)
+        for node_id, messages in waiting.items():
+            for partition_id, receiver, _ in self._send(node_id, messages):
+                self._lost(node_id, partition_id, receiver)
+
+    def _send(self, node_id: str, messages: list[Addressed]) -> list[Addressed]:
+        """Send these messages, and return those that were dropped."""
+        link = self._links.route(node_id)
+        if link is None:
+            return messages
+        send = self._links.send_raft
+        partition_ids, _, encoded = zip(*messages, strict=True)
+        may_bundle = link.peer is not None and link.peer.knows_bundles and len(messages) > 1
+        if may_bundle and sum(map(len, encoded)) <= BUNDLE_BYTES_MAX:
+            is_sent = send(node_id, BUNDLE, encode_bundle(partition_ids, encoded))
+            dropped = [] if is_sent else messages
+        else:
+            dropped = [each for each in messages if not send(node_id, each[0], each[2])]
+        link.flush()
+        return dropped
