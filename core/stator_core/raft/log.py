@@ -354,10 +354,11 @@ class Log:
         droppable = min(self.persisted, self.handed_out) + 1 - self.tail_first
         if droppable <= 0 or self.snapshot is not None:
             return
-        count = 0
-        dropped_bytes = 0
         tail = self.tail
         wanted = wanted_from - self.tail_first
+        count = dropped_bytes = 0
+        if wanted >= droppable == len(tail):
+            count, dropped_bytes = droppable, self.tail_bytes
         while count < droppable:
             if count >= wanted and self.tail_bytes - dropped_bytes <= bytes_max:
                 break

@@ -44,6 +44,7 @@ from stator_core.raft.messages import (
     LEADER,
     NO_REPLICA,
     NORMAL,
+    AppendEntriesResponse,
     Configuration,
     Message,
     Role,
@@ -241,8 +242,10 @@ class Raft:
         else:
             broadcast_heartbeat(state)
 
-    def step(self, now: int, message: Message, *, may_defer: bool = False) -> None:
+    def step(self, now: int, message: Message, *, may_defer: bool = False) -> bool:
         """Handle a message from a peer. Raises MessageRefused, ReplicaDamaged.
+
+        Returns False if no new Ready can result, as after most acknowledgements but a quorum's.
 
         `may_defer` is for appends with entries. A follower then keeps a few committed entries back,
         so that they are applied together. Any other message, a campaign or `resume_applying` hands
@@ -253,12 +256,16 @@ class Raft:
             state.now = now
         state.defers_applying = False
         handle(state, message)
+        if state.role is LEADER and type(message) is AppendEntriesResponse:
+            log = state.log
+            return log.handed_out < log.commit or state.append_due or bool(state.messages)
         if may_defer and state.role is FOLLOWER and not state.quiesced:
             log, settings = state.log, state.settings
             state.defers_applying = (
                 0 < log.commit - log.handed_out < settings.deferred_entries_max
                 and log.tail_bytes < settings.deferred_bytes_max
             )
+        return True
 
     def resume_applying(self) -> None:
         """Have the next Ready hand out the committed entries that `step` has kept back."""
@@ -409,21 +416,21 @@ class Raft:
         """
         state = self._set_time(now)
         assert 0 < number <= state.last_number
-        news = state.log.written(number)
+        log = state.log
+        news = log.written(number)
         while state.term_writes and state.term_writes[0][0] <= number:
             state.durable_term = state.term_writes.popleft()[1]
         if state.role is LEADER:
             if news:
                 own = state.progress[state.replica]
-                own.match = state.log.persisted
+                own.match = log.persisted
                 own.next = own.match + 1
                 advance_commit(state)
         elif state.role is CANDIDATE and state.durable_term == state.term:
             if state.replica not in state.votes:
                 count_own_vote(state)
-        return state.role is not FOLLOWER or (
-            state.log.handed_out < state.log.commit and not state.defers_applying
-        )
+            return True
+        return log.handed_out < log.commit and not state.defers_applying
 
     def applied(self, now: int, index: int) -> None:
         """Note that the state machine has applied the entries up to `index`."""

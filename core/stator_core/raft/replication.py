@@ -10,6 +10,8 @@ entry of the leader's own term (section 5.4.2).
 
 from __future__ import annotations
 
+from operator import attrgetter
+
 from stator_core.raft.currency import note_commit
 from stator_core.raft.lease import hand_over, renew_lease
 from stator_core.raft.messages import (
@@ -29,6 +31,8 @@ from stator_core.raft.progress import PROBE, REPLICATE, Progress
 from stator_core.raft.quorum import joint_reached, reached
 from stator_core.raft.refusals import Compacted, MessageRefused
 from stator_core.raft.state import ReplicaState
+
+_MATCH = attrgetter("match")
 
 # ------------------------------------------------------------------------------- leader: sending
 
@@ -233,9 +237,9 @@ def _hear(state: ReplicaState, sender: int, send_time: int) -> Progress | None:
 def advance_commit(state: ReplicaState) -> bool:
     """Commit what a quorum has on disk (section 5.3). Return whether the commit index moved."""
     log = state.log
-    index = reached([peer.match for peer in state.incoming])
+    index = reached(list(map(_MATCH, state.incoming)))
     if state.outgoing:
-        index = min(index, reached([peer.match for peer in state.outgoing]))
+        index = min(index, reached(list(map(_MATCH, state.outgoing))))
     # An earlier term's entry can still be overwritten although a quorum has it. It commits only
     # together with an entry of this term (section 5.4.2, figure 8).
     if index <= log.commit or index < state.term_start:

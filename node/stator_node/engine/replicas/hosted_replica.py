@@ -67,6 +67,8 @@ class HostedReplica:
         self.partition_id = log.partition_id
         self.replica_id = record.replica_id
         self.state: PartitionState | None = record.state
+        self._nodes: dict[int, str] = {}  # by replica, as the state `_nodes_in` has them
+        self._nodes_in: PartitionState | None = None
         self.configuration = record.configuration
         self.needs_snapshot = record.needs_snapshot
         self.received = record.received
@@ -140,10 +142,10 @@ class HostedReplica:
 
     def node_of(self, replica_id: int) -> str | None:
         """The node that holds a replica of this partition."""
-        if self.state is None:
-            return None
-        member = self.state.descriptor.replica(replica_id)
-        return None if member is None else member.node_id
+        if (state := self.state) is not self._nodes_in:
+            members = () if state is None else state.descriptor.replicas
+            self._nodes_in, self._nodes = state, {it.replica_id: it.node_id for it in members}
+        return self._nodes.get(replica_id)
 
     # Events.
 
@@ -157,7 +159,8 @@ class HostedReplica:
                 self._prompt_until = max(self._prompt_until, entries[-1].index)
             may_defer = self._prompt_until <= self.log.applied
         try:
-            self.raft.step(self._context.now(), message, may_defer=may_defer)
+            if not self.raft.step(self._context.now(), message, may_defer=may_defer):
+                return
         except Refusal as refusal:
             logger.warning("partition %d: %s", self.partition_id, refusal)
         self._context.process_soon(self)
@@ -210,7 +213,7 @@ class HostedReplica:
         """Propose what waits, then do all that Raft wants done."""
         if self.rebuilding:
             return
-        proposing = self._proposing
+        proposing, raft = self._proposing, self.raft
         if proposing.term_start:
             proposing.add_named_learner()
         if self.applying.committed.held_since is not None:
@@ -218,11 +221,13 @@ class HostedReplica:
         while True:
             if self.commit.has_more():
                 proposing.propose_writes()
-            if (ready := self.raft.ready()) is None:
+            if (ready := raft.ready()) is None:
                 return
             self.handle(ready)
             if not ready.committed:
                 return  # Only applying makes more for Raft to do.
+            if self.applying.has_only_writes and ready.committed[-1].index == raft.commit_index:
+                return  # All that is committed waits for the end of the turn.
 
     def apply_deferred(self) -> None:
         """Apply at once the committed writes that this follower has kept back."""
@@ -281,7 +286,8 @@ class HostedReplica:
                 return  # The Raft that made these promises is paused or replaced.
             for message in ready.messages_after_persistence:
                 self._context.send(self, message)
-            if raft.persisted(self._context.now(), ready.number):
+            # Writes may have waited for this one to end (`proposing.PROPOSED_MAX`).
+            if raft.persisted(self._context.now(), ready.number) or self.commit.has_more():
                 self._context.process_soon(self)
 
         self._context.sync.append(operations, durable)

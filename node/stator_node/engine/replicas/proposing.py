@@ -79,6 +79,7 @@ class Proposing(Generic[Hosted]):
         hosted = self._hosted
         if not hosted.may_propose:
             raise NotLeader(hosted.raft.leader)
+        self._context.process_soon(hosted)
         if kind in CUTS_THE_FEED:
             # Writes evaluated so far have older timestamps, so they must precede the cut.
             self.propose_writes(all_of_it=True)
@@ -87,11 +88,13 @@ class Proposing(Generic[Hosted]):
         )
         if kind in WRITE_BARRIERS:
             self.wall = index
-        self._context.process_soon(hosted)
         return index
 
     def propose_writes(self, *, all_of_it: bool = False) -> None:
-        """Propose the collected groups, a few at a time, and none during a split or a freeze."""
+        """Propose the collected groups, a few at a time, and none during a split or a freeze.
+
+        The caller must see to the Ready of the last one.
+        """
         hosted, context = self._hosted, self._context
         commit = hosted.commit
         while commit.has_more() and not self.wall:
@@ -110,9 +113,10 @@ class Proposing(Generic[Hosted]):
                 commit.refuse(group)
                 continue
             commit.was_proposed(index, hosted.raft.term, group)
-            ready = hosted.raft.ready()
-            if ready is not None:
-                hosted.handle(ready)
+            if not commit.has_more():
+                return
+            if (ready := hosted.raft.ready()) is not None:
+                hosted.handle(ready)  # This counts it in `writing`.
 
     def _timestamp(self) -> int:
         """Return the next entry's timestamp. All earlier entries were applied or stamped here."""
