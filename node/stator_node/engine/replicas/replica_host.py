@@ -119,6 +119,7 @@ class ReplicaHost:
         self._peer_nodes: dict[tuple[int, int], str] = {}  # (partition, replica): node
         self._state_asking = SnapshotRequests(links, self._peer_nodes)
         self._outbox = Outbox(links, self._message_lost)
+        sync.on_synced = self._outbox.flush  # Acknowledgements need no turn of their own.
         self._stopped = False
         self.is_started = False
         self.is_ending = False  # the pod is handing over, and should lead nothing again
@@ -366,6 +367,8 @@ class ReplicaHost:
             self._outbox.flush()  # Even when stopped: a leader that resigns names its successor.
             if self._to_apply and not self._stopped:
                 self._apply_writes()
+            if not self.is_busy:  # A busy pod lets the next turns' writes share the sync.
+                self.sync.begin_now()
         finally:
             self._scheduled = False
             if self._outbox.waiting or ((self._dirty or self._to_apply) and not self._stopped):

@@ -1,8 +1,9 @@
 """Syncs the batches of all partitions of a pod together, one sync at a time.
 
-Everything that arrives within two turns of the event loop, or during a sync, shares one batch.
-Syncs run in a thread, where RocksDB releases the interpreter lock, because a loop that waited for a
-slow disk would miss heartbeats and lose its leaderships.
+Everything that arrives within two turns of the event loop, or during a sync, shares one batch. A
+pod with little to do spares those turns by `begin_now`. Syncs run in a thread, where RocksDB
+releases the interpreter lock, because a loop that waited for a slow disk would miss heartbeats and
+lose its leaderships.
 
 Invariants: batches become durable in order. Each callback is called once, after those of earlier
 batches. After a failure no later batch is reported durable, and the pod must be restarted.
@@ -43,6 +44,7 @@ class SyncLoop:
         self._scheduled = False
         self._broken = False
         self.times = SyncTimes()
+        self.on_synced: Done = lambda: None  # Called after the callbacks of each sync.
         self._thread = thread(self._sync, loop, self._synced)
 
     def append(self, operations: Sequence[Operation], done: Done) -> None:
@@ -53,10 +55,12 @@ class SyncLoop:
         self._waiting.append(done)
         if not self._scheduled and self._syncing is None:
             self._scheduled = True
-            # Wait two turns. uvloop writes to sockets at the end of a turn, and this turn's
-            # messages, flushed in the next, should leave first, so that the peers' disks work
-            # meanwhile.
             self._loop.call_soon(self._loop.call_soon, self._commit)
+
+    def begin_now(self) -> None:
+        """Begin to sync what waits, unless a sync is under way."""
+        if self._syncing is None and self._waiting and not self._broken:
+            self._begin()
 
     def write_now(self, operations: Sequence[Operation]) -> None:
         """Write so that readers see it at once, and sync soon. Raises StorageFailed.
@@ -84,8 +88,7 @@ class SyncLoop:
     def _commit(self) -> None:
         """Called by the event loop, two turns after the first batch came."""
         self._scheduled = False
-        if self._syncing is None and self._waiting and not self._broken:
-            self._begin()
+        self.begin_now()
 
     def _begin(self) -> None:
         """Write what waits, and have a thread sync it."""
@@ -119,6 +122,7 @@ class SyncLoop:
         if self._waiting:
             self._begin()  # The next sync runs while these callbacks do.
         self._notify(waiting)
+        self.on_synced()
 
     def _notify(self, waiting: list[Done]) -> None:
         for done in waiting:
