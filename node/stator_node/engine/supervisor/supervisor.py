@@ -16,6 +16,7 @@ import contextlib
 import logging
 import math
 from collections.abc import Callable, Coroutine, Sequence
+from dataclasses import replace
 from functools import partial
 from typing import Any
 
@@ -226,9 +227,11 @@ class Supervisor:
         if table.identifier not in record.leaving:
             partition_calls = PartitionCalls(self._view, self._clock, lambda: 0.5)
             await deleted_tables.until_settled(partition_calls, table, self.descriptions.describe)
-        record.leaving &= {each.identifier for each in self._catalog.tables.values()}
-        record.leaving.add(table.identifier)
-        record.write(self._store)
+        living = {each.identifier for each in self._catalog.tables.values()}
+        leaving = (record.leaving & living) | {table.identifier}
+        # Write first: rounds destroy what is `leaving`, and a successor must know why it is gone.
+        replace(record, leaving=leaving).write(self._store)
+        record.leaving = leaving
         self.descriptions.saved(table)
 
     @property

@@ -12,6 +12,7 @@ from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.supervisor import supervisor
 from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.engine.transport.links import Address
+from stator_node.interfaces import StorageFailed
 from support import virtual_hosts
 from support.restoring import Restoring
 from support.small_cluster import CONFIGURATION, Pod, SmallCluster
@@ -239,5 +240,31 @@ def test_a_restore_begun_just_after_a_zone_died_does_not_wait_for_it(monkeypatch
             async with asyncio.timeout(10):
                 await music.restore(BackupArn=music.arn)
                 await music.check_copy()
+
+    virtual_hosts.run(run())
+
+
+def test_partitions_are_not_given_up_before_the_record_says_so(monkeypatch) -> None:
+    """A successor would wait for their transactions, though they are half destroyed."""
+
+    def refuse(*_, **__):
+        raise StorageFailed("the store is away")
+
+    async def settled(*_):
+        pass
+
+    async def run() -> None:
+        async with SmallCluster() as cluster:
+            await cluster.create_table()
+            deleting = replace(cluster.catalog.tables["Music"], status="DELETING")
+            cluster.catalog.tables["Music"] = deleting
+            before = cluster.supervisor.specification()
+            monkeypatch.setattr(supervisor.deleted_tables, "until_settled", settled)
+            monkeypatch.setattr(cluster.store, "write", refuse)
+            with pytest.raises(StorageFailed):
+                await cluster.supervisor.let_go(deleting)
+            monkeypatch.undo()
+
+            assert cluster.supervisor.specification() == before
 
     virtual_hosts.run(run())
