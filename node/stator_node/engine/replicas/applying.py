@@ -68,7 +68,7 @@ Hosted = TypeVar("Hosted", bound=AppliedTo)
 
 
 def are_writes(entries: list[Entry]) -> bool:
-    for entry in entries:  # noqa: SIM110  # A generator costs twice as much.
+    for entry in entries:  # A generator costs twice as much.
         if entry.kind is not NORMAL or entry.data[:2] != BEGINNING_OF_WRITES:
             return False
     return True

@@ -4,8 +4,8 @@
 in the order that `stator_core.raft.raft` lays down. `proposing.py` decides what enters the log,
 `applying.py` applies it, and strong reads wait in `confirmed_reads.py`.
 
-A follower applies writes several at a time, because most of the cost is for each batch. Nobody waits
-for that: an eventual read first calls `apply_deferred`, and other kinds of entry are not deferred.
+A follower applies several entries of writes together, because most of the cost is per batch. No
+client waits for that: an eventual read first calls `apply_deferred`, and other kinds never wait.
 
 A replica is `rebuilding` while its state cannot be trusted or a snapshot replaces it. Its Raft then
 neither votes nor acknowledges, like a stopped process. Its log and its vote are kept, or it could
@@ -325,6 +325,7 @@ class HostedReplica:
         """End a removed replica. Drop an arrived snapshot, which would overwrite its tombstone."""
         self._arrived = None
         self.commit.stand_still()
+        self._reading.fail()
 
     def stop(self, record: ReplicaRecord) -> None:
         """Stop at an unknown entry, and go back to `record`, which is what the disk holds."""

@@ -4,16 +4,19 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+from dataclasses import replace
 from typing import Any
 
 import pytest
 
 from stator_core.errors import InternalServerError
+from stator_core.model.formats.entry_format import EntryKind
 from stator_core.raft.messages import AppendEntries, Message, TimeoutNow
-from stator_node.engine.commit.raft_commit import OutcomeUnknown
+from stator_core.raft.state import LONG_AGO
+from stator_node.engine.commit.raft_commit import NotLeading, OutcomeUnknown
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from support import virtual_hosts
-from support.small_cluster import Pod, SmallCluster
+from support.small_cluster import FAST, Pod, SmallCluster
 
 
 async def put(cluster: SmallCluster, number: int) -> None:
@@ -188,5 +191,60 @@ def test_a_follower_that_hears_its_leader_gives_up_in_time_what_is_in_doubt() ->
 
             await cluster.until(lambda: waiting.done)
             assert isinstance(waiting.error, OutcomeUnknown)
+
+    virtual_hosts.run(run())
+
+
+async def deferring_follower(cluster: SmallCluster) -> Pod:
+    """A follower that has kept back the commits of two puts. The gateway's zone is its own."""
+    await cluster.create_table()
+    follower = cluster.pods[0]
+    follower.partitions[1].hand_over(lambda _: True)
+    await asyncio.sleep(0.2)
+    for number in range(3):
+        await put(cluster, number)
+    assert follower.partitions[1].raft.defers_applying
+    assert content(follower) == []
+    return follower
+
+
+def test_an_eventual_read_sees_what_its_follower_has_deferred() -> None:
+    async def run() -> None:
+        async with SmallCluster(settings=replace(FAST, busy_groups=0)) as cluster:
+            follower = await deferring_follower(cluster)
+
+            read = await cluster.execute("GetItem", TableName="Music", Key={"pk": {"S": "key-1"}})
+
+            assert read["Item"]["n"] == {"N": "1"}
+            assert len(content(follower)) == 2
+
+    virtual_hosts.run(run())
+
+
+def test_a_follower_defers_no_entry_that_changes_the_partition() -> None:
+    async def run() -> None:
+        async with SmallCluster(settings=replace(FAST, busy_groups=0)) as cluster:
+            follower = await deferring_follower(cluster)
+            index = cluster.leader().partitions[1].propose_change(EntryKind.SCRUB, b"{}")
+            for number in range(3, 5):
+                await put(cluster, number)
+
+            assert follower.partitions[1].log.applied >= index
+
+    virtual_hosts.run(run())
+
+
+def test_a_replica_that_is_destroyed_fails_its_waiting_reads_at_once() -> None:
+    async def run() -> None:
+        async with SmallCluster() as cluster:
+            await cluster.create_table()
+            pod = cluster.leader()
+            hosted = pod.partitions[1]
+            hosted.raft.state.lease_until = LONG_AGO
+            waiting = hosted.confirm_lead()
+
+            pod.node.host.lifecycle.destroy(1, hosted.replica_id, lambda: None)
+
+            assert isinstance(waiting.error, NotLeading)
 
     virtual_hosts.run(run())

@@ -9,6 +9,7 @@ from dataclasses import replace
 from stator_core.model.formats import raft_message_format
 from stator_core.raft.messages import Quiesce
 from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.replicas import outbox
 from stator_node.engine.transport.frame_format import Status
 from support import virtual_hosts
 from support.small_cluster import FAST, SmallCluster
@@ -148,5 +149,43 @@ def test_followers_that_are_asked_find_out_that_their_leader_has_stopped():
 
             assert answer.status is Status.REDIRECT
             await cluster.until(lambda: other.partitions[1].raft.term > old.partitions[1].raft.term)
+
+    virtual_hosts.run(run())
+
+
+def test_a_busy_pod_sends_bundles_and_no_message_for_a_commit(monkeypatch):
+    async def run():
+        async with SmallCluster(settings=replace(QUIETING, busy_groups=0)) as cluster:
+            await with_tables(cluster, 6)
+            sent, bundles, encode = count_messages(monkeypatch), [], outbox.encode_bundle
+            monkeypatch.setattr(
+                outbox, "encode_bundle", lambda *it: bundles.append(it) or encode(*it)
+            )
+            for _ in range(10):
+                await asyncio.gather(*(put(cluster, number) for number in range(6)))
+                await asyncio.sleep(0.02)
+            assert sent == {"AppendEntries": 120, "AppendEntriesResponse": 120}
+            assert bundles
+
+            await quiet(cluster)
+            assert len({pod.partitions[1].log.applied for pod in cluster.pods}) == 1
+
+    virtual_hosts.run(run())
+
+
+def test_a_message_that_fails_costs_the_rest_of_its_bundle_nothing(caplog):
+    async def run():
+        async with SmallCluster(settings=QUIETING) as cluster:
+            await with_tables(cluster, 2)
+            pod, stepped = cluster.pods[0], []
+            pod.partitions[1].step, pod.partitions[2].step = lambda _: 1 / 0, stepped.append
+            first, second = (Quiesce(9, pod.partitions[it].replica_id, 1, 1) for it in (1, 2))
+            encoded = b"garbled", *map(raft_message_format.encode, (first, second))
+            bundle = raft_message_format.encode_bundle((2, 1, 2), encoded)
+
+            pod.node.host.raft_received(pod.node.links.hello, raft_message_format.BUNDLE, bundle)
+
+            assert stepped == [second]
+            assert "a Raft message for partition 1 could not be handled" in caplog.messages
 
     virtual_hosts.run(run())

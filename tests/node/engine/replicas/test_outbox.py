@@ -1,0 +1,56 @@
+"""Each peer gets one frame for a turn's Raft messages, if it knows bundles."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from types import SimpleNamespace
+
+from stator_core.model.formats.raft_message_format import BUNDLE, decode_bundle
+from stator_node.engine.replicas.outbox import BUNDLE_BYTES_MAX, Outbox
+from stator_node.engine.transport.frame_format import Hello
+
+RELEASE = Hello("cluster", "b", "node", "z")
+PRESENT = replace(RELEASE, knows_bundles=True)
+MESSAGES = [(7, 2, b"first"), (8, 3, b"second"), (7, 2, b"third")]
+
+
+def flush(peer, messages, *, has_room=True):
+    """Return the frames that reached the peer's socket, and what was reported lost."""
+    queued, written, lost = [], [], []
+
+    def send_raft(_node_id, partition_id, data):
+        queued.extend([(partition_id, data)] * has_room)
+        return has_room
+
+    link = peer and SimpleNamespace(peer=peer, flush=lambda: written.extend(queued))
+    links = SimpleNamespace(route=lambda _: link, send_raft=send_raft)
+    outbox = Outbox(links, lambda *whose: lost.append(whose))
+    outbox.waiting["b"] += messages
+    outbox.flush()
+    assert not outbox.waiting
+    return written, lost
+
+
+def test_a_peer_that_knows_bundles_gets_one_frame():
+    ((partition_id, data),), lost = flush(PRESENT, MESSAGES)
+
+    assert (partition_id, lost) == (BUNDLE, [])
+    assert list(decode_bundle(data)) == [(7, b"first"), (8, b"second"), (7, b"third")]
+
+
+def test_a_release_gets_a_frame_for_each_message():
+    assert flush(RELEASE, MESSAGES) == ([(7, b"first"), (8, b"second"), (7, b"third")], [])
+
+
+def test_large_messages_get_frames_of_their_own():
+    written, _ = flush(PRESENT, [*MESSAGES, (9, 1, bytes(BUNDLE_BYTES_MAX))])
+
+    assert [partition_id for partition_id, _ in written] == [7, 8, 7, 9]
+
+
+def test_every_dropped_message_is_reported():
+    for peer in (PRESENT, RELEASE, None):
+        assert flush(peer, MESSAGES, has_room=False) == (
+            [],
+            [("b", 7, 2), ("b", 8, 3), ("b", 7, 2)],
+        )
