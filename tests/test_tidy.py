@@ -214,7 +214,6 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "node/engine/transactions/memo_sweep.py": "test_one_process, test_recovery",
     "node/engine/transactions/step_runner.py": "test_one_process, test_participant",
     "node/engine/usage/delivery.py": "between processes: tests/cluster/test_capacity.py",
-    "node/features/access/audit/choices.py": "constants alone; access/test_flags",
     "node/features/access/audit/stage.py": "wiring; tests/node/features/access/audit",
     "node/features/access/authorization/definitions.py": "test_authorizer",
     "node/features/access/authorization/fast_path.py": "test_authorizer",

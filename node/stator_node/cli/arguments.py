@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import argparse
 import os
+import re
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -16,12 +17,13 @@ from stator_node import features
 from stator_node.cli import options, seed_flags
 from stator_node.cli.command import settings_from
 from stator_node.cli.global_tables import flags as region_flags
-from stator_node.cli.settings import ClusterSettings, DrainSettings, VerifySettings
+from stator_node.cli.settings import VerifySettings
 from stator_node.cli.templates import arguments as template_flags
 from stator_node.cli.usage import arguments as usage
 from stator_node.engine.object_store.settings import beside
+from stator_node.engine.storage.memory_budget import PROCESS_BYTES
 from stator_node.roles import topics
-from stator_node.roles.flag_values import size_of
+from stator_node.roles.flag_values import seeds_of, size_of
 from stator_node.roles.settings import (
     GatewaySettings,
     LocalSettings,
@@ -83,7 +85,13 @@ def add_local(parser: argparse.ArgumentParser) -> None:
         default=1,
         help="3 runs three storage processes and replicates every table over them (1)",
     )
-    options.add_split_operations(parser)
+    group(parser, topics.CAPACITY).add_argument(
+        "--split-operations",
+        type=_operations,
+        metavar="COUNT",
+        help="with --zones 3: split a partition at this many reads a second, where a write "
+        "counts as three (3000)",
+    )
     group(parser, topics.CAPACITY).add_argument(
         "--strict",
         action="store_true",
@@ -200,7 +208,14 @@ def add_node(parser: argparse.ArgumentParser) -> None:
         "--with-parent", action="store_true", help="stop when standard input ends"
     )
     options.add_memory(parser)
-    options.add_memory_request(parser)
+    group(parser, topics.DATA).add_argument(
+        "--memory-request",
+        type=lambda text: size_of(text, PROCESS_BYTES),
+        metavar="SIZE",
+        default=os.environ.get("STATOR_MEMORY_REQUEST") or None,
+        help="the memory that this pod requests; without --memory, the cache grows to a "
+        "quarter of it (STATOR_MEMORY_REQUEST)",
+    )
     group(parser, topics.CLUSTER).add_argument(
         "--move-bytes-per-second",
         type=lambda text: size_of(text, 1 << 20, "a second's bytes"),
@@ -242,8 +257,20 @@ def add_gateway(parser: argparse.ArgumentParser) -> None:
     options.add_client_servers(parser)
     options.add_cluster_id(parser)
     options.add_seeds(parser, required=True)
-    options.add_supervisor_address(parser)
-    options.add_account_patience(parser)
+    group(parser, topics.CLUSTER).add_argument(
+        "--supervisor",
+        type=seeds_of,
+        default=(),
+        metavar="HOST:PORT,...",
+        help="where to find the supervisors, which create and change tables",
+    )
+    group(parser, topics.ACCESS).add_argument(
+        "--account-patience-seconds",
+        type=options.seconds_of,
+        default=3_600.0,
+        help="how long users and roles are still served while neither a supervisor nor two "
+        "zones answer; after that, only administrators are served (3600)",
+    )
     options.add_pool_key(parser)
     _add_features(parser, "gateway")
     group(parser, topics.CLUSTER).add_argument(
@@ -307,7 +334,12 @@ def add_supervisor(parser: argparse.ArgumentParser) -> None:
     options.add_health_port(parser, required=False)
     options.add_encryption_key(parser)
     options.add_enforce_capacity(parser)
-    options.add_moves_per_pod(parser)
+    group(parser, topics.CLUSTER).add_argument(
+        "--moves-per-pod",
+        type=_moves,
+        metavar="COUNT",
+        help="how many replicas a storage pod sends at a time, and how many it receives (4)",
+    )
     options.add_telemetry(parser)
     options.add_tls(parser, "")
     options.add_store(parser)
@@ -328,10 +360,6 @@ def supervisor_settings(
 
 def add_drain(parser: argparse.ArgumentParser) -> None:
     options.add_health_port(parser, required=True)
-
-
-def drain_settings(_parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> DrainSettings:
-    return settings_from(DrainSettings, parsed)
 
 
 def add_cluster(parser: argparse.ArgumentParser) -> None:
@@ -373,12 +401,6 @@ def add_cluster(parser: argparse.ArgumentParser) -> None:
         )
 
 
-def cluster_settings(
-    _parser: argparse.ArgumentParser, parsed: argparse.Namespace
-) -> ClusterSettings:
-    return settings_from(ClusterSettings, parsed)
-
-
 def _hash(text: str) -> str:
     if not 0 < int(text, 16) < 1 << 64:
         raise argparse.ArgumentTypeError(f"{text} cuts nothing: hashes have 16 hexadecimal digits")
@@ -389,3 +411,15 @@ def _partition(text: str) -> str:
     if not text.isdecimal():
         raise argparse.ArgumentTypeError(f"{text} is no partition: `stator cluster status` says")
     return text
+
+
+def _moves(text: str) -> int:
+    if not re.fullmatch(r"[1-9][0-9]?", text) or int(text) > 64:
+        raise argparse.ArgumentTypeError(f"{text} is no number of moves: from 1 to 64")
+    return int(text)
+
+
+def _operations(text: str) -> int:
+    if not re.fullmatch(r"[1-9][0-9]{0,8}", text):
+        raise argparse.ArgumentTypeError(f"{text} is no number of operations: 1 at least")
+    return int(text)

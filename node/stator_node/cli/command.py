@@ -29,3 +29,8 @@ def settings_from(kind: type[T], parsed: argparse.Namespace, **made: Any) -> T:
     """Each member of the dataclass has the flag of its name, unless it is among `made`."""
     names = {each.name for each in fields(kind)}  # type: ignore[arg-type]
     return kind(**{name: value for name, value in vars(parsed).items() if name in names} | made)
+
+
+def unchecked(kind: type[T]) -> Callable[[argparse.ArgumentParser, argparse.Namespace], T]:
+    """`Command.settings` for a command whose arguments all go together."""
+    return lambda _, parsed: settings_from(kind, parsed)

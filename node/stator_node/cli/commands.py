@@ -13,11 +13,11 @@ from stator_node.cli import arguments, dynamodb_local
 from stator_node.cli.abbreviations import Parser
 from stator_node.cli.access.arguments import ACCESS
 from stator_node.cli.backups.arguments import ARCHIVE, REHEARSE
-from stator_node.cli.command import Command, run_of
+from stator_node.cli.command import Command, run_of, unchecked
 from stator_node.cli.console_flags import CONSOLE
 from stator_node.cli.global_tables.arguments import REGIONS
 from stator_node.cli.migration.arguments import MIGRATE
-from stator_node.cli.settings import ClusterSettings, VerifySettings
+from stator_node.cli.settings import ClusterSettings, DrainSettings, VerifySettings
 from stator_node.cli.templates.arguments import APPLY
 from stator_node.cli.triggers.arguments import TRIGGERS
 from stator_node.cli.usage.arguments import COST, HOT
@@ -121,13 +121,13 @@ COMMANDS = {
     "drain": Command(
         "transfer this pod's leaderships before it stops",
         arguments.add_drain,
-        arguments.drain_settings,
+        unchecked(DrainSettings),
         run_of("stator_node.cli.drain"),
     ),
     "cluster": Command(
         "inspect a running cluster; drain, split, merge or transfer",
         arguments.add_cluster,
-        arguments.cluster_settings,
+        unchecked(ClusterSettings),
         _cluster,
     ),
     "archive": ARCHIVE,

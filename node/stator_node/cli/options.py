@@ -236,17 +236,6 @@ def add_memory(parser: argparse.ArgumentParser) -> None:
     )
 
 
-def add_memory_request(parser: argparse.ArgumentParser) -> None:
-    group(parser, topics.DATA).add_argument(
-        "--memory-request",
-        type=lambda text: size_of(text, PROCESS_BYTES),
-        metavar="SIZE",
-        default=os.environ.get("STATOR_MEMORY_REQUEST") or None,
-        help="the memory that this pod requests; without --memory, the cache grows to a "
-        "quarter of it (STATOR_MEMORY_REQUEST)",
-    )
-
-
 def add_disk_reserve(parser: argparse.ArgumentParser) -> None:
     group(parser, topics.DATA).add_argument(
         "--disk-reserve",
@@ -292,41 +281,12 @@ def add_enforce_capacity(parser: argparse.ArgumentParser) -> None:
     )
 
 
-def add_split_operations(parser: argparse.ArgumentParser) -> None:
-    group(parser, topics.CAPACITY).add_argument(
-        "--split-operations",
-        type=_operations,
-        metavar="COUNT",
-        help="with --zones 3: split a partition at this many reads a second, where a write "
-        "counts as three (3000)",
-    )
-
-
-def add_moves_per_pod(parser: argparse.ArgumentParser) -> None:
-    group(parser, topics.CLUSTER).add_argument(
-        "--moves-per-pod",
-        type=_moves,
-        metavar="COUNT",
-        help="how many replicas a storage pod sends at a time, and how many it receives (4)",
-    )
-
-
 def add_ttl_round_seconds(parser: argparse.ArgumentParser) -> None:
     group(parser, topics.TIMING).add_argument(
         "--ttl-round-seconds",
-        type=_seconds,
+        type=seconds_of,
         default=5.0,
         help="seconds between two searches for expired items (5.0)",
-    )
-
-
-def add_account_patience(parser: argparse.ArgumentParser) -> None:
-    group(parser, topics.ACCESS).add_argument(
-        "--account-patience-seconds",
-        type=_seconds,
-        default=3_600.0,
-        help="how long users and roles are still served while neither a supervisor nor two "
-        "zones answer; after that, only administrators are served (3600)",
     )
 
 
@@ -378,33 +338,11 @@ def add_seeds(parser: argparse.ArgumentParser, *, required: bool) -> None:
     )
 
 
-def add_supervisor_address(parser: argparse.ArgumentParser) -> None:
-    group(parser, topics.CLUSTER).add_argument(
-        "--supervisor",
-        type=seeds_of,
-        default=(),
-        metavar="HOST:PORT,...",
-        help="where to find the supervisors, which create and change tables",
-    )
-
-
-def _seconds(text: str) -> float:
+def seconds_of(text: str) -> float:
     seconds = float(text)
     if not 0 < seconds < float("inf"):
         raise argparse.ArgumentTypeError(f"{text} is no time to wait")
     return seconds
-
-
-def _moves(text: str) -> int:
-    if not re.fullmatch(r"[1-9][0-9]?", text) or int(text) > 64:
-        raise argparse.ArgumentTypeError(f"{text} is no number of moves: from 1 to 64")
-    return int(text)
-
-
-def _operations(text: str) -> int:
-    if not re.fullmatch(r"[1-9][0-9]{0,8}", text):
-        raise argparse.ArgumentTypeError(f"{text} is no number of operations: 1 at least")
-    return int(text)
 
 
 def _account(text: str) -> str:

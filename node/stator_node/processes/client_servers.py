@@ -10,7 +10,7 @@ import asyncio
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from functools import partial
-from typing import TYPE_CHECKING, Protocol
+from typing import TYPE_CHECKING
 
 from stator_node.api.access_keys import AccessKeys
 from stator_node.api.certificate_files import CertificateFiles
@@ -26,7 +26,7 @@ from stator_node.listening import reachable
 from stator_node.printing import announce, host_and_port
 from stator_node.processes.tracing import Tracing
 from stator_node.roles.role import CannotStart, cannot_listen
-from stator_node.telemetry.settings import TelemetrySettings
+from stator_node.roles.settings import GatewaySettings, LocalSettings
 
 if TYPE_CHECKING:
     from stator_node.api.grpc.calls import GrpcCalls
@@ -34,34 +34,11 @@ if TYPE_CHECKING:
 DRAIN_SECONDS = 10.0
 
 
-class ServerAddresses(Protocol):
-    """Where to listen, and as whom."""
-
-    @property
-    def host(self) -> str: ...
-    @property
-    def port(self) -> int: ...
-    @property
-    def grpc_port(self) -> int: ...
-    @property
-    def account(self) -> str: ...
-    @property
-    def region(self) -> str: ...
-    @property
-    def https(self) -> CertificateFiles | None: ...
-    @property
-    def deduplicate_retries(self) -> bool: ...
-    @property
-    def cors_origins(self) -> tuple[str, ...] | None: ...
-    @property
-    def telemetry(self) -> TelemetrySettings: ...
-
-
 @dataclass(frozen=True, slots=True)
 class ClientServers:
     """HTTP and gRPC, both open."""
 
-    settings: ServerAddresses
+    settings: LocalSettings | GatewaySettings
     make_http: Callable[..., HttpServer]  # for another port
     http: HttpServer
     grpc: GrpcServer
@@ -75,7 +52,7 @@ class ClientServers:
     @classmethod
     async def open(
         cls,
-        settings: ServerAddresses,
+        settings: LocalSettings | GatewaySettings,
         executor: Executor,
         access_keys: AccessKeys,
         clock: Clock,

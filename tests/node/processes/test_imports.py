@@ -16,7 +16,7 @@ NEEDED_BY = {
         r"node\.processes\.(local_zones|storage|supervisor|gateway)",
     ],
     "the operator": [r"node\.features\.operator_api\.(?!feature|owners)\w+|operator|kubernetes"],
-    "--access and --audit": [r"yaml|jwt|node\.features\.access\.audit\.(?!choices)\w+"],
+    "--access and --audit": [r"yaml|jwt|node\.features\.access\.audit"],
     "encryption": [r"cryptography|node\.features\.encryption\.(store|key_manager)"],
     "the cache's ports": [r"node\.features\.cache\.(node|dax|stage)"],
     "Regions": [r"node\.features\.global_tables\.(membership|replication|strong)"],

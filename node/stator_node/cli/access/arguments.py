@@ -6,7 +6,7 @@ import argparse
 from dataclasses import dataclass
 
 from stator_node.cli.backups.arguments import add_endpoint
-from stator_node.cli.command import Command, run_of, settings_from
+from stator_node.cli.command import Command, run_of, unchecked
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,10 +48,6 @@ def add(parser: argparse.ArgumentParser) -> None:
     add_endpoint(explain)
 
 
-def settings(_: argparse.ArgumentParser, parsed: argparse.Namespace) -> ExplainSettings:
-    return settings_from(ExplainSettings, parsed)
-
-
 def _pair(text: str) -> tuple[str, str]:
     key, equals, value = text.partition("=")
     if not key or not equals:
@@ -62,6 +58,6 @@ def _pair(text: str) -> tuple[str, str]:
 ACCESS = Command(
     "explain why a user or role is allowed or refused",
     add,
-    settings,
+    unchecked(ExplainSettings),
     run_of("stator_node.cli.access.explain"),
 )

@@ -6,7 +6,7 @@ import argparse
 from dataclasses import dataclass
 
 from stator_node.cli.backups.arguments import add_endpoint
-from stator_node.cli.command import Command, run_of, settings_from
+from stator_node.cli.command import Command, run_of, unchecked
 
 OF_A_REGION = {
     "pause": "stop replication with a Region, both ways",
@@ -51,13 +51,9 @@ def add(parser: argparse.ArgumentParser) -> None:
         add_endpoint(action)
 
 
-def settings(_: argparse.ArgumentParser, parsed: argparse.Namespace) -> ReplicationSettings:
-    return settings_from(ReplicationSettings, parsed)
-
-
 REGIONS = Command(
     "inspect the replication of global tables; pause or give up a Region",
     add,
-    settings,
+    unchecked(ReplicationSettings),
     run_of("stator_node.cli.global_tables.actions"),
 )

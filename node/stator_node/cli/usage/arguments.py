@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from stator_node.cli.backups.arguments import add_endpoint, period
-from stator_node.cli.command import Command, run_of, settings_from
+from stator_node.cli.command import Command, run_of, unchecked
 from stator_node.roles import topics
 from stator_node.roles.topics import group
 
@@ -52,10 +52,6 @@ def add_hot(parser: argparse.ArgumentParser) -> None:
     add_endpoint(parser)
 
 
-def hot_settings(_: argparse.ArgumentParser, parsed: argparse.Namespace) -> HotSettings:
-    return settings_from(HotSettings, parsed)
-
-
 def add_prices(parser: argparse.ArgumentParser, default: str = "AWS's in us-east-1") -> None:
     group(parser, topics.CAPACITY).add_argument(
         "--prices", type=Path, metavar="FILE", help=f"the prices for cost estimates ({default})"
@@ -76,21 +72,17 @@ def add_cost(parser: argparse.ArgumentParser) -> None:
     add_endpoint(parser)
 
 
-def cost_settings(_: argparse.ArgumentParser, parsed: argparse.Namespace) -> CostSettings:
-    return settings_from(CostSettings, parsed)
-
-
 def _count(text: str) -> int:
     if not text.isdecimal() or len(text) > 9:
         raise argparse.ArgumentTypeError(f"{text} is no small whole number")
     return int(text)
 
 
-HOT = Command(HOT_PURPOSE, add_hot, hot_settings, run_of("stator_node.cli.usage.actions"))
+HOT = Command(HOT_PURPOSE, add_hot, unchecked(HotSettings), run_of("stator_node.cli.usage.actions"))
 
 COST = Command(
     "estimate what the measured traffic and storage would cost on AWS",
     add_cost,
-    cost_settings,
+    unchecked(CostSettings),
     run_of("stator_node.cli.usage.actions"),
 )

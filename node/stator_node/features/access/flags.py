@@ -7,11 +7,14 @@ import re
 from dataclasses import dataclass
 from typing import Final
 
-from stator_node.features.access.audit.choices import KINDS, TABLE, VALUES
 from stator_node.roles import topics
 from stator_node.roles.topics import group
 
 SERVERS: Final = ("local", "gateway")
+STANDARD_OUTPUT: Final = "-"
+TABLE: Final = "table:"
+KINDS: Final = ("reads", "writes", "refusals")
+VALUES: Final = ("none", "keys", "all")
 _TABLE_NAME: Final = re.compile(r"[\w.-]{3,255}", re.ASCII)
 
 

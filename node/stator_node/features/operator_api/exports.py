@@ -13,10 +13,9 @@ from typing import Final
 from stator_core.features.backups.requests import recovery
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.features.access.audit.auditor import Auditor
-from stator_node.features.access.audit.choices import STANDARD_OUTPUT, TABLE
 from stator_node.features.access.audit.record_queue import RecordQueue
 from stator_node.features.access.audit.stage import sink_of
-from stator_node.features.access.flags import AuditSettings
+from stator_node.features.access.flags import STANDARD_OUTPUT, TABLE, AuditSettings
 from stator_node.features.backups.jobs.jobs import Jobs
 from stator_node.features.backups.jobs.transfer import exports, transfers
 from stator_node.features.operator_api.backups import OperatorBackups, answer_of, refusing

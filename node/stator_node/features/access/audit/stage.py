@@ -8,9 +8,8 @@ from pathlib import Path
 from stator_core.model.tables.table import Table
 from stator_node.features.access.audit import json_lines, table
 from stator_node.features.access.audit.auditor import Auditor
-from stator_node.features.access.audit.choices import STANDARD_OUTPUT, TABLE
 from stator_node.features.access.audit.record_queue import RecordQueue, Sink
-from stator_node.features.access.flags import AuditSettings
+from stator_node.features.access.flags import STANDARD_OUTPUT, TABLE, AuditSettings
 from stator_node.interfaces import Caller, Executor
 from stator_node.roles.gateway import GatewayRole
 from stator_node.roles.role import CannotStart
