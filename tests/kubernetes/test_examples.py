@@ -15,9 +15,9 @@ from real_supervisor import NAMESPACE, NOON, play
 from sample_cache import cache_body
 from sample_trigger import DEFAULTS as TRIGGER_DEFAULTS
 from scaling_world import DEFAULTS
+from stator_core.times import time_text
 from stator_node.cli import commands
 from stator_operator.backups.outcome import status_of
-from stator_operator.kubernetes.conditions import time_text
 from stator_operator.triggers import plan
 from stator_operator.triggers.target import target_of
 from support.blackbox import ROOT

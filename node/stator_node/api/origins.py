@@ -6,13 +6,13 @@ The address is the connection's. No header can name another, so behind a proxy i
 from __future__ import annotations
 
 from dataclasses import replace
-from datetime import UTC, datetime
 from functools import lru_cache
 from typing import Final
 from urllib.parse import unquote
 
 from stator_core.model.policies import context as keys
 from stator_core.model.policies.context import Value
+from stator_core.times import time_text
 from stator_node.interfaces import CachePort, Caller, Origin, Receipt
 
 USER_AGENT: Final = "user-agent"  # an HTTP header, or gRPC metadata
@@ -48,14 +48,12 @@ def connection_keys(caller: Caller, now: float, region: str = "") -> dict[str, V
         keys.SECURE_TRANSPORT: "true" if origin.is_secure else "false",
         keys.USER_AGENT: origin.user_agent or None,
         keys.REQUESTED_REGION: region or caller.region,
-        keys.CURRENT_TIME: _iso(int(now)),
+        keys.CURRENT_TIME: _time_text(int(now)),
         keys.EPOCH_TIME: str(int(now)),
     }
 
 
-@lru_cache(maxsize=1)
-def _iso(seconds: int) -> str:
-    return datetime.fromtimestamp(seconds, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
+_time_text = lru_cache(maxsize=1)(time_text)  # Many requests come in the same second.
 
 
 def grpc_origin(peer: str, is_secure: bool, agent: str | bytes) -> Origin:

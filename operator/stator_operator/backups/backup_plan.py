@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from stator_core.times import time_text
 from stator_operator.backups.outcome import (
     HELD_SECONDS,
     UNDER_WAY_SECONDS,
@@ -12,7 +13,7 @@ from stator_operator.backups.outcome import (
     condition_of,
     succeeded,
 )
-from stator_operator.kubernetes.conditions import Condition, time_text
+from stator_operator.kubernetes.conditions import Condition
 from stator_operator.kubernetes.kinds import Object
 from stator_operator.resources.custom_resource import GROUP
 

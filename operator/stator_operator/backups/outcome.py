@@ -5,7 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from datetime import datetime
 
-from stator_operator.kubernetes.conditions import Condition, merged, time_text
+from stator_core.times import time_text
+from stator_operator.kubernetes.conditions import Condition, merged
 from stator_operator.kubernetes.kinds import Object
 
 UNDER_WAY_SECONDS = 1.0

@@ -9,9 +9,10 @@ import math
 import uuid
 from datetime import datetime
 
+from stator_core.times import time_text
 from stator_operator.backups.outcome import UNDER_WAY_SECONDS, Outcome
 from stator_operator.backups.schedule import not_running, overdue, running, runs
-from stator_operator.kubernetes.conditions import Condition, time_text
+from stator_operator.kubernetes.conditions import Condition
 from stator_operator.kubernetes.kinds import Object
 
 

@@ -11,6 +11,7 @@ from datetime import datetime
 
 from stator_core.features.backups.requests.overrides import OVERRIDDEN
 from stator_core.features.operator_api.specs.table_objects import desired_body
+from stator_core.times import time_text
 from stator_operator.backups.backup_plan import arn_of
 from stator_operator.backups.outcome import (
     HELD_SECONDS,
@@ -20,7 +21,7 @@ from stator_operator.backups.outcome import (
     condition_of,
     succeeded,
 )
-from stator_operator.kubernetes.conditions import Condition, time_text, with_cause
+from stator_operator.kubernetes.conditions import Condition, with_cause
 from stator_operator.kubernetes.kinds import Object
 from stator_operator.tables.object import owning_table
 

@@ -11,8 +11,9 @@ from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
 from cronsim import CronSim, CronSimError
 
+from stator_core.times import time_text
 from stator_operator.backups.outcome import Blocked
-from stator_operator.kubernetes.conditions import Condition, time_text
+from stator_operator.kubernetes.conditions import Condition
 from stator_operator.kubernetes.kinds import Object
 
 CRON_FIELDS = 5

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass
-from datetime import UTC, datetime
 from typing import Any, Final
 
 LAG_STEPS: Final = (0, 5, 15, 60, 300, 900, 3_600, 21_600, 86_400)
@@ -66,9 +65,3 @@ def with_cause(message: str, awaited: dict[str, Any] | None) -> str:
 def lag_step(seconds: float) -> int:
     """A lag as a status has it: rounded down, so that one that only wavers causes no write."""
     return max((step for step in LAG_STEPS if step <= seconds), default=0)
-
-
-def time_text(time: datetime | float) -> str:
-    """A time, or DynamoDB's seconds since 1970, as a status has it."""
-    seconds = time.timestamp() if isinstance(time, datetime) else time
-    return datetime.fromtimestamp(seconds, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")

@@ -12,6 +12,7 @@ import logging
 from collections.abc import Callable, Iterable
 from datetime import datetime
 
+from stator_core.times import time_text
 from stator_operator.kubernetes.api import KubernetesApi
 from stator_operator.kubernetes.errors import ApiError, Conflict
 from stator_operator.kubernetes.event_reasons import Announcement
@@ -61,7 +62,7 @@ def event(about: Object, said: Announcement, identity: str, now: datetime) -> Ob
             "name": f"{metadata['name']}.{digest}",
             "namespace": metadata["namespace"],
         },
-        "eventTime": now.isoformat(timespec="microseconds").replace("+00:00", "Z"),
+        "eventTime": time_text(now, "microseconds"),
         "reportingController": CONTROLLER,
         "reportingInstance": identity,
         "action": "Reconcile",

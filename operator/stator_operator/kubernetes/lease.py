@@ -23,6 +23,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any
 
+from stator_core.times import time_text
 from stator_operator.clock import elapsed
 from stator_operator.kubernetes.api import KubernetesApi
 from stator_operator.kubernetes.errors import ApiError, Conflict
@@ -192,7 +193,7 @@ class LeaseHolder:
     async def _write(self, lease: Object | None) -> None:
         """Raises ApiError. What is counted from is the time before the request."""
         asked = self._now()
-        time = self._wall().isoformat(timespec="microseconds").replace("+00:00", "Z")
+        time = time_text(self._wall(), "microseconds")
         body = taken(lease, self._namespace, self._name, self._identity, time)
         write = self._api.create if lease is None else self._api.replace
         self._held = await write(body)

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from stator_core.times import time_text
 from stator_operator.kubernetes.api import KubernetesApi
 from stator_operator.kubernetes.conditions import Condition, merged
 from stator_operator.kubernetes.errors import Conflict, NotFound
@@ -53,5 +54,5 @@ class StatusWriter:
             return others
         said = Condition(NAMES_VALID, False, "InvalidName", "; ".join(invalid))
         before = body.get("status", {}).get("conditions", [])
-        now = self.poster.wall().strftime("%Y-%m-%dT%H:%M:%SZ")
+        now = time_text(self.poster.wall())
         return [*others, *merged((said,), before, body["metadata"]["generation"], now)]

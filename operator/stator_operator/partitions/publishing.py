@@ -13,9 +13,9 @@ from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 
+from stator_core.times import time_text
 from stator_operator import naming
 from stator_operator.kubernetes.api import KubernetesApi
-from stator_operator.kubernetes.conditions import time_text
 from stator_operator.kubernetes.errors import Conflict, NotFound
 from stator_operator.kubernetes.kinds import Object
 from stator_operator.metrics import Metrics

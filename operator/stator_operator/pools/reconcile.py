@@ -11,6 +11,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 
+from stator_core.times import time_text
 from stator_operator import naming
 from stator_operator.kubernetes.conditions import Condition, merged
 from stator_operator.kubernetes.errors import RoleLacksRule
@@ -109,7 +110,7 @@ class PoolReconcile:
         self.status_writer.metrics.certificate_ends(key.namespace, key.name, end)
         done, retemplated = await self._carry_out(key, wanted, secrets, found)
         observed = with_new_templates(pool, observed, retemplated)
-        now = self.wall().strftime("%Y-%m-%dT%H:%M:%SZ")
+        now = time_text(self.wall())
         status = pool_status(pool, observed, done, before, now, scaled)
         await self.status_writer.write(found.body, status)
         return AGAIN_SECONDS if _is_under_way(done, status) else None
@@ -154,7 +155,7 @@ class PoolReconcile:
 
     async def _say_not_accepted(self, body: Object, waiting: Waiting) -> None:
         accepted = Condition("Accepted", False, waiting.reason, waiting.message)
-        now = self.wall().strftime("%Y-%m-%dT%H:%M:%SZ")
+        now = time_text(self.wall())
         before = body.get("status", {})
         conditions: list[Object] = before.get("conditions", [])
         said = merged((accepted,), conditions, body["metadata"]["generation"], now)

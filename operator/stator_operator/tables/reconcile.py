@@ -11,6 +11,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from datetime import datetime
 
+from stator_core.times import time_text
 from stator_operator.kubernetes.conditions import with_cause
 from stator_operator.kubernetes.status_writing import StatusWriter
 from stator_operator.kubernetes.work_queue import Key
@@ -43,7 +44,7 @@ class TableReconcile:
         outcome = await self.writer.carry_out(key, plan(found.observed), found)
         observed = replace(found.observed, entry=outcome.entry)
         before = found.body.get("status", {})
-        now = self.wall().strftime("%Y-%m-%dT%H:%M:%SZ")
+        now = time_text(self.wall())
         waiting = outcome.waiting
         if waiting is not None and waiting.reason in ("PoolStarts", "SupervisorAway"):
             waiting = replace(waiting, message=with_cause(waiting.message, found.pool))

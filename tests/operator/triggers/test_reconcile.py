@@ -11,8 +11,8 @@ from real_supervisor import NAMESPACE, POOL, Kept
 from resource_changes import an_object, pool_spec
 from sample_trigger import HEADER, QUEUE, SERVICE, trigger_spec
 from stator_core.features.triggers.outcomes import Outcome
+from stator_core.times import time_text
 from stator_operator.backups.outcome import condition_of
-from stator_operator.kubernetes.conditions import time_text
 from support import virtual_hosts
 from support.small_cluster import SmallCluster
 from support.triggering import AWAY, Function, Triggering, poisoned

@@ -8,7 +8,6 @@ members are those of events from AWS; SNS's signature and its URLs are empty.
 
 from __future__ import annotations
 
-import datetime as dt
 import re
 from collections.abc import Callable
 from typing import Final
@@ -20,6 +19,7 @@ from stator_core.features.triggers import members
 from stator_core.features.triggers.batches import Event
 from stator_core.features.triggers.records import NO_STAMP, Record, as_uuid
 from stator_core.features.triggers.trigger import Json
+from stator_core.times import time_text
 
 SUBJECT_CHARACTERS_MAX: Final = 100
 _ACTIONS: Final = {
@@ -99,7 +99,7 @@ def _of_topic(topic: str, before: Json, alarm: Json) -> Json:
         "TopicArn": topic,
         "Subject": _subject(alarm["StateValue"], alarm["AlarmName"], message["Region"]),
         "Message": text,
-        "Timestamp": _time(alarm["StateUpdatedTimestamp"], "Z"),
+        "Timestamp": time_text(alarm["StateUpdatedTimestamp"], "milliseconds"),
         "SignatureVersion": "1",
         **dict.fromkeys(("Signature", "SigningCertUrl", "UnsubscribeUrl"), ""),
         "MessageAttributes": {},
@@ -225,9 +225,8 @@ def _present(members: Json) -> Json:
     return {name: value for name, value in members.items() if value is not None}
 
 
-def _time(seconds: float, zone: str = "+0000") -> str:
-    moment = dt.datetime.fromtimestamp(seconds, dt.UTC)
-    return moment.isoformat(timespec="milliseconds").replace("+00:00", zone)
+def _time(seconds: float) -> str:
+    return time_text(seconds, "milliseconds").replace("Z", "+0000")
 
 
 def _uuid(text: str) -> str:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import datetime as dt
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Any, Final, NamedTuple
@@ -12,6 +11,7 @@ import orjson
 from stator_core.clock import milliseconds_of
 from stator_core.features.triggers.records import Record
 from stator_core.features.triggers.trigger import Json, Settings
+from stator_core.times import time_text
 
 BATCH_BYTES_MAX: Final = 6_000_000  # Lambda's limit, less room for the rest of the event
 STATE_BYTES_MAX: Final = 1 << 20  # More ends a tumbling window early.
@@ -42,7 +42,7 @@ class Window:
 
     def members(self, *, is_final: bool) -> Json:
         return {
-            "window": {"start": _iso(self.start), "end": _iso(self.end)},
+            "window": {"start": time_text(self.start), "end": time_text(self.end)},
             "state": self.state,
             "shardId": self.shard_id,
             "eventSourceARN": self.stream_arn,
@@ -102,7 +102,3 @@ class Batch:
 
 def _window_start(record: Record, seconds: int) -> int:
     return milliseconds_of(record.stamp) // 1000 // seconds * seconds
-
-
-def _iso(seconds: int) -> str:
-    return dt.datetime.fromtimestamp(seconds, dt.UTC).strftime("%Y-%m-%dT%H:%M:%SZ")

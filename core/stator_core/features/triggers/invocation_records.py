@@ -6,8 +6,6 @@ AWS: Lambda Developer Guide, "Retain discarded records for a DynamoDB event sour
 
 from __future__ import annotations
 
-import datetime as dt
-
 import orjson
 from xxhash import xxh3_128_hexdigest
 
@@ -17,6 +15,7 @@ from stator_core.features.triggers.batches import Event
 from stator_core.features.triggers.outcomes import REPORTED, UNKNOWN_IDENTIFIER
 from stator_core.features.triggers.records import NO_STAMP, Record, as_uuid
 from stator_core.features.triggers.trigger import Definition, Json
+from stator_core.times import time_text
 
 
 def event_of(definition: Definition, given_up: GivenUp, now: float) -> Event:
@@ -35,7 +34,7 @@ def event_of(definition: Definition, given_up: GivenUp, now: float) -> Event:
         },
         **({} if is_too_old else {"responseContext": _response(definition, given_up)}),
         "version": "1.0",
-        "timestamp": _time(now, "milliseconds"),
+        "timestamp": time_text(now, "milliseconds"),
         "DDBStreamBatchInfo": {
             "shardId": ordered[0].shard_id,
             "startSequenceNumber": ordered[0].sequence_number,
@@ -62,9 +61,4 @@ def _response(definition: Definition, given_up: GivenUp) -> Json:
 
 
 def _arrival(record: Json) -> str:
-    return _time(record["dynamodb"]["ApproximateCreationDateTime"], "seconds")
-
-
-def _time(seconds: float, precision: str) -> str:
-    moment = dt.datetime.fromtimestamp(seconds, dt.UTC)
-    return moment.isoformat(timespec=precision).replace("+00:00", "Z")
+    return time_text(record["dynamodb"]["ApproximateCreationDateTime"])

@@ -10,7 +10,6 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from datetime import UTC, datetime
 from typing import Any
 
 from stator_core.model.tables.arn import index_arn, stream_arn
@@ -23,6 +22,7 @@ from stator_core.model.tables.table import (
     Table,
     Throughput,
 )
+from stator_core.times import time_text
 
 # AWS: Developer Guide, "Initial throughput for on-demand capacity mode", per second.
 ON_DEMAND_WARM_READ_UNITS = 12_000
@@ -150,7 +150,7 @@ def milliseconds(moment: float) -> float:
 
 def stream_label(moment: float) -> str:
     """The label of a stream enabled at `moment`: `2026-01-31T12:00:00.000`."""
-    return datetime.fromtimestamp(moment, UTC).strftime("%Y-%m-%dT%H:%M:%S.%f")[:-3]
+    return time_text(moment, "milliseconds").removesuffix("Z")
 
 
 def decreases_today(throughput: Throughput, now: float | None) -> int:

@@ -28,6 +28,7 @@ from stator_core.errors import (
     UnrecognizedClientException,
 )
 from stator_node.api.access_keys import AccessKey, AccessKeys
+from stator_node.api.sigv4_claim import basic_format
 
 ALGORITHM = "STATOR-HMAC-SHA256"
 ACCESS_KEY = "x-stator-access-key"
@@ -130,7 +131,7 @@ def _check_date(date: str, now: float) -> None:
 
 
 def _date_text(seconds: float) -> str:
-    return dt.datetime.fromtimestamp(seconds, tz=dt.UTC).strftime(DATE_FORMAT)
+    return basic_format(seconds).decode()
 
 
 def _text(value: str | bytes) -> str:

@@ -13,13 +13,13 @@ import uuid
 from collections.abc import Callable
 from typing import Any
 
+from stator_core.times import time_text
 from stator_node.cli.backups.arguments import ArchiveSettings
 from stator_node.cli.backups.endpoint import Endpoint, Refused, Unanswered
 from stator_node.cli.backups.listing import (
     listing,
     pool_restore,
     table_text,
-    time_text,
     window_cells,
 )
 from stator_node.cli.backups.progress import StatusLine, progress_text

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from datetime import UTC, datetime
 from typing import Any
 
+from stator_core.times import time_text
 from stator_node.printing import aligned
 
 Json = dict[str, Any]
@@ -65,7 +65,3 @@ def window_cells(table: Json) -> tuple[str, str]:
     return time_text(table["EarliestRestorableDateTime"]), time_text(
         table["LatestRestorableDateTime"]
     )
-
-
-def time_text(seconds: float) -> str:
-    return f"{datetime.fromtimestamp(seconds, UTC):%Y-%m-%dT%H:%M:%SZ}"

@@ -7,8 +7,9 @@ import os
 import sys
 from collections.abc import Callable, Iterator
 
+from stator_core.times import time_text
 from stator_node.cli.backups.endpoint import Endpoint, Refused
-from stator_node.cli.backups.listing import Json, table_text, time_text
+from stator_node.cli.backups.listing import Json, table_text
 from stator_node.cli.global_tables.arguments import ReplicationSettings
 
 READS = {"status": "StatorDescribeReplication", "conflicts": "StatorListConflicts"}

@@ -12,8 +12,9 @@ from collections.abc import Callable, Iterator
 from typing import Final
 
 from stator_core.features.triggers import progress
+from stator_core.times import time_text
 from stator_node.cli.backups.endpoint import Endpoint, Refused
-from stator_node.cli.backups.listing import Json, table_text, time_text
+from stator_node.cli.backups.listing import Json, table_text
 from stator_node.cli.global_tables.actions import OWN_REGION
 from stator_node.cli.triggers.arguments import TriggersSettings
 from stator_node.printing import printable

@@ -15,8 +15,9 @@ import math
 from dataclasses import dataclass, field, replace
 from typing import Final
 
+from stator_core.times import time_text
 from stator_operator import naming
-from stator_operator.kubernetes.conditions import Condition, time_text
+from stator_operator.kubernetes.conditions import Condition
 from stator_operator.pools.observation import ObservedPool
 from stator_operator.pools.planning.demand import (
     Demand,

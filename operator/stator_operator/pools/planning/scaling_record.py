@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any
 
-from stator_operator.kubernetes.conditions import time_text
+from stator_core.times import time_text
 from stator_operator.kubernetes.event_reasons import EVENTS, Announcement
 from stator_operator.pools.observation import Departure, ObservedPool
 from stator_operator.resources.storage_pool import Pool

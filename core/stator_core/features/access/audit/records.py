@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from datetime import UTC, datetime
 from typing import Any, Final, NamedTuple
 
 import orjson
@@ -19,6 +18,7 @@ from stator_core.model.tables.arn import table_arn
 from stator_core.model.tables.table import Table
 from stator_core.requests.references.members import stream_of
 from stator_core.services import STS, ServiceError
+from stator_core.times import time_text
 
 ACCESS_DENIED: Final = "AccessDenied"
 INTENT: Final = "StatorIntent"  # the eventType of a change that is about to be carried out
@@ -114,7 +114,7 @@ class Recorder:
         members = {
             "eventVersion": "1.08",
             "userIdentity": identity,
-            "eventTime": iso(act.at)[:19] + "Z",
+            "eventTime": time_text(act.at),
             "eventSource": f"{service or 'dynamodb'}.amazonaws.com",
             "eventName": name,
             "awsRegion": who.region[:_TEXT_CHARACTERS_MAX],
@@ -171,11 +171,6 @@ class Recorder:
         return [
             {"accountId": who.account, "type": f"AWS::DynamoDB::{kind}", "ARN": a} for a in arns
         ]
-
-
-def iso(at: float) -> str:
-    """With microseconds, so that the order of texts is that of times."""
-    return datetime.fromtimestamp(at, UTC).isoformat(timespec="microseconds")[:-6] + "Z"
 
 
 def _identity(who: Who) -> dict[str, Any]:

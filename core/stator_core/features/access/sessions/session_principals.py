@@ -7,7 +7,6 @@ sessions, and a role that is deleted or made again has none.
 from __future__ import annotations
 
 from dataclasses import replace
-from datetime import UTC, datetime
 from functools import lru_cache
 from typing import Final
 
@@ -21,6 +20,7 @@ from stator_core.model.policies.decisions import AccessRequest, decide
 from stator_core.model.policies.documents import parse
 from stator_core.model.policies.policy import Kind, Policy, PolicyRefused
 from stator_core.model.policies.principal import Named, Principal, PrincipalType
+from stator_core.times import time_text
 
 WEB_ACTION: Final = "sts:AssumeRoleWithWebIdentity"
 TRANSITIVE: Final = "stator:transitivetagkeys"  # of a principal: what passes to the next role
@@ -75,7 +75,7 @@ def is_session(principal: Principal) -> bool:
 
 
 def _own_keys(session: Session) -> dict[str, Value]:
-    issued = datetime.fromtimestamp(session.issued, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
+    issued = time_text(session.issued)
     own: dict[str, Value] = {keys.TOKEN_ISSUE_TIME: issued, keys.MULTI_FACTOR: "false"}
     if session.source_identity:
         own[keys.SOURCE_IDENTITY] = session.source_identity

@@ -15,6 +15,7 @@ from typing import Final
 from stator_core.errors import LimitExceededException, ThrottlingException
 from stator_core.model.tables.table import Table
 from stator_core.requests.tables.settings import STANDARD
+from stator_core.times import time_text
 
 DAY_SECONDS: Final = 86_400
 CLASS_CHANGES_MAX: Final = 2
@@ -116,6 +117,4 @@ def _spoken(seconds: float) -> str:
 
 
 def _iso(seconds: float) -> str:
-    """`2026-10-09T23:23:37.938Z`."""
-    moment = datetime.fromtimestamp(seconds, UTC).replace(tzinfo=None)
-    return moment.isoformat(timespec="milliseconds") + "Z"
+    return time_text(seconds, "milliseconds")

@@ -14,6 +14,7 @@ import orjson
 
 from stator_core.errors import SerializationException
 from stator_core.services import ServiceError
+from stator_core.times import time_text
 from stator_node.api.http.response import Answer
 from stator_node.api.http.services.definitions import Service, Shapes
 from stator_node.api.http.services.dialect import fault
@@ -118,7 +119,7 @@ def _element(tag: str, name: str, value: Any, shapes: Shapes) -> str:
     elif isinstance(value, str):
         content = _NOT_IN_XML.sub("\ufffd", value.translate(_ESCAPES))
     elif name in shapes.times:
-        content = datetime.fromtimestamp(value, UTC).isoformat().replace("+00:00", "Z")
+        content = time_text(value, "auto")
     else:
         content = str(value).lower()
     return f"<{tag}>{content}</{tag}>"

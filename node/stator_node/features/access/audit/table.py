@@ -15,9 +15,10 @@ from typing import Any, Final
 import orjson
 
 from stator_core.errors import DynamoDBError
-from stator_core.features.access.audit.records import Record, iso
+from stator_core.features.access.audit.records import Record
 from stator_core.limits import BATCH_WRITE_REQUESTS_MAX
 from stator_core.model.tables.table import Table
+from stator_core.times import time_text
 from stator_node.features.access.audit.record_queue import NotRecorded
 from stator_node.interfaces import Caller, Executor
 from stator_node.pending import as_pending, wait
@@ -147,7 +148,7 @@ class AuditTable:
 
 def items_of(record: Record) -> Iterator[dict[str, dict[str, str]]]:
     texts = {
-        "moment": f"{iso(record.at)} {record.event_id}",
+        "moment": f"{time_text(record.at, 'microseconds')} {record.event_id}",  # sorts by time
         "eventName": record.name,
         "errorCode": record.error,
         "event": record.line.decode(),

@@ -11,12 +11,12 @@ import struct
 import zlib
 from base64 import b32encode, b64encode
 from collections.abc import Mapping
-from datetime import UTC, datetime
 from typing import Any, Final, NamedTuple
 
 import orjson
 
 from stator_core.model.values.item import Item
+from stator_core.times import time_text
 from stator_node.item_files import ion_values
 
 _GZIP_HEAD: Final = bytes.fromhex("1f8b 08 00 00000000 00 03")  # RFC 1952: no name and no time
@@ -158,11 +158,11 @@ class ExportFiles:
         return {
             "version": "2023-08-01" if period else "2020-06-30",
             "exportArn": export["ExportArn"],
-            "startTime": _time(export["StartTime"]),
-            "endTime": _time(ended),
+            "startTime": time_text(export["StartTime"], "milliseconds"),
+            "endTime": time_text(ended, "milliseconds"),
             "tableArn": export["TableArn"],
             "tableId": export["TableId"],
-            **{name: _time(seconds) for name, seconds in times.items()},
+            **{name: time_text(seconds, "milliseconds") for name, seconds in times.items()},
             "s3Bucket": export["S3Bucket"],
             "s3Prefix": export.get("S3Prefix"),
             "s3SseAlgorithm": export["S3SseAlgorithm"],
@@ -177,8 +177,3 @@ class ExportFiles:
 
 def _md5(content: bytes) -> bytes:
     return hashlib.md5(content, usedforsecurity=False).digest()
-
-
-def _time(seconds: float) -> str:
-    written = datetime.fromtimestamp(seconds, UTC).isoformat(timespec="milliseconds")
-    return written.replace("+00:00", "Z")

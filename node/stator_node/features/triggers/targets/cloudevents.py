@@ -7,7 +7,6 @@ event after most of 4xx; here it is retried, and at last becomes a dead letter.
 from __future__ import annotations
 
 import asyncio
-import datetime as dt
 from typing import Final
 
 import orjson
@@ -17,6 +16,7 @@ from stator_core.features.triggers.batches import Event
 from stator_core.features.triggers.outcomes import Outcome
 from stator_core.features.triggers.records import Record
 from stator_core.features.triggers.trigger import Settings, Target
+from stator_core.times import time_text
 from stator_node.features.triggers.targets.posts import NoAnswer, Post
 
 TYPE: Final = "dynamodb.stream"  # and then insert, modify or remove
@@ -43,12 +43,11 @@ async def send(post: Post, target: Target, _: Settings, event: Event) -> Outcome
 
 def _headers(record: Record) -> dict[str, str]:
     shown = orjson.loads(record.json)
-    time = dt.datetime.fromtimestamp(shown["dynamodb"]["ApproximateCreationDateTime"], dt.UTC)
     return {
         "Content-Type": "application/json",
         "ce-specversion": "1.0",
         "ce-id": record.event_id,
         "ce-source": shown["eventSourceARN"],
         "ce-type": f"{TYPE}.{shown['eventName'].lower()}",
-        "ce-time": time.strftime("%Y-%m-%dT%H:%M:%SZ"),
+        "ce-time": time_text(shown["dynamodb"]["ApproximateCreationDateTime"]),
     }

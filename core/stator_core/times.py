@@ -1,0 +1,16 @@
+"""Writes times as text in UTC, in the form of RFC 3339 that AWS and Kubernetes use."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime
+from typing import Literal
+
+# "auto" is microseconds, or seconds if the time has no fraction.
+Precision = Literal["seconds", "milliseconds", "microseconds", "auto"]
+
+
+def time_text(time: datetime | float, precision: Precision = "seconds") -> str:
+    """`2026-10-09T23:23:37Z`. A number is seconds since 1970. Finer digits are cut off."""
+    if not isinstance(time, datetime):
+        time = datetime.fromtimestamp(time, UTC)
+    return time.astimezone(UTC).isoformat(timespec=precision).replace("+00:00", "Z")
