@@ -4,16 +4,17 @@ from __future__ import annotations
 
 import json
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from typing import Final, NamedTuple
 
 from stator_core.model.values.item import AttributeValue, Item, type_of
 from stator_node.features.console.items.saving import digest_of
 from stator_node.features.console.items.sorting import ranks_of
+from stator_node.features.console.tables.value_text import pieces
 from stator_node.features.console.web.visit import url
 from stator_node.item_files.json_text import written
 from stator_node.item_files.schemas import Schema, texts_of
-from stator_node.item_files.values import SETS, TYPES, cut
+from stator_node.item_files.values import TYPES, cut
 
 COLUMNS_MAX: Final = 30
 CELL_CHARACTERS_MAX: Final = 80
@@ -85,7 +86,7 @@ def cell_of(value: AttributeValue) -> Cell:
         if bare.isprintable() and bare == bare.strip():
             return Cell(bare, TYPES[kind])
     text = ""
-    for piece in _pieces(value):
+    for piece in pieces(value, lambda _, content: written(content[:CELL_CHARACTERS_MAX])):
         if len(text := text + piece) > CELL_CHARACTERS_MAX:
             break
     return Cell(cut(text, CELL_CHARACTERS_MAX), TYPES[kind])
@@ -102,24 +103,3 @@ def _row(item: Item, names: list[str], schema: Schema | None) -> Row:
         return Row(cells)
     key = json.dumps(texts_of(schema.keys, item))
     return Row(cells, key, schema.label_of(item), editor_url(schema, item))
-
-
-def _pieces(value: AttributeValue) -> Iterator[str]:
-    """Like plain JSON, but a set is in PartiQL's brackets."""
-    ((kind, content),) = value.items()
-    if kind == "M":
-        yield "{"
-        for at, (name, each) in enumerate(content.items()):
-            yield f"{', ' if at else ''}{written(name[:CELL_CHARACTERS_MAX])}: "
-            yield from _pieces(each)
-        yield "}"
-    elif kind == "L" or kind in SETS:
-        yield "[" if kind == "L" else "<<"
-        for at, each in enumerate(content):
-            yield ", " if at else ""
-            yield from _pieces(each if kind == "L" else {kind[0]: each})
-        yield "]" if kind == "L" else ">>"
-    elif kind in ("S", "B"):
-        yield written(content[:CELL_CHARACTERS_MAX])
-    else:
-        yield content if kind == "N" else "null" if kind == "NULL" else written(content)
