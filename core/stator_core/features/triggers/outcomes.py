@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Any, Final, NamedTuple
 
 import orjson
@@ -72,6 +73,10 @@ class Requests:
         self._left = set(range(count))
         self._refused: dict[int, str] = {}
         self._failure: Outcome | None = None
+
+    def note_answer(self, part: Sequence[Any], status: int, answer: bytes, /) -> None:
+        """Read the answer to the request that carried `part` of the records."""
+        raise NotImplementedError
 
     def note_failure(self, failure: Outcome) -> None:
         self._failure = self._failure or failure

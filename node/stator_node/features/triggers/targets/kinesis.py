@@ -11,7 +11,7 @@ from stator_core.features.triggers.batches import Event
 from stator_core.features.triggers.outcomes import Outcome
 from stator_core.features.triggers.trigger import Definition, Json
 from stator_core.model.tables.arn import region_of
-from stator_node.features.triggers.targets.posts import Answer, NoAnswer, Post
+from stator_node.features.triggers.targets.posts import Answer, Post, note_result
 from stator_node.features.triggers.targets.signing import signed
 
 CONTENT_TYPE: Final = "application/x-amz-json-1.1"
@@ -31,10 +31,6 @@ async def send(post: Post, definition: Definition, event: Event) -> Outcome:
         return kinesis.of_summary(answer.status, answer.body)
     puts = kinesis.Puts(records)
     for places in puts.requests():
-        try:
-            answer = await ask("PutRecords", kinesis.put_records(arn, [records[i] for i in places]))
-        except NoAnswer as error:
-            puts.note_failure(error.failure())
-        else:
-            puts.note_answer(places, answer.status, answer.body)
+        members = kinesis.put_records(arn, [records[i] for i in places])
+        await note_result(puts, places, ask("PutRecords", members))
     return puts.outcome()

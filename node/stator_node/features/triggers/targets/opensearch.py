@@ -23,7 +23,7 @@ from stator_core.features.triggers.outcomes import Outcome
 from stator_core.features.triggers.trigger import HAS_NO_WINDOWS, Definition, Target
 from stator_node.features.triggers.targets import credentials, signing
 from stator_node.features.triggers.targets.credentials import PASSWORD, USER
-from stator_node.features.triggers.targets.posts import Answer, NoAnswer, Post
+from stator_node.features.triggers.targets.posts import Answer, Post, note_result
 
 FORM: Final = "opensearch+http[s]://HOST[:PORT]/INDEX[?region=REGION[&service=es|aoss]]"
 CHECK_SECONDS: Final = 10.0  # so soon it is noticed that somebody has deleted or replaced the index
@@ -66,12 +66,8 @@ async def send(post: Post, definition: Definition, event: Event) -> Outcome:
     path = f"/_bulk?timeout={int(target.timeout_seconds * 1000 / 3)}ms&filter_path={_RESULTS}"
     bulk = opensearch.Bulk(event.records)
     for actions in bulk.requests():
-        try:
-            answer = await _ask(post, target, "POST", path, b"".join(it.lines for it in actions))
-        except NoAnswer as error:
-            bulk.note_failure(error.failure())
-        else:
-            bulk.note_answer(actions, answer.status, answer.body)
+        body = b"".join(it.lines for it in actions)
+        await note_result(bulk, actions, _ask(post, target, "POST", path, body))
     if (outcome := bulk.outcome()).problem is not None:
         _checked_at.pop(target.url, None)  # It may come back without its index.
     return outcome

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Mapping
+from collections.abc import Awaitable, Mapping, Sequence
 from typing import Final, NamedTuple, Protocol
 
 from stator_core.features.triggers import outcomes
@@ -58,6 +58,18 @@ class Post(Protocol):
         self, target: Target, body: bytes, headers: Mapping[str, str], /, *, method: str = "POST"
     ) -> Awaitable[Answer]:
         """Send a body with these headers and the target's own. Raises NoAnswer."""
+
+
+async def note_result(
+    requests: outcomes.Requests, part: Sequence[object], asking: Awaitable[Answer]
+) -> None:
+    """Await the request that carries `part` of the records, and note its answer or its failure."""
+    try:
+        answer = await asking
+    except NoAnswer as error:
+        requests.note_failure(error.failure())
+    else:
+        requests.note_answer(part, answer.status, answer.body)
 
 
 def _message(body: bytes) -> str:

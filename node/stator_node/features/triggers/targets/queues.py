@@ -24,7 +24,7 @@ from stator_core.features.triggers.queues import Address
 from stator_core.features.triggers.trigger import Definition, Json, Target
 from stator_node.features.triggers.targets import credentials
 from stator_node.features.triggers.targets.cloudevents import TOO_SLOW
-from stator_node.features.triggers.targets.posts import Answer, NoAnswer, Post
+from stator_node.features.triggers.targets.posts import Answer, Post, note_result
 from stator_node.features.triggers.targets.signing import signed
 
 DEFAULT_REGION: Final = "us-east-1"
@@ -69,12 +69,7 @@ async def send(post: Post, definition: Definition, event: Event) -> Outcome:
         if number and now() > due:
             sends.note_failure(outcomes.failed(TOO_SLOW, is_away=True))
             break
-        try:
-            answer = await _ask(post, target, address, sends.members(places))
-        except NoAnswer as error:
-            sends.note_failure(error.failure())
-        else:
-            sends.note_answer(places, answer.status, answer.body)
+        await note_result(sends, places, _ask(post, target, address, sends.members(places)))
     outcome = sends.outcome()
     if event.is_bare and outcome.refused:  # It is no change, so no dead letter would keep it.
         return outcomes.failed(outcome.refused[0][1])
