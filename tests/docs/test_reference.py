@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import inspect
 import re
+from dataclasses import asdict
 from pathlib import Path
 from typing import Any
 
@@ -132,11 +133,8 @@ def test_a_limit_is_enforced_here_exactly_where_the_page_says_so() -> None:
 
 def test_the_limits_of_the_http_server_are_on_the_page() -> None:
     page = rows("limits.md", "limit of the HTTP server")
-    defaults = HttpLimits()
 
-    assert {name: number(cells[0]) for name, cells in page.items()} == {
-        name: getattr(defaults, name) for name in HttpLimits.__slots__
-    }
+    assert {name: number(cells[0]) for name, cells in page.items()} == asdict(HttpLimits())
 
 
 def all_errors() -> dict[str, Any]:

@@ -36,7 +36,20 @@ VERIFY_FIRST_BODY_BYTES: Final = 256 * 1024
 
 
 @dataclass(frozen=True, slots=True)
-class HttpLimits:
+class ServerLimits:
+    """Those that the DAX port has too."""
+
+    connections_max: int = 10_000
+    # Over all connections: partly received requests, waiting requests, bytes not parsed yet.
+    held_bytes_max: int = 256 * 1_048_576
+    unread_answer_seconds_max: float = 30.0  # over the write buffer bound
+    # A refused client may still be sending; closing at once would reset the answer away.
+    linger_seconds_max: float = 5.0
+    sweep_seconds: float = 1.0  # all times are checked this often
+
+
+@dataclass(frozen=True, slots=True)
+class HttpLimits(ServerLimits):
     """What one server and one connection may hold, and for how long."""
 
     # AWS: "Service, account, and table quotas". Also the bound on inflated bodies.
@@ -50,21 +63,14 @@ class HttpLimits:
     # As DynamoDB answers: 400 for a header block or a request line over about 16 KB.
     header_bytes_max: int = PARSE_SLICE_BYTES
 
-    connections_max: int = 10_000
     pipelined_requests_max: int = 32  # waiting behind an unfinished one, per connection
-    # Over all connections: partly received requests, waiting requests, bytes not parsed yet.
-    held_bytes_max: int = 256 * 1_048_576
     # Bytes of answers that the kernel has not taken yet; over it the connection is not read.
     write_buffer_bytes_max: int = 256 * 1024
 
     idle_seconds_max: float = 300.0  # between an answer and the next request
     header_seconds_max: float = 10.0  # from a request's first byte to the end of its headers
     body_seconds_max: float = 60.0  # from a request's first byte to its last
-    unread_answer_seconds_max: float = 30.0  # over the write buffer bound
-    # A refused client may still be sending; closing at once would reset the answer away.
-    linger_seconds_max: float = 5.0
-    linger_bytes_max: int = 64 * 1_048_576
-    sweep_seconds: float = 1.0  # all times above are checked this often
+    linger_bytes_max: int = 64 * 1_048_576  # that a refused client may still send
 
     def __post_init__(self) -> None:
         assert 0 < self.header_bytes_max <= self.body_bytes_max <= self.held_bytes_max

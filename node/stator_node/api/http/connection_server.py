@@ -1,0 +1,108 @@
+"""What the servers of HTTP and of DAX share: they listen, count their connections, and stop.
+
+One sweep a second keeps the time limits of all connections. Invariants: there are never more than
+`connections_max` connections; `held_bytes` is the sum over them.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import ssl
+from contextlib import suppress
+from functools import partial
+from typing import Any, Generic, Protocol, TypeVar
+
+from stator_node import open_files
+from stator_node.api.http.limits import ServerLimits
+from stator_node.api.http.read_batch import ReadBatch
+from stator_node.interfaces import Clock
+from stator_node.listening import Listener
+
+BACKLOG = 1_024  # connections that the kernel has accepted and the loop has not seen
+
+
+class Connection(Protocol):
+    def stop(self) -> None: ...
+    def abort(self) -> None: ...
+    def sweep(self, tick: float) -> None: ...
+
+
+C = TypeVar("C", bound=Connection)
+
+
+class ConnectionServer(Generic[C]):
+    _listener: Listener
+    _timer: asyncio.TimerHandle
+
+    def __init__(self, limits: ServerLimits, clock: Clock) -> None:
+        self.limits = limits
+        self.batch = ReadBatch()
+        self.held_bytes = 0
+        self.tick = clock.monotonic()
+        self.port = 0  # that is listened on, once started
+        self._clock = clock
+        self._connections: set[C] = set()
+        self._all_gone = asyncio.Event()
+
+    @property
+    def connections(self) -> int:
+        """How many clients are connected."""
+        return len(self._connections)
+
+    async def start(
+        self, host: str, port: int, tls: ssl.SSLContext | None = None, *, reuse_port: bool = False
+    ) -> None:
+        """Listen; port 0 takes any free one. Raises OSError."""
+        serve = partial(
+            asyncio.get_running_loop().create_server,
+            self._connection,
+            ssl=open_files.with_capacity_check(tls),
+            reuse_port=reuse_port,
+            backlog=BACKLOG,
+        )
+        self._listener = await Listener.open(serve, host, port)
+        self.port = self._listener.port
+        self._sweep_again()
+
+    async def stop(self, grace_seconds: float) -> None:
+        """Stop listening, let running requests finish for so long, then drop the rest."""
+        self._listener.close()
+        for connection in tuple(self._connections):
+            connection.stop()
+        if self._connections:
+            self._all_gone.clear()
+            with suppress(TimeoutError):
+                async with asyncio.timeout(grace_seconds):
+                    await self._all_gone.wait()
+        for connection in tuple(self._connections):
+            connection.abort()
+        self._timer.cancel()
+        await self._listener.wait_closed()
+
+    def sweep(self) -> None:
+        """End what has waited too long on any connection."""
+        self.tick = self._clock.monotonic()
+        for connection in tuple(self._connections):
+            connection.sweep(self.tick)
+
+    def admit(self, connection: C) -> bool:
+        """Count a new connection in, unless there are too many."""
+        if len(self._connections) >= self.limits.connections_max or not open_files.has_capacity():
+            return False
+        self._connections.add(connection)
+        return True
+
+    def forget(self, connection: C) -> None:
+        """Count a lost connection out."""
+        self._connections.discard(connection)
+        if not self._connections:
+            self._all_gone.set()
+
+    def _connection(self) -> Any:
+        """Make the connection for a new client: a `C` that is also an `asyncio.Protocol`."""
+        raise NotImplementedError
+
+    def _sweep_again(self) -> None:
+        loop = asyncio.get_running_loop()
+        self._timer = loop.call_later(self.limits.sweep_seconds, self._sweep_again)
+        self.sweep()
