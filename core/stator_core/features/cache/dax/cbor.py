@@ -20,7 +20,8 @@ BIGNUM, NEGATIVE_BIGNUM, DECIMAL = 2, 3, 4  # tags
 
 # An expression may nest all of its 300 operators, and Python has 1,000 frames.
 DEPTH_MAX: Final = 350
-# Of one request, with those within its byte strings. An item has room for 410,000.
+# Of one request, with those within its byte strings. A number with a fraction counts as four, so
+# an item with more than 125,000 of them is refused here, although the HTTP API takes it.
 VALUES_MAX: Final = 500_000
 BIGNUM_BYTES_MAX: Final = 512
 

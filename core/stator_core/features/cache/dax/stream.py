@@ -18,7 +18,6 @@ GREETING_VALUES: Final = 5
 SERVICE: Final = 1
 # Items and expressions lie within byte strings, so a request itself is flat.
 DEPTH_MAX: Final = 80
-VALUES_MAX: Final = 150_000  # more than an item has attributes
 
 
 class Method(IntEnum):
@@ -104,7 +103,7 @@ class Stream:
         self._awaited = [GREETING_VALUES]  # values, at each depth; negative: until a BREAK
         self._has_method = True
 
-    def take(self, bytes_max: int, values_max: int = VALUES_MAX) -> bytes | None:
+    def take(self, bytes_max: int, values_max: int = cbor.VALUES_MAX) -> bytes | None:
         """The greeting, then each request; None while it is not whole.
 
         Raises DynamoDBError, after which nothing that follows can be understood.
