@@ -232,14 +232,6 @@ def order_preserving(number: str) -> bytes:
     return b"\x03" + form[:-1] + last
 
 
-def from_order_preserving(form: bytes) -> str:
-    """The canonical number of a whole form. Raises ValueError if it is none."""
-    number, end = read_order_preserving(form, 0)
-    if end != len(form):
-        raise ValueError("bytes follow the number")
-    return number
-
-
 def read_order_preserving(form: bytes, start: int) -> tuple[str, int]:
     """The canonical number whose form begins at `start`, and the position after the form.
 

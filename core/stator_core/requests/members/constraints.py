@@ -54,10 +54,6 @@ BILLING_MODE: Final = ("PROVISIONED", "PAY_PER_REQUEST")
 TABLE_CLASS: Final = ("STANDARD", "STANDARD_INFREQUENT_ACCESS")
 PROJECTION_TYPE: Final = ("ALL", "INCLUDE", "KEYS_ONLY")
 CONDITIONAL_OPERATOR: Final = ("OR", "AND")
-COMPARISON_OPERATOR: Final = (
-    "IN", "NULL", "BETWEEN", "LT", "NOT_CONTAINS", "EQ", "GT",
-    "NOT_NULL", "NE", "LE", "BEGINS_WITH", "GE", "CONTAINS",
-)  # fmt: skip
 
 
 def length_at_least(characters: int) -> str:

@@ -126,22 +126,10 @@ class PageReader:
         )
         return self.full
 
-    def feed_many(self, entries: Sequence[Entry]) -> bool:
-        """Evaluate entries until they or the page end. True: the page is full.
-
-        The cheap way in for a shell that has a slice of entries at hand; entries beyond the end of
-        the page are left alone.
-        """
-        entries = entries[: self._room()]
-        if self._take([payload for _, payload, _ in entries], [size for _, _, size in entries]):
-            self.last_key = entries[-1][0]
-            return self.full
-        return any(self.feed(*entry) for entry in entries)
-
     def feed_stored(self, stored: Sequence[tuple[bytes, bytes]]) -> bool:
-        """The same for entries as they lie in the storage, keys and values of `item_format`.
+        """Evaluate stored keys and values until they or the page end. True: the page is full.
 
-        Raises `item_format.Damaged`.
+        This is cheaper than `feed` for each. Raises `item_format.Damaged`.
         """
         if len(stored) > self._room():
             stored = stored[: self._room()]

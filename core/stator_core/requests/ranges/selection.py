@@ -12,7 +12,6 @@ from stator_core.model.expressions.projection import Projection
 from stator_core.model.tables.table import Index, Table
 from stator_core.requests.members.constraints import enveloped
 
-SELECT_VALUES = ("SPECIFIC_ATTRIBUTES", "COUNT", "ALL_ATTRIBUTES", "ALL_PROJECTED_ATTRIBUTES")
 INVALID = "One or more parameter values were invalid: "
 
 

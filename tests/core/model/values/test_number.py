@@ -16,8 +16,8 @@ from stator_core.model.values.number import (
     add,
     canonical,
     compare,
-    from_order_preserving,
     order_preserving,
+    read_order_preserving,
     size_bytes,
     sort_key,
     subtract,
@@ -169,7 +169,8 @@ def test_texts_and_bytes_order_as_the_values_do(first, second) -> None:
 def test_no_form_of_a_number_begins_with_another(first, second) -> None:
     a, b = canonical(first), canonical(second)
 
-    assert from_order_preserving(order_preserving(a)) == a
+    form = order_preserving(a)
+    assert read_order_preserving(form, 0) == (a, len(form))
     if a != b:
         assert not order_preserving(a).startswith(order_preserving(b))
 
@@ -196,7 +197,7 @@ def test_the_form_in_stored_keys_never_changes(number, form) -> None:
 )
 def test_bytes_that_are_no_form_are_refused(form) -> None:
     with pytest.raises(ValueError):
-        from_order_preserving(bytes.fromhex(form))
+        read_order_preserving(bytes.fromhex(form), 0)
 
 
 @given(number_texts(), number_texts())

@@ -43,6 +43,10 @@ def entries(count: int, size: int | None = None) -> list[Entry]:
     return made
 
 
+def as_stored(some: list[Entry]) -> list[tuple[bytes, bytes]]:
+    return [(key, item_format.encode(key, payload, size, 0)) for key, payload, size in some]
+
+
 def answer(page: PageReader) -> dict[str, Any]:
     parsed: dict[str, Any] = orjson.loads(page.response(page.consumed_capacity()))
     return parsed
@@ -72,7 +76,7 @@ def test_limit_counts_what_is_evaluated_not_what_passes_the_filter() -> None:
         read(Limit=3, FilterExpression="even = :true", values={":true": {"BOOL": True}})
     )
 
-    assert page.feed_many(entries(10))
+    assert page.feed_stored(as_stored(entries(10)))
     assert (page.count, page.scanned_count) == (2, 3)
     assert [each["r"]["N"] for each in answer(page)["Items"]] == ["0", "2"]
 
@@ -82,7 +86,7 @@ def test_the_entry_that_reaches_one_megabyte_is_the_last_of_the_page() -> None:
     for feed_all_at_once in (True, False):
         page = PageReader(read())
         if feed_all_at_once:
-            assert page.feed_many(entries(9, third))
+            assert page.feed_stored(as_stored(entries(9, third)))
         else:
             assert any(page.feed(*entry) for entry in entries(9, third))
         assert page.scanned_count == 3
@@ -92,28 +96,28 @@ def test_the_entry_that_reaches_one_megabyte_is_the_last_of_the_page() -> None:
 def test_what_the_filter_drops_still_fills_the_megabyte() -> None:
     page = PageReader(read(FilterExpression="attribute_exists(absent)"))
 
-    assert page.feed_many(entries(4, PAGE_BYTES_MAX // 2))
+    assert page.feed_stored(as_stored(entries(4, PAGE_BYTES_MAX // 2)))
     assert (page.count, page.scanned_count) == (0, 2)
 
 
 def test_a_count_has_no_items_and_a_projection_leaves_what_it_names() -> None:
     counted = PageReader(read(Select="COUNT"))
-    counted.feed_many(entries(3))
+    counted.feed_stored(as_stored(entries(3)))
     assert answer(counted) == {"Count": 3, "ScannedCount": 3}
     assert counted.items == []
 
     projected = PageReader(read(ProjectionExpression="r, absent"))
-    projected.feed_many(entries(2))
+    projected.feed_stored(as_stored(entries(2)))
     assert answer(projected)["Items"] == [{"r": {"N": "0"}}, {"r": {"N": "1"}}]
 
 
 def test_capacity_sums_the_page_then_rounds_once() -> None:
     page = PageReader(read(ReturnConsumedCapacity="TOTAL"))
-    page.feed_many(entries(3, 4000))
+    page.feed_stored(as_stored(entries(3, 4000)))
     assert answer(page)["ConsumedCapacity"] == {"TableName": "Table", "CapacityUnits": 1.5}
 
     strong = PageReader(read(ReturnConsumedCapacity="INDEXES", ConsistentRead=True))
-    strong.feed_many(entries(3, 4000))
+    strong.feed_stored(as_stored(entries(3, 4000)))
     assert answer(strong)["ConsumedCapacity"] == {
         "TableName": "Table",
         "CapacityUnits": 3.0,
@@ -123,7 +127,7 @@ def test_capacity_sums_the_page_then_rounds_once() -> None:
 
 def test_a_page_stopped_early_can_be_continued() -> None:
     page = PageReader(read())
-    page.feed_many(entries(2))
+    page.feed_stored(as_stored(entries(2)))
     page.stop()
 
     assert answer(page)["LastEvaluatedKey"]["r"] == {"N": "1"}
@@ -230,7 +234,7 @@ def test_slices_of_any_length_make_the_same_page(
             break
     for length in lengths:
         slice_, rest = rest[:length], rest[length:]
-        if sliced.feed_many(slice_):
+        if sliced.feed_stored(as_stored(slice_)):
             break
     assert one_by_one.response() == sliced.response()
     assert one_by_one.full == sliced.full

@@ -115,10 +115,6 @@ def encode_slice(name: str, packed: Iterable[bytes]) -> bytes:
     return encode(name, None, packed=packed)
 
 
-def read_slice(name: str, stored: bytes) -> Iterator[Entry]:
-    return read(name, stored)[1]
-
-
 def encode_base(name: str, slices: Sequence[Slice]) -> bytes:
     """Encode a base. The slices must be in order and cover all keys of the table."""
     return encode(name, [(of, start.hex(), end.hex(), *rest) for of, start, end, *rest in slices])

@@ -52,7 +52,7 @@ def test_the_first_slice_tells_the_size_and_another_base_or_version_needs_a_new_
         await maker.make("earlier/", start, end, 1)
         while start < end:
             made, content = await maker.make("base/", start, end, 1 if start < keys[500] else 2)
-            found.extend(objects.read_slice(made.name, content))
+            found.extend(objects.read(made.name, content)[1])
             start = made.end
 
     virtual_time.run(story())
