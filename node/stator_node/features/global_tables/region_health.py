@@ -40,7 +40,7 @@ from stator_node.features.global_tables.membership.context import (
 )
 from stator_node.features.global_tables.replication.progress import ReplicationInterface, link_state
 from stator_node.interfaces import Clock
-from stator_node.pending import Pending, Tasks, then
+from stator_node.pending import Pending, Tasks
 from stator_node.problems import Problems
 from stator_node.roles.gateway import KnownTables
 
@@ -93,7 +93,11 @@ class RegionHealth:
             self._watching.start(self._watch())
         if self._has_looked.is_set():
             return self._shown(method)
-        return then(self._waiting.start(self._has_looked.wait()), lambda _: self._shown(method))
+        return self._waiting.start(self._shown_after_look(method))
+
+    async def _shown_after_look(self, method: bytes) -> Answer:
+        await self._has_looked.wait()
+        return self._shown(method)
 
     def stop(self) -> None:
         self._watching.cancel()

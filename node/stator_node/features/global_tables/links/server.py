@@ -88,10 +88,9 @@ class RegionServer:
             request.answer(Status.UNAVAILABLE, b"")
             return
         self._under_way[share] += size
-        answering = self._tasks.start(self._answer(sender.sender_id, request))
-        answering.listen(lambda _: self._under_way.subtract({share: size}))
+        self._tasks.start(self._answer(sender.sender_id, request, size))
 
-    async def _answer(self, sender: str, request: Request) -> None:
+    async def _answer(self, sender: str, request: Request, size: int) -> None:
         try:
             handler = self._handlers.get(request.operation)
             if handler is None:
@@ -102,6 +101,8 @@ class RegionServer:
         except Exception:
             logger.exception("a call of Region %s failed", sender)
             request.answer(Status.UNKNOWN, b"")
+        finally:
+            self._under_way[sender, request.operation] -= size
 
     async def _message(self, sender: str, body: bytes) -> bytes:
         members = protocol.members_of(body)
