@@ -223,6 +223,7 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "node/features/backups/archive/node_requests.py": "asked by the keeper: test_remote",
     "node/item_files/": "stages of reading a file: tests/node/item_files, by format",
     "node/features/backups/jobs/context.py": "every test of its package",
+    "node/features/backups/jobs/facts.py": "types alone; mypy checks their users",
     "node/features/backups/jobs/transfer/export_task.py": "test_exports, test_workers",
     "node/features/backups/jobs/fill_requests.py": "likewise: backups/test_filling",
     "node/features/backups/jobs/transfer/import_run.py": "test_imports",

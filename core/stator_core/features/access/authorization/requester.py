@@ -11,7 +11,7 @@ refuses it. Invariant: it can only take rights away.
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Final
+from typing import Any, Final
 
 from stator_core.errors import ValidationException
 from stator_core.features.access.authorization.required import Body
@@ -47,7 +47,7 @@ def with_requester(body: Body, who: Principal, setting: Context) -> Body:
     return {**body, MEMBER: record}
 
 
-def facts_of(body: Body) -> Body:
+def facts_of(body: Body) -> Any:
     """What a job is to keep. Raises ValidationException."""
     record = body.get(MEMBER)
     Requester(record)

@@ -6,7 +6,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping
 
 from stator_core.features.backups.requests.backup import Backup
-from stator_node.features.backups.jobs.jobs import Job, Jobs
+from stator_node.features.backups.jobs.jobs import AnyJob, Jobs
 
 
 def billed_amounts(
@@ -28,7 +28,7 @@ def billed_amounts(
     return found
 
 
-def _table_and_size(job: Job) -> tuple[str, int]:
+def _table_and_size(job: AnyJob) -> tuple[str, int]:
     # A process that has no job does not load these: see `BackupService._with_jobs`.
     from stator_node.features.backups.jobs.restore.restores import copied
     from stator_node.features.backups.jobs.transfer.import_run import processed_bytes

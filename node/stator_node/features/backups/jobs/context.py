@@ -13,7 +13,7 @@ from stator_node.engine.object_store.bucket import Store
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle
 from stator_node.features.backups.archive.reading.reader import Reader
-from stator_node.features.backups.jobs.jobs import FOR_ARCHIVE, Job, Jobs
+from stator_node.features.backups.jobs.jobs import FOR_ARCHIVE, AnyJob, Jobs
 from stator_node.features.backups.jobs.table_loader import TableLoader
 from stator_node.features.backups.jobs.workers import Workers
 from stator_node.interfaces import Caller, Clock
@@ -49,7 +49,7 @@ class BackupContext:
         cause = status["trouble"]["message"] if status["trouble"] else status["awaited"]
         return f"{FOR_ARCHIVE}: {cause}" if cause else FOR_ARCHIVE
 
-    async def until_whole(self, job: Job, point_name: str) -> RetainedPoint:
+    async def until_whole(self, job: AnyJob, point_name: str) -> RetainedPoint:
         """The job says meanwhile why it waits. Raises NotRestorable."""
         whole, obstacle = (
             asyncio.create_task(self.archive_manager.until_whole(point_name)),

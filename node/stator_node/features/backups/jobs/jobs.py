@@ -14,7 +14,7 @@ import logging
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, replace
-from typing import Any, TypeVar
+from typing import Any, Generic, TypeVar
 
 import orjson
 
@@ -32,6 +32,7 @@ from stator_node.interfaces import Clock, ItemStore, StorageFailed
 logger = logging.getLogger(__name__)
 
 T = TypeVar("T")
+F_co = TypeVar("F_co", covariant=True)
 VERSION = 1
 PARTS_AT_ONCE = 1_000  # are deleted
 PARTS = b"job-part/"
@@ -58,22 +59,23 @@ PASSING = (
 
 
 @dataclass(slots=True)
-class Job:
-    """`facts` is the JSON of its kind. Times are epoch seconds. `waits_for`: today's obstacle."""
+class Job(Generic[F_co]):
+    """`facts.py` has the types of `facts`. Times are epoch seconds. `waits_for`: the obstacle."""
 
     kind: str
     name: str
-    facts: dict[str, Any]
+    facts: F_co
     started: float
     ended: float | None = None
     failure: str | None = None
     waits_for: str | None = None
 
 
-Work = Callable[[Job], Awaitable[None]]
+AnyJob = Job[Any]
+Work = Callable[[AnyJob], Awaitable[None]]
 
 
-async def with_retries(job: Job, step: Callable[[], Awaitable[T]]) -> T:
+async def with_retries(job: AnyJob, step: Callable[[], Awaitable[T]]) -> T:
     """Take a step again and again while it meets what may pass."""
     pause = PAUSE_SECONDS_MIN
     while True:
@@ -91,7 +93,7 @@ async def with_retries(job: Job, step: Callable[[], Awaitable[T]]) -> T:
 
 
 @asynccontextmanager
-async def in_turn(job: Job, turns: asyncio.Semaphore) -> AsyncIterator[None]:
+async def in_turn(job: AnyJob, turns: asyncio.Semaphore) -> AsyncIterator[None]:
     obstacle = job.waits_for
     job.waits_for = obstacle or FOR_TURN
     async with turns:
@@ -107,9 +109,9 @@ class Jobs:
         self._clock = clock
         self._storage_failed = storage_failed
         self._works: dict[str, Work] = {}
-        self._tasks: dict[asyncio.Task[None], Job] = {}
-        self._jobs: dict[tuple[str, str], Job] = {}
-        self._interrupted: list[Job] = []
+        self._tasks: dict[asyncio.Task[None], AnyJob] = {}
+        self._jobs: dict[tuple[str, str], AnyJob] = {}
+        self._interrupted: list[AnyJob] = []
         self._may_have_old_parts = True
         # Of running jobs, by key: the facts last saved, and the share of its time waited since.
         self._saved: dict[bytes, int] = {}
@@ -132,20 +134,20 @@ class Jobs:
         """
         self._works[kind] = work
 
-    def get(self, kind: str, name: str) -> Job | None:
+    def get(self, kind: str, name: str) -> AnyJob | None:
         return self._jobs.get((kind, name))
 
-    def of(self, kind: str) -> list[Job]:
+    def of(self, kind: str) -> list[AnyJob]:
         """The oldest first."""
         return sorted((j for j in self._jobs.values() if j.kind == kind), key=lambda j: j.started)
 
     def any(self) -> bool:
         return bool(self._jobs)
 
-    def running(self) -> list[Job]:
+    def running(self) -> list[AnyJob]:
         return [job for job in self._jobs.values() if job.ended is None]
 
-    def start(self, kind: str, name: str, facts: dict[str, Any]) -> Job:
+    def start(self, kind: str, name: str, facts: T) -> Job[T]:
         """Durable on return; the work begins in a later turn. Raises StorageFailed."""
         job = Job(kind, name, facts, round(self._clock.now(), 3))
         self.save(job)
@@ -153,7 +155,7 @@ class Jobs:
         self._begin(job)
         return job
 
-    def save(self, job: Job) -> None:
+    def save(self, job: AnyJob) -> None:
         """Raises StorageFailed."""
         payload = orjson.dumps({"version": VERSION, "job": job})
         stored = item_format.encode(_key(job), payload, len(payload), 0)
@@ -164,12 +166,12 @@ class Jobs:
         if job.ended is None:
             self._saved[key] = facts
 
-    def save_part(self, job: Job, name: str, part: object) -> None:
+    def save_part(self, job: AnyJob, name: str, part: object) -> None:
         """Durable with the next `save`. Raises StorageFailed."""
         key, payload = _parts_of(job) + name.encode(), orjson.dumps(part)
         self._write([(key, item_format.encode(key, payload, len(payload), 0))], sync=False)
 
-    def part(self, job: Job, name: str) -> Any:
+    def part(self, job: AnyJob, name: str) -> Any:
         """Raises StorageFailed, Damaged."""
         key = _parts_of(job) + name.encode()
         return orjson.loads(item_format.payload_of(key, self._store.get_from("meta", key) or b""))
@@ -213,7 +215,7 @@ class Jobs:
         for task in self._tasks:
             task.cancel()
 
-    def fail(self, job: Job, why: str) -> None:
+    def fail(self, job: AnyJob, why: str) -> None:
         """Break its work off, and begin it again to clear up. Raises StorageFailed."""
         self.save(replace(job, failure=why))
         job.failure, job.waits_for = why, None
@@ -221,17 +223,17 @@ class Jobs:
             task.cancel()
             self._begin(job)
 
-    def cancel(self, job: Job) -> None:
+    def cancel(self, job: AnyJob) -> None:
         """Raises StorageFailed."""
         if job.failure is None:
             self.fail(job, CANCELLED)
 
-    def _begin(self, job: Job) -> None:
+    def _begin(self, job: AnyJob) -> None:
         task = asyncio.get_running_loop().create_task(self._run(job))
         self._tasks[task] = job
         task.add_done_callback(self._tasks.pop)
 
-    async def _run(self, job: Job) -> None:
+    async def _run(self, job: AnyJob) -> None:
         try:
             await with_retries(job, lambda: self._works[job.kind](job))
         except Exception as error:
@@ -257,15 +259,15 @@ class Jobs:
             raise
 
 
-def _key(job: Job) -> bytes:
+def _key(job: AnyJob) -> bytes:
     return f"job/{job.kind}/{job.name}".encode()
 
 
-def _parts_of(job: Job) -> bytes:
+def _parts_of(job: AnyJob) -> bytes:
     return PARTS + f"{job.kind}/{job.name}\0".encode()
 
 
-def _read(key: bytes, stored: bytes) -> Job:
+def _read(key: bytes, stored: bytes) -> AnyJob:
     record = orjson.loads(item_format.payload_of(key, stored))
     if record["version"] != VERSION:
         raise ValueError(f"it has version {record['version']}, this code reads {VERSION}")

@@ -16,7 +16,7 @@ from stator_core.requests.members.constraints import Violations
 from stator_core.requests.members.shapes import BOOLEAN, STRING, Structure, check
 from stator_core.requests.tables.members import read_table_name
 from stator_node.features.backups.jobs.context import BackupContext, Members, Operation
-from stator_node.features.backups.jobs.jobs import Job
+from stator_node.features.backups.jobs.jobs import AnyJob
 from stator_node.features.backups.jobs.lookups import Lookups
 from stator_node.features.backups.jobs.restore.restores import KIND, Restores, plan_of, progress
 from stator_node.features.backups.jobs.restore.sources import Source, Sources
@@ -180,7 +180,7 @@ def token_of(body: Members) -> str:
     return str(body.get("ClientToken") or uuid.uuid4())
 
 
-def _running(job: Job) -> Members:
+def _running(job: AnyJob) -> Members:
     """`Id` is what cancels it: an ARN, a table's name, or the owner of a pool."""
     if "instant" in job.facts:
         name, identifier = "*", job.name

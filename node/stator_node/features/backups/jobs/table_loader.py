@@ -19,8 +19,11 @@ from stator_core.errors import DynamoDBError
 from stator_core.model.tables.table import Fill, Table
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle
+from stator_node.features.backups.jobs.facts import (
+    FillJob,
+)
 from stator_node.features.backups.jobs.item_sinks import ItemSink
-from stator_node.features.backups.jobs.jobs import Job, Jobs, with_retries
+from stator_node.features.backups.jobs.jobs import Jobs, with_retries
 from stator_node.features.backups.jobs.workers import Workers
 from stator_node.interfaces import Caller
 
@@ -53,7 +56,11 @@ class TableLoader:
         return self._lifecycle.prepare("CreateTable", body, caller).after
 
     def begin(
-        self, job: Job, body: dict[str, Any], caller: Caller, summary: dict[str, Any] | None = None
+        self,
+        job: FillJob,
+        body: dict[str, Any],
+        caller: Caller,
+        summary: dict[str, Any] | None = None,
     ) -> Table:
         """Make it, without partitions. `summary` is its RestoreSummary."""
         table = self._lifecycle.new_table(body, caller)
@@ -61,12 +68,12 @@ class TableLoader:
         self._lifecycle.save(table)
         return table
 
-    def table_of(self, job: Job) -> Table | None:
+    def table_of(self, job: FillJob) -> Table | None:
         """In whatever state it is: see `Table.is_being_filled`."""
         desired = job.facts["table_id"]
         return next((t for t in self._catalog.tables.values() if t.table_id == desired), None)
 
-    def divide(self, job: Job, *, size: int, items: int = 0) -> int:
+    def divide(self, job: FillJob, *, size: int, items: int = 0) -> int:
         """Have a cluster make partitions for about so much, once. Returns how many shares suit."""
         from stator_core.engine.placement.first_partitions import partitions_for
 
@@ -83,7 +90,7 @@ class TableLoader:
             self._lifecycle.save(deferring if defers else table.changed(fill=fill))
         return shares_for(items, size, workers)
 
-    async def finish(self, job: Job, amend: Callable[[Table], Table] = lambda it: it) -> None:
+    async def finish(self, job: FillJob, amend: Callable[[Table], Table] = lambda it: it) -> None:
         """Return when the table is ACTIVE. `amend` changes it as its filling ends."""
         while (table := self.table_of(job)) is not None and table.fill is not None:
             is_indexed = partial(self._sink.is_indexed, table)
@@ -93,7 +100,7 @@ class TableLoader:
                 self._lifecycle.save(amend(table).changed(fill=replace(table.fill, is_done=True)))
             await asyncio.sleep(LOOK_SECONDS)
 
-    async def abandon(self, job: Job) -> None:
+    async def abandon(self, job: FillJob) -> None:
         """Return when the table is gone. One that was finished stays."""
         while (table := self.table_of(job)) is not None:
             if table.is_being_filled:

@@ -24,7 +24,7 @@ from stator_node.engine.object_store.bucket import Store
 from stator_node.engine.storage.worker.range_walks import Walker
 from stator_node.features.backups.archive.reading.reader import Reader
 from stator_node.features.backups.jobs.item_sinks import ItemSink
-from stator_node.features.backups.jobs.jobs import Job, with_retries
+from stator_node.features.backups.jobs.jobs import AnyJob, Job, with_retries
 
 STEP_BYTES = 4 << 20  # as a slice of a base
 ANSWER_SECONDS = 1.0
@@ -54,7 +54,7 @@ class Step(NamedTuple):
 
 # Given the task as a job that is never saved, and its progress. It is begun again from its last
 # step when it raises one of `jobs.PASSING`.
-Work = Callable[[TaskContext, Job, Json], AsyncGenerator[Step]]
+Work = Callable[[TaskContext, AnyJob, Json], AsyncGenerator[Step]]
 
 
 class TaskRunner:
@@ -86,7 +86,7 @@ class TaskRunner:
 
 class _Running:
     def __init__(
-        self, task: Job, work: Callable[[Job, Json], AsyncGenerator[Step]], progress: Json
+        self, task: AnyJob, work: Callable[[AnyJob, Json], AsyncGenerator[Step]], progress: Json
     ) -> None:
         self.task = task
         self._work = work

@@ -22,8 +22,11 @@ from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.ingestion import file_sinks
 from stator_node.engine.transport.frame_format import Status
 from stator_node.features.backups.archive.reading.reader import Reader
+from stator_node.features.backups.jobs.facts import (
+    TaskFacts,
+)
 from stator_node.features.backups.jobs.item_sinks import TASKS
-from stator_node.features.backups.jobs.jobs import FOR_TURN, Job
+from stator_node.features.backups.jobs.jobs import FOR_TURN, AnyJob
 from stator_node.features.backups.jobs.tasks import ANSWER_SECONDS, Json, Step, TaskRunner
 from stator_node.pending import wait
 
@@ -49,7 +52,7 @@ class Task:
     """
 
     share: int
-    facts: Json
+    facts: TaskFacts
     fills: int | None = None
     place: int | None = None
     reader: Reader | None = None
@@ -78,7 +81,7 @@ class Workers:
         return is_known and table.is_plain and size >= file_sinks.TABLE_BYTES_MIN
 
     async def run(
-        self, job: Job, task: Task, progress: Json, note: Callable[[Step], Awaitable[None]]
+        self, job: AnyJob, task: Task, progress: Json, note: Callable[[Step], Awaitable[None]]
     ) -> None:
         """To its end. `note` saves each step before the next begins. Raises what ends the task."""
         assignment = _Assignment(self, job, task)
@@ -93,7 +96,7 @@ class Workers:
             assignment.give_to(None)
             self._show(job, task.share, None)
 
-    def _show(self, job: Job, share: int, waits_for: str | None) -> None:
+    def _show(self, job: AnyJob, share: int, waits_for: str | None) -> None:
         """A job waits for whatever one of its shares does."""
         waits = self._waits.pop((job.kind, job.name), {})
         if waits_for is None:
@@ -108,7 +111,7 @@ class Workers:
 class _Assignment:
     """Which process has one task."""
 
-    def __init__(self, workers: Workers, job: Job, task: Task) -> None:
+    def __init__(self, workers: Workers, job: AnyJob, task: Task) -> None:
         self._workers = workers
         self._task = task
         self._id = {"id": [job.kind, job.name, task.share]}

@@ -10,7 +10,6 @@ from __future__ import annotations
 import asyncio
 import uuid
 from collections import Counter
-from typing import Any
 
 from stator_core.engine.scheduling import WorkClass
 from stator_core.errors import DynamoDBError, LimitExceededException, ValidationException
@@ -28,7 +27,12 @@ from stator_core.model.tables.table import Table
 from stator_node.engine.storage.pool_key import PoolKeyRefused
 from stator_node.features.backups.archive.writing.pool_records import ControlRecords
 from stator_node.features.backups.jobs.context import BackupContext, Members, Operation
-from stator_node.features.backups.jobs.jobs import FOR_TURN, Job
+from stator_node.features.backups.jobs.facts import (
+    PoolRestoreFacts,
+    PoolRestoreJob,
+    RestoreJob,
+)
+from stator_node.features.backups.jobs.jobs import FOR_TURN
 from stator_node.features.backups.jobs.lookups import Lookups
 from stator_node.features.backups.jobs.restore import restores
 from stator_node.features.backups.jobs.restore.pool_sources import PoolSources
@@ -69,7 +73,7 @@ class PoolRestores:
             plan, record = await self._lookups.result(self._sources.plan, request.owner, asked)
             # A repeat of this request may have come while the store was read.
             if (job := self._begun(request, token)) is None:
-                facts = self._checked(plan, record) | {"asked": asked, "tokens": [token]}
+                facts = self._checked(plan, record, asked, token)
                 if request.is_dry_run:
                     return {"Restore": _planned(plan.owner, facts) | {"Status": "FEASIBLE"}}
                 job = self._jobs.start(KIND, plan.owner, facts)
@@ -79,9 +83,9 @@ class PoolRestores:
             job = self._joined(job, token)
         return {"Restore": self._progress(job)}
 
-    def _begun(self, request: RestoreAll, token: str) -> Job | None:
+    def _begun(self, request: RestoreAll, token: str) -> PoolRestoreJob | None:
         """The job that a request repeats. Raises ValidationException where one is in its way."""
-        jobs = self._jobs.of(KIND)
+        jobs: list[PoolRestoreJob] = self._jobs.of(KIND)
         if own := next((each for each in jobs if token in each.facts["tokens"]), None):
             return own
         if not (its := [each for each in jobs if request.owner in (None, each.name)]):
@@ -101,7 +105,7 @@ class PoolRestores:
             )
         return job
 
-    def _joined(self, job: Job, token: str) -> Job:
+    def _joined(self, job: PoolRestoreJob, token: str) -> PoolRestoreJob:
         """A new request takes up one that has failed. Raises StorageFailed."""
         job.facts["tokens"] = [*job.facts["tokens"], token][-TOKENS_MAX:]
         if job.ended is not None and job.failure:
@@ -111,7 +115,9 @@ class PoolRestores:
 
     # Before anything is made.
 
-    def _checked(self, plan: PoolPlan, record: PoolRecord) -> Members:
+    def _checked(
+        self, plan: PoolPlan, record: PoolRecord, asked: int | None, token: str
+    ) -> PoolRestoreFacts:
         """The facts of its job. Raises DynamoDBError."""
         self._check_tables(record)
         try:
@@ -134,9 +140,11 @@ class PoolRestores:
             "tables": [list(each) for each in plan.tables],
             "warnings": plan.warnings + warnings,
             "counts": dict(counts),
-            "run": uuid.uuid4().hex,  # in the names of its tables' jobs
+            "run": uuid.uuid4().hex,
             "try": 1,
             "has_records": False,
+            "asked": asked,
+            "tokens": [token],
         }
 
     def _check_tables(self, record: PoolRecord) -> None:
@@ -182,7 +190,7 @@ class PoolRestores:
 
     # The job.
 
-    async def _work(self, job: Job) -> None:
+    async def _work(self, job: PoolRestoreJob) -> None:
         why = None
         if job.failure is None:
             try:
@@ -201,7 +209,7 @@ class PoolRestores:
             why = f"not restored: {_some(names)}. {names[0]}: {failed[0].failure}"
         job.failure = job.failure or why
 
-    async def _begin(self, job: Job) -> None:
+    async def _begin(self, job: PoolRestoreJob) -> None:
         """All tables take their names at once, though they are filled in turn."""
         facts = job.facts
         record = (await self._sources.read(job.name, facts["record"], facts["asked"])).record
@@ -220,23 +228,23 @@ class PoolRestores:
             facts["has_records"] = True
             self._jobs.save(job)
 
-    async def _start(self, job: Job, plan: TablePlan, table: Table) -> None:
+    async def _start(self, job: PoolRestoreJob, plan: TablePlan, table: Table) -> None:
         while self._activating() >= ACTIVATING_MAX:  # noqa: ASYNC110  # Other jobs do it.
             await asyncio.sleep(LOOK_SECONDS)
         seconds = seconds_of(plan.stamp or job.facts["instant"])
         source = Source(table, Moment(plan.line, plan.stamp), seconds, plan.backup_arn)
         name, maker = _child_name(job, plan), self._maker_of(table)
-        self._tables.start_with_settings(source, maker, name, {"try": job.facts["try"]})
+        self._tables.start_with_settings(source, maker, name, job.facts["try"])
         await running_scheduler().next_slice(WorkClass.JOBS)
 
     def _activating(self) -> int:
         return sum(bool(each.facts.get("is_filled")) for each in self._jobs.running())
 
-    def _children(self, job: Job) -> list[Job]:
+    def _children(self, job: PoolRestoreJob) -> list[RestoreJob]:
         found = (self._jobs.get(restores.KIND, _child_name(job, it)) for it in _tables(job.facts))
         return [each for each in found if each is not None]
 
-    def _progress(self, job: Job) -> Members:
+    def _progress(self, job: PoolRestoreJob) -> Members:
         shown = _planned(job.name, job.facts)
         children = {
             each["TargetTableName"]: each for each in map(restores.progress, self._children(job))
@@ -267,15 +275,15 @@ class PoolRestores:
         return shown
 
 
-def _tables(facts: dict[str, Any]) -> list[TablePlan]:
+def _tables(facts: PoolRestoreFacts) -> list[TablePlan]:
     return [TablePlan(*each) for each in facts["tables"]]
 
 
-def _child_name(job: Job, table: TablePlan) -> str:
+def _child_name(job: PoolRestoreJob, table: TablePlan) -> str:
     return f"{job.facts['run']}/{table.name}"
 
 
-def _planned(owner: str, facts: dict[str, Any]) -> Members:
+def _planned(owner: str, facts: PoolRestoreFacts) -> Members:
     return {
         "Owner": owner,
         "RestoreDateTime": seconds_of(facts["instant"]),

@@ -30,7 +30,11 @@ from stator_core.requests.tables.members import read_table_name
 from stator_node.engine.operations.items import OwnScan
 from stator_node.engine.operations.streams import StreamOperation
 from stator_node.features.backups.jobs.context import BackupContext, Members, Operation
-from stator_node.features.backups.jobs.jobs import FOR_TURN, Job, with_retries
+from stator_node.features.backups.jobs.facts import (
+    RehearsalFacts,
+    RehearsalJob,
+)
+from stator_node.features.backups.jobs.jobs import FOR_TURN, with_retries
 from stator_node.features.backups.jobs.restore.comparison import Comparison, ComparisonCounts, Items
 from stator_node.features.backups.jobs.restore.restores import Restores, copied
 from stator_node.features.backups.jobs.stator_operations import OTHER_REQUEST, SHAPE, token_of
@@ -73,8 +77,14 @@ class Rehearsals:
         if (job := jobs.get(KIND, token)) is None:
             self._source(name)
             restore.check_target(None, sum(each.kind == KIND for each in jobs.running()))
-            facts = {"source": name, "caller": [caller.account, caller.region], "table_id": None}
-            job = jobs.start(KIND, token, {**facts, "said": "waits for its turn", "found": {}})
+            facts = RehearsalFacts(
+                source=name,
+                caller=[caller.account, caller.region],
+                table_id=None,
+                said="waits for its turn",
+                found={},
+            )
+            job = jobs.start(KIND, token, facts)
         if job.facts["source"] != name:
             raise IdempotentParameterMismatchException(OTHER_REQUEST)
         return self._shown(job)
@@ -90,7 +100,7 @@ class Rehearsals:
                 jobs.cancel(job)
         return self._shown(its[0])
 
-    def _shown(self, job: Job) -> Members:
+    def _shown(self, job: RehearsalJob) -> Members:
         is_restoring = job.ended is None and job.facts["said"] == "restoring"
         return {
             "Status": "IN_PROGRESS" if job.ended is None else "FAILED" if job.failure else "PASSED",
@@ -106,7 +116,7 @@ class Rehearsals:
         recovery.moment_in(self._archive_manager.window(table), None, name)
         return table
 
-    async def _work(self, job: Job) -> None:
+    async def _work(self, job: RehearsalJob) -> None:
         if job.failure or job.facts["found"]:
             await self._until_cleared(job)
             return
@@ -123,13 +133,13 @@ class Rehearsals:
             self._context.jobs.save(job)
             await self._until_cleared(job)
 
-    async def _until_cleared(self, job: Job) -> None:
+    async def _until_cleared(self, job: RehearsalJob) -> None:
         await self.clear_away()
         while self._context.filling.table_of(job) is not None:
             await asyncio.sleep(LOOK_SECONDS)
             await self.clear_away()
 
-    async def _watched(self, job: Job, work: asyncio.Task[None]) -> None:
+    async def _watched(self, job: RehearsalJob, work: asyncio.Task[None]) -> None:
         """A restore would wait longer. A rehearsal should report the delay."""
         waited = 0
         try:
@@ -145,13 +155,13 @@ class Rehearsals:
             work.cancel()
         work.result()
 
-    async def _rehearse(self, job: Job) -> None:
+    async def _rehearse(self, job: RehearsalJob) -> None:
         facts, context, now = job.facts, self._context, asyncio.get_running_loop().time
         source = self._source(facts["source"])
         moment = await self._archived_now(job, source, "begin")
         facts |= {"said": "restoring", "moment": list(moment), "pin": None, "shares": []}
         context.jobs.save(job)
-        began, target = now(), {"TargetTableName": SCRATCH + facts["table_id"]}
+        began, target = now(), {"TargetTableName": f"{SCRATCH}{facts['table_id']}"}
         scratch = context.filling.begin(job, overrides.definition(source, target), _caller(job))
         await with_retries(job, partial(self._restores.fill, job, scratch))
         await context.filling.finish(job)
@@ -174,7 +184,7 @@ class Rehearsals:
         )
 
     async def _compare(
-        self, job: Job, source: Table, scratch: Table, moment: Moment
+        self, job: RehearsalJob, source: Table, scratch: Table, moment: Moment
     ) -> ComparisonCounts:
         reader = self._context.reader
         with reader.scratch_file() as aside:
@@ -190,12 +200,12 @@ class Rehearsals:
 
             return await with_retries(job, judge)
 
-    async def _archived_now(self, job: Job, table: Table, which: str) -> Moment:
+    async def _archived_now(self, job: RehearsalJob, table: Table, which: str) -> Moment:
         name, note = f"{KIND}-{self._table_id}-{which}", {KIND: self._table_id}
         await with_retries(job, partial(self._archive_manager.retain_now, name, table, note))
         return (await self._context.until_whole(job, name)).moment
 
-    async def _items(self, job: Job, table: Table) -> Items:
+    async def _items(self, job: RehearsalJob, table: Table) -> Items:
         body = {"TableName": table.name, "ConsistentRead": True, "Limit": PAGE_ITEMS}
         ask = lambda: wait(as_pending(self._scan(OwnScan(body), _caller(job))))
         while True:
@@ -207,5 +217,5 @@ class Rehearsals:
             body["ExclusiveStartKey"] = page["LastEvaluatedKey"]
 
 
-def _caller(job: Job) -> Caller:
+def _caller(job: RehearsalJob) -> Caller:
     return Caller("", *job.facts["caller"])

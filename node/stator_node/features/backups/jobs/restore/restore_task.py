@@ -1,6 +1,5 @@
 """The task of a restore or rehearsal: copies a share of a moment from the archive to the new table.
 
-facts      table, moment, share: [its number, of how many], is_at_full_speed, by_files
 progress   items, size, is_done, position: the source's stored key to go on from, in hexadecimal
 """
 
@@ -17,13 +16,16 @@ from stator_core.features.backups.archive.timelines import Moment
 from stator_core.model.tables.table import from_json
 from stator_node.engine.ingestion import file_sinks
 from stator_node.features.backups.jobs import tasks
-from stator_node.features.backups.jobs.jobs import Job, with_retries
+from stator_node.features.backups.jobs.facts import (
+    RestoreTask,
+)
+from stator_node.features.backups.jobs.jobs import with_retries
 from stator_node.features.backups.jobs.run_writing import write_run
 from stator_node.features.backups.jobs.tasks import Json, Step, TaskContext
 from stator_node.scheduler import Batches
 
 
-def steps(context: TaskContext, task: Job, progress: Json) -> AsyncGenerator[Step]:
+def steps(context: TaskContext, task: RestoreTask, progress: Json) -> AsyncGenerator[Step]:
     batches = Batches(WorkClass.JOBS, None if task.facts["is_at_full_speed"] else context.clients)
     return (_by_files if task.facts.get("by_files") else _by_items)(
         context, task, progress, batches
@@ -31,7 +33,7 @@ def steps(context: TaskContext, task: Job, progress: Json) -> AsyncGenerator[Ste
 
 
 async def _by_files(
-    context: TaskContext, task: Job, progress: Json, batches: Batches
+    context: TaskContext, task: RestoreTask, progress: Json, batches: Batches
 ) -> AsyncGenerator[Step]:
     """Each run is a step."""
     table, retried = from_json(task.facts["table"]), partial(with_retries, task)
@@ -56,7 +58,7 @@ async def _by_files(
 
 
 async def _by_items(
-    context: TaskContext, task: Job, progress: Json, batches: Batches
+    context: TaskContext, task: RestoreTask, progress: Json, batches: Batches
 ) -> AsyncGenerator[Step]:
     table, retried = from_json(task.facts["table"]), partial(with_retries, task)
     items, size = progress["items"], progress["size"]

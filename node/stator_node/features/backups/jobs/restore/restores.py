@@ -29,7 +29,13 @@ from stator_core.model.tables.table import Table, from_json, to_json
 from stator_core.requests.references.resolver import is_foreign
 from stator_node.features.backups.archive.reading.reader import Reader
 from stator_node.features.backups.jobs.context import BackupContext, Members, Operation
-from stator_node.features.backups.jobs.jobs import FOR_ARCHIVE, Job, in_turn
+from stator_node.features.backups.jobs.facts import (
+    CopyJob,
+    RestoreFacts,
+    RestoreJob,
+    RestoreTaskFacts,
+)
+from stator_node.features.backups.jobs.jobs import FOR_ARCHIVE, in_turn
 from stator_node.features.backups.jobs.restore import restore_task
 from stator_node.features.backups.jobs.restore.other_regions import RemoteSources
 from stator_node.features.backups.jobs.restore.sources import Source, Sources, of_backup
@@ -73,23 +79,27 @@ class Restores:
         return definition
 
     def start(
-        self, source: Source, body: Members, caller: Caller, token: str, more: Members
-    ) -> tuple[Job, Table]:
+        self, source: Source, body: Members, caller: Caller, token: str, more: Any
+    ) -> tuple[RestoreJob, Table]:
         """With `more` facts. Raises DynamoDBError, StorageFailed."""
         facts = self._facts(source, body, self.check(source, body, caller), caller)
         job = self._context.jobs.start(KIND, token, facts | more)
         return job, self._begin(job)
 
-    def start_with_settings(self, source: Source, caller: Caller, name: str, more: Members) -> None:
+    def start_with_settings(self, source: Source, caller: Caller, name: str, attempt: int) -> None:
         """Under its own name, and as it was. A source without a timeline gives an empty table.
 
         Raises StorageFailed.
         """
         body = {"TargetTableName": source.table.name}
         facts = self._facts(source, body, overrides.definition(source.table, body), caller)
-        self._context.jobs.start(KIND, name, facts | more | {"settings": to_json(source.table)})
+        self._context.jobs.start(
+            KIND, name, facts | {"try": attempt, "settings": to_json(source.table)}
+        )
 
-    def _facts(self, source: Source, body: Members, definition: Members, caller: Caller) -> Members:
+    def _facts(
+        self, source: Source, body: Members, definition: Members, caller: Caller
+    ) -> RestoreFacts:
         logger.info("table %s is restored from %s", body["TargetTableName"], source.table.name)
         table_id = str(uuid.uuid4())
         return {
@@ -102,12 +112,12 @@ class Restores:
             "pin": self._retain(source, f"{KIND}-{table_id}"),
             "remote_arn": source.remote_arn,
             "shown_seconds": 0.0,
-            "items_at_most": 0,  # for a supervisor of a release
-            "shares": [],  # of each: items, bytes, whether it is done, its position
+            "items_at_most": 0,
+            "shares": [],
             "is_filled": False,
         }
 
-    def cancel(self, table_name: str) -> Job:
+    def cancel(self, table_name: str) -> RestoreJob:
         """Raises DynamoDBError, StorageFailed."""
         table = self._context.catalog.visible(table_name)
         for job in self._context.jobs.of(KIND):
@@ -179,11 +189,11 @@ class Restores:
             return None
         return archive_manager.retain(name, own, source.moment, {KIND: True}).name
 
-    def _begin(self, job: Job) -> Table:
+    def _begin(self, job: RestoreJob) -> Table:
         caller = Caller("", *job.facts["caller"])
         return self._filling.begin(job, job.facts["definition"], caller, job.facts["summary"])
 
-    async def _work(self, job: Job) -> None:
+    async def _work(self, job: RestoreJob) -> None:
         facts, loop = job.facts, asyncio.get_running_loop()
         shown_until = loop.time() + facts["shown_seconds"]
         if not facts["is_filled"] and job.failure is None:
@@ -204,15 +214,15 @@ class Restores:
         else:
             await self._filling.finish(job)
 
-    async def _finish_as(self, job: Job, source: Table) -> None:
+    async def _finish_as(self, job: RestoreJob, source: Table) -> None:
         now = self._context.clock.now
         await self._filling.finish(job, lambda it: restore_all.with_settings(it, source, now()))
         table = self._filling.table_of(job)
         if source.recovery_days and table is not None and table.status != "DELETING":
             await self._context.archive_manager.set_recovery(table, source.recovery_days)
 
-    async def fill(self, job: Job, table: Table) -> None:
-        """By the facts `moment`, `pin` and `shares`, which a rehearsal's job has too."""
+    async def fill(self, job: CopyJob, table: Table) -> None:
+        """A rehearsal uses it too."""
         facts = job.facts
         if not Moment(*facts["moment"]).line:
             self._filling.divide(job, size=0)
@@ -228,7 +238,7 @@ class Restores:
             by_files = self._context.workers.suit_files(self._filling.table_of(job) or table, size)
             await side_by_side(self._copy(job, table, reader, each, by_files) for each in shares)
 
-    async def _reader_of(self, job: Job) -> Reader:
+    async def _reader_of(self, job: CopyJob) -> Reader:
         """Once the archive has all of the source."""
         facts, reader = job.facts, self._context.reader
         if arn := facts.get("remote_arn"):
@@ -242,13 +252,18 @@ class Restores:
         return reader
 
     async def _copy(
-        self, job: Job, table: Table, reader: Reader, share: int, by_files: bool
+        self, job: CopyJob, table: Table, reader: Reader, share: int, by_files: bool
     ) -> None:
         shares = job.facts["shares"]
         of = share, len(shares)
-        facts = {"work": KIND, "table": to_json(table), "moment": job.facts["moment"], "share": of}
-        facts["is_at_full_speed"] = job.facts.get("is_at_full_speed", False)
-        facts["by_files"] = by_files
+        facts = RestoreTaskFacts(
+            work=KIND,
+            table=to_json(table),
+            moment=job.facts["moment"],
+            share=of,
+            is_at_full_speed=job.facts.get("is_at_full_speed", False),
+            by_files=by_files,
+        )
         remote = reader if job.facts.get("remote_arn") else None
         task = Task(share, facts, table.identifier, segment_bounds(*of)[0], remote)
 
@@ -259,7 +274,7 @@ class Restores:
         await self._context.workers.run(job, task, restore_task.progress_of(*shares[share]), note)
 
 
-def _remote_point(job: Job) -> str:
+def _remote_point(job: CopyJob) -> str:
     return f"region-{job.facts['table_id']}"
 
 
@@ -274,7 +289,7 @@ def plan_of(source: Source, body: Members) -> Members:
     return shown | ({"SourceBackupArn": source.backup_arn} if source.backup_arn else {})
 
 
-def progress(job: Job) -> Members:
+def progress(job: RestoreJob) -> Members:
     """The same of one that has begun."""
     facts = job.facts
     shown: Members = {

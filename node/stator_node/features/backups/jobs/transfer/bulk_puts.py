@@ -1,7 +1,6 @@
 """Bulk puts: the records in a client's bucket into a table that is in use, by `bulk_run.py`.
 
-Beside those of `transfers.py` and `bulk_run.py`, a job has the fact `asked`: its request with the
-defaults filled in. However it ends, what it has written stays.
+However a job ends, what it has written stays.
 """
 
 from __future__ import annotations
@@ -21,8 +20,12 @@ from stator_core.model.tables.status import bulk_operation_not_found
 from stator_core.model.tables.table import Table
 from stator_node.engine.object_store.bucket import StoreFailed
 from stator_node.features.backups.jobs.context import BackupContext, Members, Operation
+from stator_node.features.backups.jobs.facts import (
+    BulkPutFacts,
+    BulkPutJob,
+)
 from stator_node.features.backups.jobs.item_sinks import ItemSink
-from stator_node.features.backups.jobs.jobs import FOR_TURN, PASSING, Job, in_turn
+from stator_node.features.backups.jobs.jobs import FOR_TURN, PASSING, in_turn
 from stator_node.features.backups.jobs.transfer import transfers
 from stator_node.features.backups.jobs.transfer.bulk_run import (
     BulkRun,
@@ -98,7 +101,7 @@ class BulkPuts:
             context.catalog.check_key(table)
             transfers.check_job_limit(others, BULK_PUTS_MAX)
             shown = requests.description(asked, table, now)
-            facts = {"asked": compared, "shown": shown, **requester.facts_of(body)}
+            facts = BulkPutFacts(asked=compared, shown=shown) | requester.facts_of(body)
             job = context.jobs.start(KIND, dated_arn(table.arn, KIND, now, uuid.uuid4().hex), facts)
         elif job.facts["asked"] != compared:
             raise IdempotentParameterMismatchException(
@@ -120,13 +123,13 @@ class BulkPuts:
     async def _list(self, body: Members, _caller: Caller) -> Members:
         return requests.list_operations(body, map(_described, self._context.jobs.of(KIND)))
 
-    def _named(self, body: Members, caller: Caller) -> Job:
+    def _named(self, body: Members, caller: Caller) -> BulkPutJob:
         arn = requests.named_arn(body, caller.account).text
         if (job := self._context.jobs.get(KIND, arn)) is None:
             raise bulk_operation_not_found(arn)
         return job
 
-    async def _work(self, job: Job) -> None:
+    async def _work(self, job: BulkPutJob) -> None:
         if "outcome" not in job.facts and job.failure is None:
             try:
                 await self._put_while_wanted(job)
@@ -146,7 +149,7 @@ class BulkPuts:
         if job.facts.get("is_cancelled"):
             await asyncio.sleep(CANCELLING_SECONDS_MIN)
 
-    async def _put_while_wanted(self, job: Job) -> None:
+    async def _put_while_wanted(self, job: BulkPutJob) -> None:
         """A task may wait long, also for a table that is gone. So it is watched from here."""
         putting, patience = asyncio.create_task(self._put(job)), CANCELLING_SECONDS_MAX
         try:
@@ -161,7 +164,7 @@ class BulkPuts:
             putting.cancel()
         putting.result()
 
-    async def _put(self, job: Job) -> None:
+    async def _put(self, job: BulkPutJob) -> None:
         if job.facts.get("is_cancelled"):
             return
         try:
@@ -174,7 +177,7 @@ class BulkPuts:
             self._table_of(job)
             raise TransferFailed(error.name(), str(error)) from None
 
-    def _table_of(self, job: Job) -> Table:
+    def _table_of(self, job: BulkPutJob) -> Table:
         name, table_id = _details(job)["TableName"], _details(job)["TableId"]
         table = self._context.catalog.visible(name)
         if table is None or table.table_id != table_id or table.status == "DELETING":
@@ -186,16 +189,16 @@ class BulkPuts:
         return table
 
 
-def _details(job: Job) -> Members:
+def _details(job: BulkPutJob) -> Members:
     details: Members = job.facts["shown"]["TableDetails"][0]
     return details
 
 
-def _total(job: Job) -> Members:
+def _total(job: BulkPutJob) -> Members:
     return total_of([part for each in shares_of(job) for part in (each.before, each.progress)])
 
 
-def _status(job: Job) -> str:
+def _status(job: BulkPutJob) -> str:
     if job.facts.get("is_cancelled"):
         return "CANCELLING" if job.ended is None else "CANCELLED"
     if job.ended is None:
@@ -205,7 +208,7 @@ def _status(job: Job) -> str:
     return "COMPLETED_WITH_ERRORS" if _total(job)["errors"] else "COMPLETED"
 
 
-def _described(job: Job) -> Members:
+def _described(job: BulkPutJob) -> Members:
     status, shown, total = _status(job), transfers.shown_now(job), _total(job)
     if status == "CANCELLED":
         shown |= CANCELLED

@@ -1,7 +1,5 @@
 """Runs one attempt of a bulk put: lists its input, gives it to tasks, and writes its outputs.
 
-    facts    objects, total_bytes: of the input; shares: a `Share` each; is_cancelled;
-             plan: a random name of this division into shares; stepped_at: when each last saved
     parts    listed-N: [name, size, ETag] of a thousand objects; read-N: [status, records] of one
 
 The input is listed once. A share is a range of that list, whose objects are read in order, each by
@@ -30,8 +28,11 @@ from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.table import Table, to_json
 from stator_node.engine.object_store.bucket import Listed, Tagged
 from stator_node.features.backups.jobs.context import BackupContext
+from stator_node.features.backups.jobs.facts import (
+    BulkPutJob,
+    BulkPutTaskFacts,
+)
 from stator_node.features.backups.jobs.item_sinks import BULK_PUTS, NAMES_ALL_RECORDS
-from stator_node.features.backups.jobs.jobs import Job
 from stator_node.features.backups.jobs.tasks import Json, Step
 from stator_node.features.backups.jobs.transfer import bulk_task, import_run
 from stator_node.features.backups.jobs.transfer.transfers import (
@@ -70,11 +71,11 @@ class Share:
     is_modified: bool = False  # the object `at`
 
 
-def shares_of(job: Job) -> list[Share]:
+def shares_of(job: BulkPutJob) -> list[Share]:
     return [Share(**each) for each in job.facts.get("shares", ())]
 
 
-def check_repeatable(job: Job, now: float) -> None:
+def check_repeatable(job: BulkPutJob, now: float) -> None:
     """Raises TransferFailed if the memos of a share's unsaved step may be gone soon."""
     for share, stepped_at in zip(shares_of(job), job.facts.get("stepped_at", ()), strict=False):
         if share.at < share.end and now - stepped_at > STANDSTILL_DAYS_MAX * 86_400:
@@ -85,7 +86,7 @@ def check_repeatable(job: Job, now: float) -> None:
             )
 
 
-def final_marks(job: Job) -> list[bytes]:
+def final_marks(job: BulkPutJob) -> list[bytes]:
     """The marks that release all memos of a job that has ended, and stop its late writes."""
     named = [writes.series_of(job.name)]
     if plan := job.facts.get("plan"):
@@ -121,7 +122,7 @@ class _Cancelled(Exception):
 class BulkRun:
     """Raises TransferFailed, StoreFailed, StorageFailed and DynamoDBError."""
 
-    def __init__(self, context: BackupContext, job: Job) -> None:
+    def __init__(self, context: BackupContext, job: BulkPutJob) -> None:
         self._context = context
         self._job = job
         self._input, self._output = job.facts["shown"][INPUT], job.facts["shown"][OUTPUT]
@@ -215,7 +216,7 @@ class BulkRun:
 
     async def _read(self, table: Table, objects: list[Tagged], number: int) -> None:
         share, job = self._shares[number], self._job
-        facts = {"work": job.kind, "shown": job.facts["shown"], "table": to_json(table)}
+        shown, described = job.facts["shown"], to_json(table)
         place = number * HASH_SPACE // len(self._shares)  # So tasks run where clients are served.
         own_series = writes.series_of(job.facts["plan"], number).hex()
         with suppress(_Cancelled):
@@ -226,8 +227,15 @@ class BulkRun:
                     await note(Step(bulk_task.BEGINNING | {"is_done": True}, {}))
                     await running_scheduler().next_slice(WorkClass.JOBS)
                     continue
-                own = {"object": list(listed), "rate": share.rate, "series": [own_series, share.at]}
-                task = Task(number, facts | own, table.identifier, place, needs=NAMES_ALL_RECORDS)
+                facts = BulkPutTaskFacts(
+                    work=job.kind,
+                    shown=shown,
+                    table=described,
+                    object=list(listed),
+                    rate=share.rate,
+                    series=[own_series, share.at],
+                )
+                task = Task(number, facts, table.identifier, place, needs=NAMES_ALL_RECORDS)
                 try:
                     await self._context.workers.run(job, task, share.progress, note)
                 except TransferFailed as failed:

@@ -1,7 +1,5 @@
 """The task of a bulk put: writes the records of one object, and tells of those that it could not.
 
-    facts      shown (as in `transfers.py`), table, object: [name, size, ETag],
-               rate: units a second, series: [its share's in hexadecimal, the object's number]
     progress   rows, errors, usage, bytes_read: so far, of this object; is_stopped, is_done
     found      by OutputType: the rows of the output
 
@@ -40,7 +38,10 @@ from stator_node.features.backups.files import reading
 from stator_node.features.backups.files.ion_records import IonRecords
 from stator_node.features.backups.files.json_records import JsonRecords
 from stator_node.features.backups.jobs import tasks
-from stator_node.features.backups.jobs.jobs import Job, with_retries
+from stator_node.features.backups.jobs.facts import (
+    BulkPutTask,
+)
+from stator_node.features.backups.jobs.jobs import with_retries
 from stator_node.features.backups.jobs.tasks import Json, Step, TaskContext
 from stator_node.features.backups.jobs.transfer import transfers
 from stator_node.item_files.rows import Row
@@ -66,7 +67,7 @@ class _Read(NamedTuple):
     stops: bool = False
 
 
-async def steps(context: TaskContext, task: Job, progress: Json) -> AsyncGenerator[Step]:
+async def steps(context: TaskContext, task: BulkPutTask, progress: Json) -> AsyncGenerator[Step]:
     source, tally = _Source(context, task, progress["rows"]), _Tally(task, progress)
     now, rate = asyncio.get_running_loop().time, task.facts["rate"] or math.inf
     is_accelerated = task.facts["shown"]["PerformanceTier"] == "ACCELERATED"
@@ -99,7 +100,7 @@ async def steps(context: TaskContext, task: Job, progress: Json) -> AsyncGenerat
 class _Source:
     """Checks records against the table without its indexes: a partition knows those of today."""
 
-    def __init__(self, context: TaskContext, task: Job, passed_over: int) -> None:
+    def __init__(self, context: TaskContext, task: BulkPutTask, passed_over: int) -> None:
         table = from_json(task.facts["table"])
         self.table = table.changed(local_indexes=(), global_indexes=())
         self._copies = 1 + len(table.indexes) - len(table.vector_indexes)
@@ -185,7 +186,7 @@ def _stop(fault: str) -> _Read:
 class _Tally:
     """The progress, and the rows since the last step."""
 
-    def __init__(self, task: Job, progress: Json) -> None:
+    def __init__(self, task: BulkPutTask, progress: Json) -> None:
         shown = task.facts["shown"]
         self._source = outputs.source_arn(shown[INPUT]["S3Bucket"], task.facts["object"][0])
         self._wanted = shown[OUTPUT]["OutputType"]

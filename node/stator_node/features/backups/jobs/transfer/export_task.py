@@ -1,6 +1,5 @@
 """The task of an export: writes the data files of a share of the hashes, one in each step.
 
-facts      shown, requester (as in `transfers.py`), table, moment, since, share: [number, of]
 progress   files, items, size: of all that was read, position: as in a restore, is_done
 found      the file's entry in the manifest
 """
@@ -19,7 +18,11 @@ from stator_core.features.backups.transfers.export_table import PERIOD
 from stator_node.engine.object_store.bucket import Store
 from stator_node.features.backups.files import export_lines
 from stator_node.features.backups.files.writing import DataFile, ExportFiles
-from stator_node.features.backups.jobs.jobs import Job, with_retries
+from stator_node.features.backups.jobs.facts import (
+    ExportTask,
+    TransferJob,
+)
+from stator_node.features.backups.jobs.jobs import with_retries
 from stator_node.features.backups.jobs.tasks import Json, Step, TaskContext
 from stator_node.features.backups.jobs.transfer import transfers
 from stator_node.scheduler import running_scheduler
@@ -30,7 +33,7 @@ PORTION_BYTES = 1 << 20  # of stored items, which are made into lines at once
 BEGINNING: Final = {"files": 0, "items": 0, "size": 0, "position": "", "is_done": False}
 
 
-async def steps(context: TaskContext, task: Job, progress: Json) -> AsyncGenerator[Step]:
+async def steps(context: TaskContext, task: ExportTask, progress: Json) -> AsyncGenerator[Step]:
     names, file, read = ExportFiles(task.facts["shown"]), DataFile(), 0
 
     async def end_file(position: bytes, *, is_done: bool) -> Step:
@@ -70,7 +73,7 @@ async def steps(context: TaskContext, task: Job, progress: Json) -> AsyncGenerat
     yield await end_file(b"", is_done=True)
 
 
-async def put(store: Store, job: Job, name: str, content: bytes) -> str:
+async def put(store: Store, job: TransferJob, name: str, content: bytes) -> str:
     """Of a job or its task. Returns the ETag. Raises TransferFailed, StoreFailed."""
     bucket, kms_key = job.facts["shown"]["S3Bucket"], job.facts["shown"].get("S3SseKmsKeyId", "")
     transfers.check_allowed(transfers.requester_of(job).refusal("PutObject", bucket, name))
@@ -81,7 +84,7 @@ async def put(store: Store, job: Job, name: str, content: bytes) -> str:
 class _Source:
     """The task's items or changes, in the order of their stored keys, with which each begins."""
 
-    def __init__(self, context: TaskContext, task: Job) -> None:
+    def __init__(self, context: TaskContext, task: ExportTask) -> None:
         self.base_bytes = 0  # once it is known
         self._reader = context.reader
         self._task = task

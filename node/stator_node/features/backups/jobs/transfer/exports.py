@@ -27,8 +27,13 @@ from stator_core.model.tables.arn import dated_arn
 from stator_core.model.tables.table import to_json
 from stator_node.features.backups.files.writing import ExportFiles
 from stator_node.features.backups.jobs.context import BackupContext, Members, Operation
+from stator_node.features.backups.jobs.facts import (
+    ExportFacts,
+    ExportJob,
+    ExportTaskFacts,
+)
 from stator_node.features.backups.jobs.item_sinks import PASSES_KMS_KEYS, TASKS
-from stator_node.features.backups.jobs.jobs import Job, in_turn, with_retries
+from stator_node.features.backups.jobs.jobs import in_turn, with_retries
 from stator_node.features.backups.jobs.table_loader import shares_for
 from stator_node.features.backups.jobs.tasks import Step
 from stator_node.features.backups.jobs.transfer import export_task, transfers
@@ -77,7 +82,7 @@ class Exports:
             moment, since = export_table.needed(shown, table, context.archive_manager.window(table))
             transfers.check_job_limit(others, EXPORTS_MAX)
             arn = dated_arn(table.arn, KIND, now, uuid.uuid4().hex)
-            facts = {"asked": asked, "shown": shown, **requester.facts_of(body)}
+            facts = ExportFacts(asked=asked, shown=shown) | requester.facts_of(body)
             context.archive_manager.retain(_point_name(arn), table, moment, {"kind": KIND}, since)
             job = context.jobs.start(KIND, arn, facts)
         elif job.facts["asked"] != asked:
@@ -94,7 +99,7 @@ class Exports:
         transfers.cancel(self._context.jobs, job, is_too_late="outcome" in job.facts)
         return {"ExportDescription": described(job)}
 
-    def _named(self, body: Members, caller: Caller) -> Job:
+    def _named(self, body: Members, caller: Caller) -> ExportJob:
         arn = lookups.described_arn(body, KIND, caller.account)
         if (job := self._context.jobs.get(KIND, arn)) is None:
             raise ExportNotFoundException(f"Export not found: Export not found: {arn}")
@@ -104,7 +109,7 @@ class Exports:
         exports = map(described, self._context.jobs.of(KIND))
         return lookups.list_exports(body, exports, self._context.catalog.tables, caller.account)
 
-    async def _work(self, job: Job) -> None:
+    async def _work(self, job: ExportJob) -> None:
         if "outcome" not in job.facts and job.failure is None:
             try:
                 job.facts["outcome"] = await self._write(job)
@@ -115,7 +120,7 @@ class Exports:
         self._context.jobs.save(job)
         self._context.archive_manager.release(_point_name(job.name))
 
-    async def _write(self, job: Job) -> Members:
+    async def _write(self, job: ExportJob) -> Members:
         context, shown = self._context, described(job)
         files, put = ExportFiles(shown), partial(export_task.put, context.store, job)
         await put(files.started, b"")  # So a store that ignores a KMS key gets no item.
@@ -137,7 +142,7 @@ class Exports:
         counts = {"ItemCount": items, "BilledSizeBytes": billed}
         return {"EndTime": ended, "ExportManifest": files.summary, **counts}
 
-    async def _shares(self, job: Job, point: RetainedPoint) -> list[Members]:
+    async def _shares(self, job: ExportJob, point: RetainedPoint) -> list[Members]:
         """The progress of each. One share writes the files of a release, which notes `items`."""
         facts, context = job.facts, self._context
         if facts.pop("items", None) or (PERIOD in facts["shown"] and "shares" not in facts):
@@ -146,12 +151,11 @@ class Exports:
             count = shares_for(*await context.reader.base_size(point.moment), context.workers.count)
             facts["shares"] = [export_task.BEGINNING] * count
         context.jobs.save(job)  # Files of another number of shares would stay behind.
-        shares: list[Members] = facts["shares"]
-        return shares
+        return facts["shares"]
 
-    async def _write_share(self, job: Job, point: RetainedPoint, share: int) -> None:
+    async def _write_share(self, job: ExportJob, point: RetainedPoint, share: int) -> None:
         jobs, shares = self._context.jobs, job.facts["shares"]
-        facts = {
+        facts: ExportTaskFacts = {
             "work": KIND,
             "shown": job.facts["shown"] | {"ExportArn": job.name},
             "requester": job.facts.get("requester"),

@@ -21,7 +21,10 @@ from stator_core.model.tables.table import Table, to_json
 from stator_node.engine.ingestion import file_sinks
 from stator_node.engine.object_store.bucket import AccessRefused, Listed, StoreFailed
 from stator_node.features.backups.jobs.context import BackupContext
-from stator_node.features.backups.jobs.jobs import Job
+from stator_node.features.backups.jobs.facts import (
+    ImportJob,
+    ImportTaskFacts,
+)
 from stator_node.features.backups.jobs.tasks import Step
 from stator_node.features.backups.jobs.transfer import large_import_task
 from stator_node.features.backups.jobs.transfer.transfers import (
@@ -67,14 +70,14 @@ class Progress:
             self.rows, self.bytes_read, self.is_read = 0, 0, False
 
     @classmethod
-    def of(cls, job: Job) -> list[Progress]:
+    def of(cls, job: ImportJob) -> list[Progress]:
         """Releases keep one share, as `progress`."""
         facts = job.facts
         shares = [facts["progress"]] if "progress" in facts else facts.get("shares", ())
         return [cls(**each) for each in shares]
 
 
-def processed_bytes(job: Job) -> int:
+def processed_bytes(job: ImportJob) -> int:
     return sum(each.bytes_before + each.bytes_read for each in Progress.of(job))
 
 
@@ -99,7 +102,7 @@ async def authorize_reading(requester: Requester, bucket: str, names: Iterable[s
 class ImportRun:
     """Raises TransferFailed, StoreFailed and StorageFailed."""
 
-    def __init__(self, context: BackupContext, job: Job, table: Table) -> None:
+    def __init__(self, context: BackupContext, job: ImportJob, table: Table) -> None:
         self._context = context
         self._job = job
         self._table = table
@@ -180,7 +183,7 @@ class ImportRun:
             progress = large_import_task.progress_of(rows=done.rows)
             await self._context.workers.run(self._job, task, progress, partial(note, some))
 
-    def _facts(self, work: str) -> dict[str, Any]:
+    def _facts(self, work: str) -> ImportTaskFacts:
         return {"work": work, "shown": self._job.facts["shown"], "table": to_json(self._table)}
 
     async def _note(

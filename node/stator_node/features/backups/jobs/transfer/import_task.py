@@ -1,6 +1,5 @@
 """The task of an import: writes the valid rows of one object to the table, and tells the others.
 
-    facts      shown (as in `transfers.py`), table, object: its name
     progress   rows, bytes_read, is_done
     found      of each wrong row: [its index, its line, the fault, whether it ends the file]
 
@@ -22,7 +21,10 @@ from stator_core.model.keys.keys import item_key
 from stator_core.model.tables.table import from_json
 from stator_node.features.backups.files.reading import rows_of
 from stator_node.features.backups.jobs import tasks
-from stator_node.features.backups.jobs.jobs import Job, with_retries
+from stator_node.features.backups.jobs.facts import (
+    ImportTask,
+)
+from stator_node.features.backups.jobs.jobs import with_retries
 from stator_node.features.backups.jobs.tasks import Json, Step, TaskContext
 from stator_node.features.backups.jobs.transfer import transfers
 from stator_node.scheduler import Batches
@@ -30,7 +32,7 @@ from stator_node.scheduler import Batches
 STEP_ROWS = 4_000
 
 
-async def steps(context: TaskContext, task: Job, progress: Json) -> AsyncGenerator[Step]:
+async def steps(context: TaskContext, task: ImportTask, progress: Json) -> AsyncGenerator[Step]:
     shown, table = task.facts["shown"], from_json(task.facts["table"])
     rows = bytes_read = batch_rows = batch_size = step_size = 0
     told, batches = progress["rows"], Batches(WorkClass.JOBS, context.clients)

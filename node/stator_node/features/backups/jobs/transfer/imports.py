@@ -21,7 +21,11 @@ from stator_core.features.backups.transfers.import_table import TABLE
 from stator_core.model.tables.arn import dated_arn
 from stator_core.model.tables.table import Table
 from stator_node.features.backups.jobs.context import BackupContext, Members, Operation
-from stator_node.features.backups.jobs.jobs import Job, in_turn
+from stator_node.features.backups.jobs.facts import (
+    ImportFacts,
+    ImportJob,
+)
+from stator_node.features.backups.jobs.jobs import in_turn
 from stator_node.features.backups.jobs.transfer import transfers
 from stator_node.features.backups.jobs.transfer.import_run import (
     ImportRun,
@@ -66,7 +70,7 @@ class Imports:
             table_arn, table_id = context.filling.check(asked[TABLE], caller).arn, str(uuid.uuid4())
             shown = import_table.description(asked, table_arn, table_id, now)
             arn = dated_arn(table_arn, KIND, now, uuid.uuid4().hex)
-            facts = {"shown": shown, "table_id": table_id, **requester.facts_of(body)}
+            facts = ImportFacts(shown=shown, table_id=table_id) | requester.facts_of(body)
             job = context.jobs.start(KIND, arn, facts)
             self._begin(job)
         elif _compared(job.facts["shown"]) != _compared(asked):
@@ -85,7 +89,7 @@ class Imports:
         transfers.cancel(self._context.jobs, job, is_too_late=is_filled)
         return {"ImportTableDescription": _described(job)}
 
-    def _named(self, body: Members, caller: Caller) -> Job:
+    def _named(self, body: Members, caller: Caller) -> ImportJob:
         arn = lookups.described_arn(body, KIND, caller.account)
         if (job := self._context.jobs.get(KIND, arn)) is None:
             raise ImportNotFoundException(f"Import not found: Import with arn: {arn} doesn't exist")
@@ -95,17 +99,17 @@ class Imports:
         imports = map(transfers.described, self._context.jobs.of(KIND))
         return lookups.list_imports(body, imports, caller.account)
 
-    def _begin(self, job: Job) -> Table:
+    def _begin(self, job: ImportJob) -> Table:
         _, _, _, region, account, _ = job.name.split(":")
         caller = Caller("", account, region)
-        for stale in ("progress", "shares"):
-            job.facts.pop(stale, None)
+        job.facts.pop("progress", None)
+        job.facts.pop("shares", None)
         try:
             return self._context.filling.begin(job, job.facts["shown"][TABLE], caller)
         except ResourceInUseException as error:  # Taken since a crash just after the job's start.
             raise TransferFailed("TableAlreadyExists", str(error)) from None
 
-    async def _work(self, job: Job) -> None:
+    async def _work(self, job: ImportJob) -> None:
         filling = self._context.filling
         if "outcome" not in job.facts and job.failure is None:
             try:
@@ -127,7 +131,7 @@ def _compared(asked: Members) -> list[object]:
     return [asked["S3BucketSource"]["S3Bucket"], *map(asked.get, members)]
 
 
-def _described(job: Job) -> Members:
+def _described(job: ImportJob) -> Members:
     shares = Progress.of(job)
     imported, errors = sum(e.imported for e in shares), sum(e.errors for e in shares)
     return transfers.described(job) | {

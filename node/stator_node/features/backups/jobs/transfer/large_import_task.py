@@ -1,6 +1,5 @@
 """The task of a large import: sorts the valid rows of many objects, and writes them as table files.
 
-    facts      shown (as in `transfers.py`), table, objects: their names
     progress   object: its number among these, rows: of that object, is_done
     found      a `Read` for each object that the step has read in, in their order
 
@@ -26,7 +25,10 @@ from stator_node.engine.ingestion.spilled_items import SpilledItems
 from stator_node.engine.storage.worker.range_walks import ALWAYS_WORTH_A_WORKER, Steps
 from stator_node.features.backups.files import portions, reading
 from stator_node.features.backups.files.portions import Parsed, WrongRow
-from stator_node.features.backups.jobs.jobs import Job, with_retries
+from stator_node.features.backups.jobs.facts import (
+    ImportTask,
+)
+from stator_node.features.backups.jobs.jobs import with_retries
 from stator_node.features.backups.jobs.run_writing import write_run
 from stator_node.features.backups.jobs.tasks import Json, Step, TaskContext
 from stator_node.features.backups.jobs.transfer import transfers
@@ -50,7 +52,7 @@ class Read(NamedTuple):
     wrong: list[WrongRow]
 
 
-async def steps(context: TaskContext, task: Job, progress: Json) -> AsyncGenerator[Step]:
+async def steps(context: TaskContext, task: ImportTask, progress: Json) -> AsyncGenerator[Step]:
     table, reader = from_json(task.facts["table"]), context.reader
     batches, retried = Batches(WorkClass.JOBS, context.clients), partial(with_retries, task)
     count, found = len(task.facts["objects"]), list[Read]()
@@ -114,7 +116,7 @@ class _Object:
     def __init__(
         self,
         context: TaskContext,
-        task: Job,
+        task: ImportTask,
         table: Table,
         number: int,
         rows: int,

@@ -1,15 +1,10 @@
-"""What the jobs of exports, imports and bulk puts share. Each is named by its ARN, and has facts:
-
-shown       its description as it began
-outcome     what its end adds. Saved before it lets go of its retained point or its table
-requester   who asked, with their policies (`authorization/requester.py`); absent: an administrator
-"""
+"""What the jobs of exports, imports and bulk puts share. Each is named by its ARN."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import Final
+from typing import Final, TypeVar
 
 from stator_core.errors import LimitExceededException, ValidationException
 from stator_core.features.access.authorization.requester import Requester
@@ -22,15 +17,18 @@ from stator_node.engine.object_store.bucket import (
     RequestRefused,
 )
 from stator_node.features.backups.jobs.context import Members
+from stator_node.features.backups.jobs.facts import (
+    TransferJob,
+)
 from stator_node.features.backups.jobs.jobs import (
     CANCELLED,
     FOR_ARCHIVE,
     FOR_TURN,
     OVERDUE,
-    Job,
     Jobs,
 )
 
+J = TypeVar("J", bound=TransferJob)
 TOKEN_SECONDS: Final = 8 * 3600
 WORKING_AT_ONCE: Final = 2  # of each kind. Others wait, and hold no memory meanwhile.
 KMS_FAILURE: Final = "KmsNotFoundException"
@@ -72,21 +70,21 @@ def check_allowed(refusal: str | None) -> None:
         raise TransferFailed("S3AccessDenied", refusal)
 
 
-def requester_of(job: Job) -> Requester:
+def requester_of(job: TransferJob) -> Requester:
     try:
         return Requester(job.facts.get("requester"))
     except ValidationException as error:  # A later release has stored it.
         raise TransferFailed("S3AccessDenied", str(error)) from None
 
 
-def cancel(jobs: Jobs, job: Job, *, is_too_late: bool) -> None:
+def cancel(jobs: Jobs, job: TransferJob, *, is_too_late: bool) -> None:
     """A repeat is no error. Raises ValidationException, StorageFailed."""
     if job.failure != CANCELLED and (is_too_late or job.ended is not None):
         raise ValidationException(f"The {job.kind} has ended, and cannot be cancelled: {job.name}")
     jobs.cancel(job)
 
 
-def shown_now(job: Job) -> Members:
+def shown_now(job: TransferJob) -> Members:
     """DynamoDB has no member for why one waits, and SDKs drop others: FailureMessage says it."""
     shown = dict(job.facts["shown"])
     if job.ended is not None:
@@ -99,7 +97,7 @@ def shown_now(job: Job) -> Members:
     return shown
 
 
-def described(job: Job) -> Members:
+def described(job: TransferJob) -> Members:
     """Of an export or an import."""
     shown, status = shown_now(job), "IN_PROGRESS"
     if job.ended is not None:
@@ -109,11 +107,11 @@ def described(job: Job) -> Members:
     return {f"{job.kind.title()}Arn": job.name, f"{job.kind.title()}Status": status, **shown}
 
 
-def with_token(jobs: list[Job], token: str, now: float) -> Job | None:
+def with_token(jobs: list[J], token: str, now: float) -> J | None:
     recent = (job for job in reversed(jobs) if now - (job.ended or now) < TOKEN_SECONDS)
     return next((job for job in recent if job.facts["shown"]["ClientToken"] == token), None)
 
 
-def check_job_limit(jobs: list[Job], most: int) -> None:
+def check_job_limit(jobs: list[TransferJob], most: int) -> None:
     if sum(job.ended is None for job in jobs) >= most:
         raise LimitExceededException(f"Only {most} {jobs[0].kind} operations can run at once")

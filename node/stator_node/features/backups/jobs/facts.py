@@ -1,0 +1,139 @@
+"""The facts of each kind of job, and of each kind of task.
+
+They are plain JSON: a job's are stored, and a task's are sent to storage nodes. Releases read and
+write them too, so a member keeps its name, and a new one is `NotRequired`. A `table` is written by
+`to_json`, a `moment` is a `Moment` as a list, and a `share` is its number and the count of shares.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any, NotRequired, TypedDict
+
+from stator_node.features.backups.jobs.jobs import Job
+
+Json = dict[str, Any]
+
+# How often a pool's restore has been begun. Its tables' restores note the try that started them.
+_Try = TypedDict("_Try", {"try": int}, total=False)
+
+
+class FillFacts(TypedDict):
+    """Of a job that fills a new table. A rehearsal has no table while it waits for its turn."""
+
+    table_id: str | None
+
+
+class CopyFacts(FillFacts, total=False):
+    """Of a job that copies a moment from the archive. A rehearsal gets them when it begins to."""
+
+    moment: list[Any]
+    pin: str | None  # the name of the retained point
+    remote_arn: str | None  # of a source in another Region
+    shares: list[Any]  # of each: items, bytes, whether it is done, its position
+    items_at_most: int  # only a supervisor of a release reads it
+    is_at_full_speed: bool
+
+
+class RestoreFacts(CopyFacts, _Try):
+    definition: Json  # the CreateTable of the target
+    caller: list[Any]  # account and Region
+    summary: Json  # the target's RestoreSummary
+    told: Json  # what `plan_of` has said before it began
+    shown_seconds: float  # the target stays CREATING for at least so long
+    is_filled: bool
+    settings: NotRequired[Json]  # the table whose settings the target gets at the end
+
+
+class RehearsalFacts(CopyFacts):
+    source: str  # a table's name
+    caller: list[Any]
+    said: str  # its Message
+    found: Json  # the result of the comparison; empty until then
+
+
+class PoolRestoreFacts(_Try):
+    """The first four are those of its `PoolPlan`."""
+
+    record: int
+    instant: int
+    tables: list[list[Any]]
+    warnings: list[str]
+    counts: dict[str, int]  # of the control records
+    run: str  # in the names of its tables' jobs
+    has_records: bool  # The control records have been restored.
+    asked: int | None  # the stamp that the first request named
+    tokens: list[str]  # of the requests that it answers
+
+
+class TransferFacts(TypedDict):
+    """Of an export, an import or a bulk put."""
+
+    shown: Json  # its description as it began
+    requester: NotRequired[Json | None]  # who asked, with their policies; none: an administrator
+    outcome: NotRequired[Json]  # what its end adds; saved before it lets go of its point or table
+
+
+class ExportFacts(TransferFacts):
+    asked: Json  # the request
+    shares: NotRequired[list[Json]]  # the progress of each
+    items: NotRequired[int]  # only releases write it
+
+
+class ImportFacts(TransferFacts, FillFacts, total=False):
+    shares: list[Json]  # a `Progress` each
+    progress: Json  # the only share of a release
+
+
+class BulkPutFacts(TransferFacts, total=False):
+    asked: Json  # the request, with the defaults filled in
+    objects: int  # how many the input has, once it is listed
+    total_bytes: int
+    shares: list[Json]  # a `Share` each
+    plan: str  # a random name of this division into shares
+    stepped_at: list[float]  # when each share last saved a step
+    is_cancelled: bool
+
+
+class TaskFacts(TypedDict):
+    work: str  # its kind
+    table: Json
+
+
+class RestoreTaskFacts(TaskFacts):
+    moment: list[Any]
+    share: Sequence[int]
+    is_at_full_speed: bool
+    by_files: NotRequired[bool]
+
+
+class ExportTaskFacts(TaskFacts, TransferFacts):
+    moment: list[Any]
+    since: int  # the stamp after which an incremental export begins
+    share: Sequence[int]
+
+
+class ImportTaskFacts(TaskFacts, TransferFacts, total=False):
+    object: str  # its name
+    objects: list[str]  # in its place, for a large import
+
+
+class BulkPutTaskFacts(TaskFacts, TransferFacts):
+    object: list[Any]  # its name, size and ETag
+    rate: float | None  # write units a second
+    series: NotRequired[list[Any]]  # its share's in hexadecimal, and the object's number
+
+
+FillJob = Job[FillFacts]
+CopyJob = Job[CopyFacts]
+RestoreJob = Job[RestoreFacts]
+RehearsalJob = Job[RehearsalFacts]
+PoolRestoreJob = Job[PoolRestoreFacts]
+TransferJob = Job[TransferFacts]
+ExportJob = Job[ExportFacts]
+ImportJob = Job[ImportFacts]
+BulkPutJob = Job[BulkPutFacts]
+RestoreTask = Job[RestoreTaskFacts]
+ExportTask = Job[ExportTaskFacts]
+ImportTask = Job[ImportTaskFacts]
+BulkPutTask = Job[BulkPutTaskFacts]
