@@ -192,12 +192,14 @@ def test_the_form_in_stored_keys_never_changes(number, form) -> None:
     assert order_preserving(number).hex() == form
 
 
-@pytest.mark.parametrize(
-    "form", ["", "00", "03", "0382", "038215", "04", "0214", "038200", "0382c8"]
-)
+@pytest.mark.parametrize("form", ["", "00", "03", "0382", "038215", "04", "038200", "0382c8"])
 def test_bytes_that_are_no_form_are_refused(form) -> None:
     with pytest.raises(ValueError):
         read_order_preserving(bytes.fromhex(form), 0)
+
+
+def test_bytes_that_follow_a_form_are_no_part_of_it() -> None:
+    assert read_order_preserving(bytes.fromhex("0214"), 0) == ("0", 1)
 
 
 @given(number_texts(), number_texts())
