@@ -52,11 +52,11 @@ READY_SECONDS = 600.0
 # Run in the supervisor's pod: `stator cluster split` of every table, again and again.
 SPLITS = """
 from concurrent.futures import ThreadPoolExecutor
-from stator_node.cli import cli, cluster as cluster_command
+from stator_node.cli import cluster as cluster_command, commands
 
 
 def split(name):
-    settings = cli.parse(["cluster", "split", name, "{folder}"])
+    settings = commands.parse(["cluster", "split", name, "{folder}"])
     for _ in range(5):
         try:
             return bool(cluster_command.ask(settings))
