@@ -8,7 +8,7 @@ the rules that depend on values alone and so must be asked again for every reque
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from typing import Final
 
 from stator_core.limits import IN_OPERANDS_MAX
@@ -250,6 +250,18 @@ def _shown_value(value: AttributeValue) -> str:
     """An S, N or B as DynamoDB prints it: `AttributeValue: {S:a}`."""
     ((kind, content),) = value.items()
     return f"AttributeValue: {{{kind}:{content}}}"
+
+
+def accepts(
+    used: frozenset[str], checks: Iterable[Check], values: Mapping[str, AttributeValue]
+) -> bool:
+    """Whether a request has every value that a cached expression uses, and they pass its checks."""
+    if not values.keys() >= used:
+        return False
+    for check in checks:  # noqa: SIM110 -- the loop costs half of all()
+        if check(values) is not None:
+            return False
+    return True
 
 
 def always(reason: str) -> Check:

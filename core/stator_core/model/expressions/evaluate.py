@@ -108,7 +108,9 @@ def compile_condition(text: str, parameter: str, substitutions: Substitutions) -
     key = (parameter, text, substitutions.names_key)
     template = _templates.entries.get(key)
     values = substitutions.values
-    if template is None or not _accepts(template, values):
+    if template is None or not condition_rules.accepts(
+        template.used_values, template.checks, values
+    ):
         source = (parameter, text, substitutions.translated)
         parsed = _parsed.entries.get(source)
         if parsed is None:
@@ -121,15 +123,6 @@ def compile_condition(text: str, parameter: str, substitutions: Substitutions) -
         _templates.put(key, template, len(text) + substitutions.names_characters())
     substitutions.note_use(template.used_names, template.used_values)
     return Condition(template.matches, values, template.top_level_names, template.nested_names)
-
-
-def _accepts(template: _Template, values: Values) -> bool:
-    if not values.keys() >= template.used_values:
-        return False
-    for check in template.checks:  # noqa: SIM110 -- the loop costs half of all()
-        if check(values) is not None:
-            return False
-    return True
 
 
 def _explain(parsed: _Parsed, parameter: str, substitutions: Substitutions) -> None:

@@ -16,6 +16,7 @@ from stator_core.errors import ValidationException
 from stator_core.model.expressions.cache import ExpressionCache
 from stator_core.model.expressions.condition_rules import (
     Check,
+    accepts,
     check_leaf,
     operator_of,
     resolved_leaf,
@@ -193,7 +194,7 @@ def compile_key_condition(text: str, substitutions: Substitutions) -> KeyConditi
     key = (text, substitutions.names_key)
     template = _templates.entries.get(key)
     values = substitutions.values
-    if template is None or not _accepts(template, values):
+    if template is None or not accepts(template.used_values, template.checks, values):
         parsed = _parsed.entries.get((text,))
         if parsed is None:
             tree = parse_condition(PARAMETER, text)
@@ -234,15 +235,6 @@ def known_operand(text: str, names: Mapping[str, str], attribute: str) -> str:
         if name == attribute and operator == "=":
             return placeholders[0]
     raise KeyError(attribute)
-
-
-def _accepts(template: _Template, values: Mapping[str, AttributeValue]) -> bool:
-    if not values.keys() >= template.used_values:
-        return False
-    for check in template.checks:  # noqa: SIM110 -- the loop costs half of all()
-        if check(values) is not None:
-            return False
-    return True
 
 
 def _template(parsed: _Parsed, names: Mapping[str, str]) -> _Template:

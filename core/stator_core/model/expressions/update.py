@@ -16,7 +16,7 @@ from typing import Final
 
 from stator_core.errors import ValidationException
 from stator_core.model.expressions.cache import ExpressionCache
-from stator_core.model.expressions.condition_rules import Check
+from stator_core.model.expressions.condition_rules import Check, accepts
 from stator_core.model.expressions.document import Document, check_parent, order
 from stator_core.model.expressions.paths import lookup, resolved, resolved_operand
 from stator_core.model.expressions.projection import Projection
@@ -203,7 +203,7 @@ def compile_update(text: str, substitutions: Substitutions) -> Update:
     key = (text, substitutions.names_key)
     template = _templates.entries.get(key)
     values = substitutions.values
-    if template is None or not _accepts(template, values):
+    if template is None or not accepts(template.used_values, template.checks, values):
         source = (text, substitutions.translated)
         parsed = _parsed.entries.get(source)
         if parsed is None:
@@ -234,16 +234,9 @@ def known_update(text: str, values: Values) -> Update | None:
     template = _templates.entries.get((text, ()))
     if template is None or values.keys() != template.used_values:
         return None
-    return Update(template, values) if _accepts(template, values) else None
-
-
-def _accepts(template: Template, values: Values) -> bool:
-    if not values.keys() >= template.used_values:
-        return False
-    for check in template.checks:  # noqa: SIM110 -- the loop costs half of all()
-        if check(values) is not None:
-            return False
-    return True
+    return (
+        Update(template, values) if accepts(template.used_values, template.checks, values) else None
+    )
 
 
 def template_of(

@@ -133,7 +133,7 @@ def table_active(table: Table) -> Table:
 
 def index_backfilling(table: Table, name: str) -> Table:
     """The new index `name` has its place and begins to read the table (Backfilling true)."""
-    index = _global_index(table, name)
+    index = global_index_of(table, name)
     assert index.status == "CREATING"
     assert index.backfilling is not None
     return _rested(with_index(table, replace(index, backfilling=True)))
@@ -141,7 +141,7 @@ def index_backfilling(table: Table, name: str) -> Table:
 
 def index_active(table: Table, name: str) -> Table:
     """The new index `name` is complete; Backfilling is shown no more."""
-    index = _global_index(table, name)
+    index = global_index_of(table, name)
     assert index.status == "CREATING"
     assert index.backfilling is not None
     return _rested(with_index(table, replace(_settled(index), backfilling=None)))
@@ -149,7 +149,7 @@ def index_active(table: Table, name: str) -> Table:
 
 def index_removed(table: Table, name: str) -> Table:
     """The deleted index `name` is gone, and with it the attribute definitions only it used."""
-    assert _global_index(table, name).status == "DELETING"
+    assert global_index_of(table, name).status == "DELETING"
     rest = tuple(index for index in table.global_indexes if index.name != name)
     used = set(table.key_names)
     for index in table.local_indexes + rest:
@@ -320,7 +320,7 @@ def _rested(table: Table) -> Table:
     return table.changed(status=TABLE_TRANSITIONS[table.status, event])
 
 
-def _global_index(table: Table, name: str) -> Index:
+def global_index_of(table: Table, name: str) -> Index:
     index = table.index(name)
     assert index is not None
     assert index.is_global

@@ -19,7 +19,12 @@ from stator_core.errors import (
 )
 from stator_core.limits import GLOBAL_INDEXES_MAX, ONLINE_INDEX_CHANGES_MAX, VECTOR_INDEXES_MAX
 from stator_core.model.tables.description import effective_warm_throughput
-from stator_core.model.tables.status import INDEX_TRANSITIONS, check_index_free, with_index
+from stator_core.model.tables.status import (
+    INDEX_TRANSITIONS,
+    check_index_free,
+    global_index_of,
+    with_index,
+)
 from stator_core.model.tables.table import Index, OnDemandThroughput, Table, Throughput
 from stator_core.requests.members.constraints import Violations
 from stator_core.requests.members.shapes import STRING, List, Structure
@@ -229,7 +234,7 @@ def updated_indexes(
         if isinstance(update, CreateIndex):
             table = _with_new_index(table, update.definition, next(identifiers))
         elif isinstance(update, DeleteIndex):
-            index = _index(table, update.name)
+            index = global_index_of(table, update.name)
             status = INDEX_TRANSITIONS[index.status, "deletion begun"]
             table = with_index(table, replace(index, status=status, backfilling=None))
         else:
@@ -350,7 +355,7 @@ def _with_new_index(table: Table, definition: IndexDefinition, identifier: int) 
 
 
 def _changed_index(table: Table, update: UpdateIndex, now: float, mode_before: str) -> Index:
-    index = _index(table, update.name)
+    index = global_index_of(table, update.name)
     switched = mode_before != table.billing_mode
     _check_update_fits(table, update)
     caps = index.on_demand_throughput
@@ -410,10 +415,3 @@ def _check_caps(
         caps, billing_mode, f" for index : {name}", "the table BillingMode is PROVISIONED"
     )
     check_on_demand_range(caps, f"index : {name}", removable=removable)
-
-
-def _index(table: Table, name: str) -> Index:
-    index = table.index(name)
-    assert index is not None
-    assert index.is_global
-    return index
