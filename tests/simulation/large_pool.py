@@ -93,6 +93,8 @@ class MeasuredWorld(World):
     def record(self, *_) -> None:
         """No trace is kept: it would count as the nodes' time."""
 
+    record_callback = record
+
     def in_thread(self, loop: NodeLoop, _executor, work, *arguments) -> asyncio.Future:
         """`run_in_executor` for long work, which shares the interpreter with its loop."""
         began, future = time.thread_time(), loop.create_future()

@@ -22,7 +22,9 @@ if TYPE_CHECKING:
     from simulation.streams import StreamEnd, VirtualServer
     from simulation.world import Node
 
-TURN_NANOSECONDS = (5_000, 60_000)  # from one turn to the next
+# From one turn to the next.
+TURN_NANOSECONDS_MIN, TURN_NANOSECONDS_MAX = 5_000, 60_000
+TURN_BITS = (TURN_NANOSECONDS_MAX - TURN_NANOSECONDS_MIN).bit_length()
 
 
 class VirtualHandle:
@@ -53,19 +55,6 @@ class VirtualHandle:
     def when(self) -> float:
         """On the node's clock."""
         return self._when
-
-    @property
-    def label(self) -> str:
-        """What it calls, without addresses, for the trace."""
-        name: str | None = getattr(self._callback, "__qualname__", None)
-        return name or type(self._callback).__name__
-
-    def run(self) -> None:
-        """Call it."""
-        if self._context is None:
-            self._callback(*self._args)
-        else:
-            self._context.run(self._callback, *self._args)
 
 
 def forget(task: asyncio.Task[Any]) -> None:
@@ -102,7 +91,10 @@ class NodeLoop(asyncio.AbstractEventLoop):
         self, callback: Callable[..., Any], *args: Any, context: Context | None = None
     ) -> VirtualHandle:
         handle = VirtualHandle(callback, args, context)
-        self._push(handle)
+        if self.in_turn and not self.dead:  # The end of the turn plans the next one.
+            self._ready.append(handle)
+        else:
+            self._push(handle)
         return handle
 
     call_soon_threadsafe = call_soon  # type: ignore[assignment]
@@ -130,7 +122,7 @@ class NodeLoop(asyncio.AbstractEventLoop):
         return self.call_later(when - self.time(), callback, *args, context=context)
 
     def _push(self, handle: VirtualHandle) -> None:
-        if self.dead or handle.cancelled():
+        if self.dead or handle._cancelled:
             return
         self._ready.append(handle)
         self._plan_turn()
@@ -139,8 +131,13 @@ class NodeLoop(asyncio.AbstractEventLoop):
         if self._planned or self.in_turn or self.frozen or self.dead or not self._ready:
             return
         self._planned = True
-        pause = self.world.random.randint(*TURN_NANOSECONDS)
-        self.world.at(max(self.world.now + pause, self._busy_until), self._turn)
+        world = self.world
+        # What `randint` would draw, without its four calls.
+        pause = TURN_NANOSECONDS_MAX + 1
+        while pause > TURN_NANOSECONDS_MAX:
+            pause = TURN_NANOSECONDS_MIN + world.random.getrandbits(TURN_BITS)
+        when = world.now + pause
+        world.at(when if when > self._busy_until else self._busy_until, self._turn)
 
     def _turn(self) -> None:
         self._planned = False
@@ -149,12 +146,17 @@ class NodeLoop(asyncio.AbstractEventLoop):
         before = asyncio._get_running_loop()
         asyncio._set_running_loop(self)
         self.in_turn = True
+        ready, record, name = self._ready, self.world.record_callback, self.node.name
         try:
-            for _ in range(len(self._ready)):
-                handle = self._ready.popleft()
-                if not handle.cancelled():
-                    self.world.record(self.node.name, "run", handle.label)
-                    handle.run()
+            for _ in range(len(ready)):
+                handle = ready.popleft()
+                if not handle._cancelled:
+                    callback = handle._callback
+                    record(name, getattr(callback, "__qualname__", None) or type(callback).__name__)
+                    if handle._context is None:
+                        callback(*handle._args)
+                    else:
+                        handle._context.run(callback, *handle._args)
                 if self.dead or self.frozen:  # A callback may end or stop its own node.
                     break
         except Exception as error:  # noqa: BLE001  # Whatever it is, it is the run's end.
@@ -162,7 +164,8 @@ class NodeLoop(asyncio.AbstractEventLoop):
         finally:
             self.in_turn = False
             asyncio._set_running_loop(before)
-        self._plan_turn()
+        if ready:
+            self._plan_turn()
 
     def busy(self, seconds: float) -> None:
         """The callback that runs takes so long: the next turn comes later."""

@@ -103,7 +103,7 @@ class World:
         """Do something at a true time in nanoseconds; at equal times in the order of asking."""
         timer = Timer(action, args)
         self._number += 1
-        heapq.heappush(self._heap, (max(when, self.now), self._number, timer))
+        heapq.heappush(self._heap, (when if when > self.now else self.now, self._number, timer))
         return timer
 
     def after(self, seconds: float, action: Callable[..., Any], *args: Any) -> Timer:
@@ -165,6 +165,12 @@ class World:
     def record(self, actor: str, what: str, *details: Any) -> None:
         """Take an event into the trace. Details must print alike in every run: no addresses."""
         line = f"{self.now} {actor} {what} {' '.join(map(repr, details))}"
+        self._hash.update(line.encode())
+        self.trace.append(line)
+
+    def record_callback(self, actor: str, label: str) -> None:
+        """`record(actor, "run", label)` at half the cost: most events are these."""
+        line = f"{self.now} {actor} run {label!r}"
         self._hash.update(line.encode())
         self.trace.append(line)
 
