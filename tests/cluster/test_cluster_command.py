@@ -10,7 +10,8 @@ from pathlib import Path
 import pytest
 
 from cluster.zones import TABLE, ZONES, Zones
-from support.blackbox import STATOR, boto3_client, wait_for
+from support import forked
+from support.blackbox import boto3_client, wait_for
 
 MUSIC = "Music"
 
@@ -29,8 +30,7 @@ def zones(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Zones]:
 
 
 def run(folder: Path, *words: str) -> subprocess.CompletedProcess[str]:
-    command = [str(STATOR), "cluster", *words, "--folder", str(folder)]
-    return subprocess.run(command, capture_output=True, text=True, check=False, timeout=30)
+    return forked.run("cluster", *words, "--folder", folder, seconds=30)
 
 
 def done(zones: Zones, *words: str) -> str:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 import secrets
 import shutil
-import subprocess
 import time
 from pathlib import Path
 
@@ -16,7 +15,8 @@ from cluster.load import under_load
 from cluster.zones import ZONES, Zones
 from stator_node.engine.object_store.keyring import make_keys
 from stator_node.features.encryption.key_files import FolderKeyFiles
-from support.blackbox import STATOR, Connection, Stator, boto3_client, wait_for, wait_until_active
+from support import forked
+from support.blackbox import Connection, Stator, boto3_client, wait_for, wait_until_active
 from support.encrypted_stores import files_showing, wait_until_encrypted
 from support.variants import thorough_but
 
@@ -105,8 +105,7 @@ def with_key(server: Stator, key: Path) -> None:
 
 
 def verified(folder: Path, key: Path) -> str:
-    words = [STATOR, "verify", folder, "--encryption-key", key]
-    done = subprocess.run(words, capture_output=True, text=True, check=False)
+    done = forked.run("verify", folder, "--encryption-key", key)
     assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout
 

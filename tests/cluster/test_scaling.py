@@ -1,6 +1,5 @@
 """Real traffic moves a table's units, as boto3 sees it. One process, and three zones."""
 
-import subprocess
 from contextlib import closing
 
 import orjson
@@ -9,8 +8,8 @@ from botocore.exceptions import ClientError
 
 from cluster.zones import Zones
 from stator_core.features.capacity.scaling.targets import Key
+from support import forked
 from support.blackbox import (
-    STATOR,
     Connection,
     Stator,
     boto3_client,
@@ -99,7 +98,7 @@ def test_a_killed_process_has_its_targets_and_a_sound_folder(start_stator, tmp_p
     scaling.register_scalable_target(**named(WRITES), MinCapacity=7, MaxCapacity=9)
     arn = scaling.put_scaling_policy(**named(WRITES), **policy(WRITES))["PolicyARN"]
     first.kill()
-    subprocess.run([STATOR, "verify", tmp_path / "data"], check=True, capture_output=True)
+    assert forked.run("verify", tmp_path / "data").returncode == 0
 
     second = start_stator()
     scaling = client_of("application-autoscaling", second.url)

@@ -6,7 +6,6 @@ Minutes pass by `--test-clock`; against a server without it (`--url`) these test
 from __future__ import annotations
 
 import os
-import subprocess
 import time
 from contextlib import closing
 from datetime import UTC, datetime
@@ -15,7 +14,7 @@ import pytest
 from botocore.exceptions import ClientError
 
 from guides.commands import table
-from support import blackbox
+from support import blackbox, forked
 from support.past_minutes import NAMESPACE, alarm, metric
 from support.service_clients import PROTOCOLS, client_of
 
@@ -163,7 +162,7 @@ def test_metrics_outlive_a_stop_and_verify_takes_them(start_stator, tmp_path, zo
         assert WRITES in cloudwatch.list_metrics()["Metrics"]
     assert server.stop() == 0
 
-    verified = subprocess.run([blackbox.STATOR, "verify", tmp_path / "data"], check=False)
+    verified = forked.run("verify", tmp_path / "data")
 
     with closing(client_of("cloudwatch", start_stator("--zones", zones).url)) as cloudwatch:
         hours = {"StartTime": time.time() - 3_600, "EndTime": time.time() + 60, "Period": 7_200}

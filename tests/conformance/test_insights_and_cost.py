@@ -4,14 +4,13 @@ from __future__ import annotations
 
 import json
 import os
-import subprocess
 import time
 import urllib.request
 
 import pytest
 
 from stator_node.features.capacity.cost.price_file import SHIPPED
-from support import blackbox
+from support import blackbox, forked
 from support.blackbox import switch_insights_on, wait_for
 from support.service_clients import PROTOCOLS, client_of
 from support.table_bodies import attributes, index, provisioned_body, ranged_body
@@ -79,14 +78,7 @@ def stator(server, *words):
     """The command's exit code and what it printed."""
     place = ("--folder", "data") if words[0] == "cluster" else ("--endpoint-url", server.url)
     environment = {name: it for name, it in os.environ.items() if not name.startswith("AWS_")}
-    done = subprocess.run(
-        [blackbox.STATOR, *words, *place],
-        cwd=server.folder,
-        env=environment,
-        capture_output=True,
-        text=True,
-        timeout=60,
-    )
+    done = forked.run(*words, *place, folder=server.folder, environment=environment, seconds=60)
     return done.returncode, done.stdout + done.stderr
 
 

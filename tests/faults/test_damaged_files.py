@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import io
 import os
-import subprocess
 from pathlib import Path
 from typing import Any
 
 import pytest
 
 from stator_node.processes.verify import run
-from support.blackbox import STATOR, Connection, ServerFailed, Start, Stator
+from support import forked
+from support.blackbox import Connection, ServerFailed, Start, Stator
 from support.damaged_files import copy_of, flip, log_of, manifest_of
 from support.faulty_load import CREATE_TABLE, TABLE, call
 
@@ -60,9 +60,7 @@ def create_table(server: Stator) -> None:
 
 
 def verify(folder: Path) -> tuple[int, str]:
-    done = subprocess.run(
-        [STATOR, "verify", folder], capture_output=True, text=True, timeout=VERIFY_SECONDS_MAX
-    )
+    done = forked.run("verify", folder, seconds=VERIFY_SECONDS_MAX)
     return done.returncode, done.stdout
 
 

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import os
 import random
-import subprocess
 import time
 from collections.abc import Iterator
 from contextlib import closing
@@ -17,8 +16,8 @@ from typing import Any
 import pytest
 
 from stator_node.engine.commit.group_commit import REOPEN_SECONDS
+from support import forked
 from support.blackbox import (
-    STATOR,
     Answer,
     Connection,
     ServerFailed,
@@ -142,7 +141,7 @@ def test_a_full_disk_refuses_writes_serves_reads_and_is_forgiven(
     assert "Traceback" not in server.written
     assert "storage has recovered" in server.written
     server.kill()
-    verified = subprocess.run([STATOR, "verify", data], capture_output=True, text=True, timeout=60)
+    verified = forked.run("verify", data, seconds=60)
     assert verified.returncode == 0, verified.stdout
 
     again = Connection(start_stator(data=data).url)

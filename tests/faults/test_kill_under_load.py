@@ -8,13 +8,13 @@ from __future__ import annotations
 
 import os
 import random
-import subprocess
 import time
 from pathlib import Path
 
 import pytest
 
-from support.blackbox import STATOR, Start, Stator, boto3_client, wait_for
+from support import forked
+from support.blackbox import Start, Stator, boto3_client, wait_for
 from support.faulty_load import CREATE_TABLE, TABLE, Load
 from support.variants import thorough_but
 
@@ -47,9 +47,7 @@ def wait_until_at_rest(server: Stator) -> None:
 
 def verify(data: Path) -> str:
     """What `stator verify` says of a folder that it calls sound."""
-    done = subprocess.run(
-        [STATOR, "verify", data], capture_output=True, text=True, timeout=VERIFY_SECONDS_MAX
-    )
+    done = forked.run("verify", data, seconds=VERIFY_SECONDS_MAX)
     assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout
 

@@ -6,13 +6,13 @@ One folder, killed again and again, and a consumer that goes on from where it wa
 from __future__ import annotations
 
 import random
-import subprocess
 import time
 from pathlib import Path
 
 import pytest
 
-from support.blackbox import STATOR, Start, boto3_client, boto3_streams, wait_until_active
+from support import forked
+from support.blackbox import Start, boto3_client, boto3_streams, wait_until_active
 from support.stream_load import CREATE_TABLE, TABLE, CountingLoad
 from support.stream_reader import StreamReader
 
@@ -46,9 +46,7 @@ def test_a_stream_has_every_acknowledged_write_once_after_every_kill(
         server.kill()
         load.end()
         streams.close()
-        verified = subprocess.run(
-            [STATOR, "verify", tmp_path / "data"], capture_output=True, text=True, timeout=60
-        )
+        verified = forked.run("verify", tmp_path / "data", seconds=60)
         assert verified.returncode == 0, verified.stdout + verified.stderr
         server = start_stator()
         client, streams = boto3_client(server.url), boto3_streams(server.url)

@@ -10,14 +10,18 @@ import importlib
 import json
 import os
 import pkgutil
+import runpy
 import signal
 import sys
+from pathlib import Path
 
 import stator_node
 from stator_node import __main__ as command
 
 # NumPy starts threads, which a fork loses. The rest is no part of a server, or of very few.
 NOT_IMPORTED = ("vectors", "testing", "kubectl", "console", "memory", "client")
+# By its path: the tests' folders are not to be among those of a server's modules.
+fork_ahead = runpy.run_path(str(Path(__file__).with_name("forked_nodes.py")))["fork_ahead"]
 
 
 def import_below(package):
@@ -47,15 +51,15 @@ def fork_when_asked():
     os._exit(0)
 
 
-def become(words, folder, environment, log):
+def become(words, folder, environment, log, errors):
     """Make this process what `subprocess.Popen` would have started."""
-    with open(os.devnull) as nothing, open(log, "ab") as output:
-        for file, number in ((nothing, 0), (output, 1), (output, 2)):
+    with open(os.devnull) as nothing, open(log, "ab") as output, open(errors, "ab") as other:
+        for file, number in ((nothing, 0), (output, 1), (other, 2)):
             os.dup2(file.fileno(), number)
     os.chdir(folder)
     os.environ.clear()
     os.environ.update(environment)
-    sys.argv = words
+    sys.argv = fork_ahead(words)
 
 
 if __name__ == "__main__":

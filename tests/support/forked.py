@@ -12,6 +12,7 @@ import os
 import signal
 import subprocess
 import sys
+import tempfile
 import threading
 import time
 from pathlib import Path
@@ -21,27 +22,46 @@ FORK_SERVER = Path(__file__).with_name("fork_server.py")
 # Variables that are read once: by the loader, by Python, or by a library when it is imported.
 READ_AT_START = ("PYTHON", "LD_", "LANG", "LC_", "TZ", "SSL_", "GRPC_")
 LOOK_SECONDS = 0.005
+ROOM = " " * 4_096  # in the command line, which `forked_nodes.py` writes over
 
 _asking = threading.RLock()
 _numbers = itertools.count()
 
 
-def start(command, folder, environment, log):
-    """A `subprocess.Popen`, or what behaves like one. It has no input, and its output is `log`."""
-    words = [str(word) for word in command]
-    with log.open("wb") as output:
+def start(command, folder, environment, log, errors=None):
+    """A `subprocess.Popen`, or what behaves like one. It has no input, and its output is `log`.
+
+    So is its standard error, unless `errors` names another file.
+    """
+    words, errors = [str(word) for word in command], errors or log
+    log.write_bytes(b"")
+    with log.open("ab") as output, errors.open("ab") as other:
         if words[0] == str(STATOR) and _FIXED is not None and _fixed(environment) == _FIXED:
-            return Forked(words, folder, environment, log)
-        streams = {"stdin": subprocess.DEVNULL, "stdout": output, "stderr": output}
+            return Forked(words, folder, environment, log, errors)
+        streams = {"stdin": subprocess.DEVNULL, "stdout": output, "stderr": other}
         return subprocess.Popen(words, cwd=folder, env=environment, **streams)
+
+
+def run(*words, folder=".", environment=os.environ, seconds=None):
+    """`stator` with these words, as `subprocess.run` gives it with its output as text."""
+    with tempfile.TemporaryDirectory() as made:
+        files = Path(made, "output"), Path(made, "errors")
+        process = start([STATOR, *words], folder, environment, *files)
+        try:
+            code = process.wait(seconds)
+        finally:
+            process.kill()
+            process.wait()
+        return subprocess.CompletedProcess(process.args, code, *map(Path.read_text, files))
 
 
 class Forked:
     """The part of `subprocess.Popen` that tests use."""
 
-    def __init__(self, words, folder, environment, log):
+    def __init__(self, words, folder, environment, log, errors):
         self.args, self.returncode = words, None
-        places = {"folder": os.path.abspath(folder), "log": os.path.abspath(log)}
+        places = {"folder": folder, "log": log, "errors": errors}
+        places = {name: os.path.abspath(path) for name, path in places.items()}
         self.pid = _ask({"words": words, "environment": dict(environment), **places})
 
     def poll(self):
@@ -85,7 +105,7 @@ _FIXED = _fixed(_ENVIRONMENT)
 @functools.cache
 def _fork_server():
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
-    server = subprocess.Popen([sys.executable, "-P", FORK_SERVER], env=_ENVIRONMENT, **pipes)
+    server = subprocess.Popen([sys.executable, "-P", FORK_SERVER, ROOM], env=_ENVIRONMENT, **pipes)
     atexit.register(server.__exit__, None, None, None)
     return server
 

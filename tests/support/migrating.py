@@ -6,14 +6,13 @@ import itertools
 import json
 import os
 import random
-import subprocess
 import sys
 import threading
 import time
 from decimal import Decimal
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
-from support import blackbox
+from support import blackbox, forked
 from support.blackbox import Connection, Server, free_port, wait_for
 from support.linked_regions import signed_for
 
@@ -174,8 +173,7 @@ class Run:
         self._log = log
         others = {k: v for k, v in os.environ.items() if not k.startswith("AWS_")}
         given = {k: v for k, v in (others | ENVIRONMENT | environment).items() if v is not None}
-        with log.open("wb") as output:
-            self.process = subprocess.Popen(command, stdout=output, stderr=output, env=given)
+        self.process = forked.start(command, ".", given, log)
 
     @property
     def said(self):
