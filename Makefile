@@ -43,13 +43,13 @@ SHARE = $(if $(filter turn,$(THOROUGH)),--turn=$(TURN),$(if $(filter 0,$(THOROUG
 # What `make test` leaves out, and the properties of which it tries few examples.
 LONG := -m "long or hypothesis"
 LONG_PROCESSES := $(if $(filter 1,$(THOROUGH)),$(LONG),-m long)
-# Folders whose long tests need the processor alone, and share no server.
+# Folders whose long tests need the processor alone. They wait for nothing real, so CI may starve them.
 SEEDED := tests/simulation tests/core tests/fuzz
 # Tests start hundreds of processes; without bytecode each would compile the product again.
 unexport PYTHONDONTWRITEBYTECODE
 
 .DEFAULT_GOAL := help
-.PHONY: help run kind kind-down setup test test-kind test-kubernetes test-regions kubernetes-packages check conformance conformance-zones conformance-cache guides faults \
+.PHONY: help run kind kind-down setup packages-by-uv test test-kind test-kubernetes test-regions kubernetes-packages check conformance conformance-zones conformance-cache guides faults \
 	test-long test-long-seeds test-long-processes kubernetes-programs simulate differential fuzz bench \
 	bench-quick bench-headline-quick bench-disk-quick bench-against etcd format screenshot profile proto crds peers version clean
 
@@ -308,6 +308,11 @@ clean: ## remove what was built here (not the data)
 .venv/installed-development: pyproject.toml | .venv/bin/pip
 	$(BIN)/pip install --quiet --disable-pip-version-check --no-compile -e '.[development]'
 	@touch $@ .venv/installed .venv/installed-boto3
+
+# For CI, before `setup`: uv unpacks the dependencies in a fifth of pip's time. Pip installs whatever it has left out.
+packages-by-uv: | .venv/bin/pip
+	-$(BIN)/pip install --quiet --disable-pip-version-check uv && \
+		$(BIN)/uv pip install --quiet --python $(BIN)/python -r pyproject.toml --extra development --extra fuzz
 
 .venv/installed-fuzz: .venv/installed-development
 	-$(BIN)/pip install --quiet --disable-pip-version-check -e '.[fuzz]' && touch $@

@@ -1,15 +1,18 @@
 """Thorough tests take turns, and none is left out."""
 
+from collections import Counter
 from types import SimpleNamespace
 
+from released.releases import RELEASES
 from support import turns
+from support.blackbox import ROOT
 
 THOROUGH = [f"tests/test_{file}.py::test_{n}" for file in "abc" for n in range(turns.TURNS + 3)]
 USUAL = ["tests/test_a.py::test_usual"]
 
 
-def selected(turn, node_ids, **how):
-    marks = dict.fromkeys(THOROUGH, SimpleNamespace(kwargs=how))
+def selected(turn, node_ids):
+    marks = dict.fromkeys(THOROUGH, True)
     items = [
         SimpleNamespace(nodeid=each, get_closest_marker=lambda _, each=each: marks.get(each))
         for each in node_ids
@@ -36,12 +39,27 @@ def test_a_turn_does_not_depend_on_which_other_files_are_collected():
     ]
 
 
-def test_those_of_a_file_that_run_together_have_one_turn():
+def test_those_of_one_dear_line_have_one_turn(monkeypatch):
+    monkeypatch.setattr(turns, "DEAR", [("test_a.py", "test_1", 200), ("test_b.py", "", 100)])
     of_one_file = [each for each in THOROUGH if "test_b" in each]
 
-    ran = [selected(str(turn), of_one_file, together=True) for turn in range(turns.TURNS)]
+    ran = [selected(str(turn), of_one_file) for turn in range(turns.TURNS)]
 
     assert list(filter(None, ran)) == [of_one_file]
+
+
+def test_no_turn_has_much_more_of_the_dear_tests_than_the_others():
+    seconds, of_lines = Counter(), turns.turns_by_cost(turns.DEAR)
+    for file, words, cost in turns.DEAR:
+        seconds[of_lines[f"tests/{file}", words]] += cost
+
+    assert max(seconds.values()) < 1.2 * seconds.total() / turns.TURNS
+
+
+def test_each_dear_line_names_what_is_there():
+    for file, words, _ in turns.DEAR:
+        text = (ROOT / "tests" / file).read_text(encoding="utf-8")
+        assert words in RELEASES or words.strip("[]") in text, (file, words)
 
 
 def test_all_run_without_the_option_and_none_with_none():

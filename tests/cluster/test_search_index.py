@@ -23,7 +23,7 @@ from support.history_clients import Boto3ApiClient, GrpcApiClient
 from support.history_load import judged_load
 from support.opensearch_server import OpenSearch
 
-pytestmark = [pytest.mark.thorough(together=True), pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.thorough, pytest.mark.timeout(900)]
 
 STREAM = {"StreamEnabled": True, "StreamViewType": "NEW_IMAGE"}
 PLAIN = "keys", "values", "refusals", "own", "days", "again"
