@@ -231,6 +231,8 @@ class HostedReplica:
 
     def apply_deferred(self) -> None:
         """Apply at once the committed writes that this follower has kept back."""
+        if self.lacks_room:
+            return
         self.raft.resume_applying()
         self.process()
         if self.applying.has_only_writes:

@@ -55,6 +55,8 @@ logger = logging.getLogger(__name__)
 T = TypeVar("T")
 Arguments = TypeVarTuple("Arguments")
 
+CATCH_UP_SECONDS = 0.5  # A follower may learn of a commit only by the next heartbeat.
+CATCH_UP_LOOKS = 25
 TICK_SECONDS = 0.02
 TICK_SECONDS_EACH = 0.002  # for each partition that is awake
 FROM_LEADERS = AppendEntries | Heartbeat | InstallSnapshot
@@ -242,6 +244,19 @@ class ReplicaHost:
     def drop(self, partition_id: int) -> None:
         del self.partitions[partition_id]
         self._dirty.pop(partition_id, None)
+
+    async def caught_up(self, partition_id: int, index: int) -> HostedReplica | None:
+        """Wait a moment for a replica to apply `index`. None: it has not, or it is not whole."""
+        for _ in range(CATCH_UP_LOOKS):
+            hosted = self.partitions.get(partition_id)
+            if hosted is not None and hosted.raft.defers_applying:
+                self.guard(hosted, hosted.apply_deferred)
+            if hosted is None or hosted.rebuilding or hosted.stopped or hosted.state is None:
+                return None
+            if hosted.log.applied >= index:
+                return hosted
+            await asyncio.sleep(CATCH_UP_SECONDS / CATCH_UP_LOOKS)
+        return None
 
     def still_leads(self, hosted: HostedReplica, term: int) -> bool:
         """Return whether this very replica still runs here, and may propose in that term."""

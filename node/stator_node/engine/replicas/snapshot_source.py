@@ -54,8 +54,6 @@ READERS_MAX: Final = 4
 LOOK_SECONDS: Final = CHUNK_SECONDS_MAX / 4  # A reader that asks nothing between two looks is gone.
 LOG_BYTES_MAX: Final = 64 << 10  # per answer, which holds up both event loops while handled
 SLICE_BYTES: Final = 128 << 10
-BEHIND_SECONDS: Final = 0.02  # A follower applies a moment after its leader.
-BEHIND_LOOKS: Final = 10
 
 
 def write_file(
@@ -248,14 +246,9 @@ class SnapshotSource:
 
     async def _whole(self, partition_id: int, index: int) -> HostedReplica:
         """Return the replica once it has applied `index`. Raises TransferFailed unless whole."""
-        for _ in range(BEHIND_LOOKS):
-            hosted = self._host.partitions.get(partition_id)
-            if hosted is None or hosted.rebuilding or hosted.stopped or hosted.state is None:
-                raise TransferFailed("it has no whole replica")
-            if hosted.log.applied >= index:
-                return hosted
-            await asyncio.sleep(BEHIND_SECONDS)
-        raise TransferFailed("its replica is behind")
+        if (hosted := await self._host.caught_up(partition_id, index)) is None:
+            raise TransferFailed("it has no whole replica, or its replica is behind")
+        return hosted
 
     def _same(self, hosted: HostedReplica) -> Callable[[], None]:
         """Return a check that raises TransferFailed once the replica is removed or rebuilt."""

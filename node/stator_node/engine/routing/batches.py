@@ -16,7 +16,7 @@ import orjson
 from stator_core.capacity import merge_consumed
 from stator_core.engine.partitions.partition import NOTHING
 from stator_core.engine.throttling.refusals import THROTTLED
-from stator_core.errors import TransactionConflictException
+from stator_core.errors import ServiceUnavailable, TransactionConflictException
 from stator_core.model.keys import keys
 from stator_core.model.keys.key_format import hash_of
 from stator_core.model.tables.table import Table
@@ -120,12 +120,13 @@ class Batches:
     ) -> bytes:
         """Send a batch's entries to their partitions, and merge the answers.
 
-        `left` reports entries as unprocessed: those that a transaction has locked, and throttled
-        ones. If all are throttled, the batch fails instead.
+        `left` reports entries as unprocessed: those that a transaction has locked, and those that
+        were refused for now. If all were, the batch fails instead. A 503 promises that nothing was
+        begun, so it must not be the answer to a batch of which a part was written.
         Source: AWS API Reference, BatchWriteItem: "If none of the items can be processed ...".
         """
         answers: list[bytes] = []
-        throttled: list[BaseException] = []
+        refused: list[BaseException] = []
         parts = self._divide(entries)
         while parts:
             calls = list(map(send, parts))
@@ -141,13 +142,13 @@ class Batches:
                         parts += [[entry] for entry in part]  # to find the locked ones
                     case TransactionConflictException():
                         answers.append(orjson.dumps(left(part)))
-                    case _ if isinstance(error, THROTTLED):
-                        throttled.append(error)
+                    case _ if isinstance(error, (*THROTTLED, ServiceUnavailable)):
+                        refused.append(error)
                         answers.append(orjson.dumps(left(part)))
                     case _:
                         raise error
-        if len(throttled) == len(answers):
-            raise throttled[0]
+        if len(refused) == len(answers):
+            raise refused[0]
         # A plain put answers NOTHING. If all did, the batch is one of writes.
         answers = [each for each in answers if each != NOTHING] or [ALL_WRITTEN]
         return answers[0] if len(answers) == 1 else merge_batch(list(map(orjson.loads, answers)))

@@ -221,6 +221,20 @@ def test_an_eventual_read_sees_what_its_follower_has_deferred() -> None:
     virtual_hosts.run(run())
 
 
+def test_a_follower_that_is_asked_for_a_copy_applies_what_it_has_deferred_at_once() -> None:
+    async def run() -> None:
+        async with SmallCluster(settings=replace(FAST, busy_groups=0)) as cluster:
+            follower = await deferring_follower(cluster)
+            hosted, began = follower.partitions[1], cluster.clock.monotonic()
+
+            assert await follower.node.host.caught_up(1, hosted.raft.commit_index) is hosted
+
+            assert cluster.clock.monotonic() == began
+            assert await follower.node.host.caught_up(1, hosted.raft.last_index + 1) is None
+
+    virtual_hosts.run(run())
+
+
 def test_a_follower_defers_no_entry_that_changes_the_partition() -> None:
     async def run() -> None:
         async with SmallCluster(settings=replace(FAST, busy_groups=0)) as cluster:

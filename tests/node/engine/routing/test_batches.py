@@ -10,6 +10,7 @@ import pytest
 from stator_core.errors import (
     InternalServerError,
     ResourceNotFoundException,
+    ServiceUnavailable,
     ThrottlingException,
     TransactionConflictException,
 )
@@ -91,6 +92,20 @@ def test_only_a_locked_item_goes_back_and_an_unknown_outcome_is_not_sent_again(m
             with pytest.raises(InternalServerError):
                 await write(cluster, range(7, 8), **more)
             assert codes.total() == 1
+
+    virtual_hosts.run(run())
+
+
+def test_a_batch_that_was_written_in_part_does_not_say_that_nothing_was_begun() -> None:
+    async def run() -> None:
+        async with SmallCluster() as cluster:
+            await cluster.create_table()
+            intercept(cluster, lambda body: ServiceUnavailable() if b"key-1" in body else None)
+            answer = await write(cluster, range(3))
+            assert answer["UnprocessedItems"] == {"Music": [{"PutRequest": {"Item": item(1)}}]}
+            assert await stored(cluster) == [0, 2]
+            with pytest.raises(ServiceUnavailable):
+                await write(cluster, range(10, 12))
 
     virtual_hosts.run(run())
 

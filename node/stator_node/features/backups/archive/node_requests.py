@@ -41,14 +41,13 @@ from stator_node.features.backups.archive.problems import NoArchive
 from stator_node.features.backups.archive.remote import ARCHIVE, BUNDLES
 from stator_node.features.backups.archive.writing.archivers import Archivers
 from stator_node.features.backups.archive.writing.slices import Slices
-from stator_node.features.backups.archive.writing.timeline_feed import LOOK_SECONDS, TimelineFeed
+from stator_node.features.backups.archive.writing.timeline_feed import TimelineFeed
 from stator_node.interfaces import Operation, StorageDamaged, StorageFailed
 from stator_node.pending import when_cancelled
 
 logger = logging.getLogger(__name__)
 
 OWNER_KEY = b"archive-owner"  # in the family "meta"
-LOOKS_MAX = 50  # polls while a follower applies the log up to a checkpoint
 SAVE_SECONDS = 30.0
 SLICING = "writing a slice of a base"
 
@@ -120,12 +119,7 @@ class ArchiveRequests:
         self, partition_id: int, folder: str, first: str, applied: int, epoch: int
     ) -> object:
         host, archivers = self._host, self.archivers
-        for _ in range(LOOKS_MAX):
-            hosted = host.partitions.get(partition_id)
-            if hosted is not None and hosted.log.applied >= applied and not hosted.rebuilding:
-                break
-            await asyncio.sleep(LOOK_SECONDS)
-        else:
+        if (hosted := await host.caught_up(partition_id, applied)) is None:
             return None
         state = hosted.state
         if state is None or state.descriptor.range_epoch != epoch or state.archived is None:
