@@ -27,13 +27,13 @@ class StrongRun(RegionRun):
         self.clients = StrongClients(self.world)
         self.witness = self.world.random.choice([None, None, *self.regions[1:]])
 
-    def link(self):
+    def link(self, **members):
         replicas = [each for each in self.regions if each is not self.witness]
         first = self.world.random.choice(replicas)
         self.members = [first]
         if self.cluster.machines:
             self.commands.begin()
-        self.ask(first, "CreateTable", **create_body(StreamSpecification=STREAM))
+        self.ask(first, "CreateTable", **create_body(StreamSpecification=STREAM, **members))
         self.need(self.why_not_active)
         self.members = replicas
         self.change_others(first, "Create", MultiRegionConsistency="STRONG")

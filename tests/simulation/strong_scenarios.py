@@ -10,8 +10,15 @@ from simulation.region_clients import TABLE
 from simulation.region_scenarios import cut, stormy
 from simulation.region_world import Region
 from stator_core.model.keys.key_format import HASH_SPACE
+from support.table_bodies import attributes, index
 
 RESHAPING = {"split": 3, "transfer": 2, "learner": 2, "change": 3, "roll": 1}
+
+# The index stays empty. Its partitions have the table's description, but no part in its log.
+INDEXED = {
+    "AttributeDefinitions": attributes(pk="S", unused="S"),
+    "GlobalSecondaryIndexes": [index("by-unused", "unused")],
+}
 
 
 def host_of(run, region):
@@ -23,7 +30,7 @@ def host_of(run, region):
 def cuts(run):
     """One link is cut, or all of a Region's, perhaps one way only. The other two go on."""
     chance = run.world.random
-    run.link()
+    run.link(**INDEXED)
     with stormy(run):
         cut(run, *chance.sample(run.regions, 2), both=chance.random() < 0.5)
         run.pass_time(3.0)
@@ -90,7 +97,7 @@ def clocks(run):
 
 def outages(run):
     """A Region loses power. It returns as another is lost, so the table needs it at once."""
-    run.link()
+    run.link(**INDEXED)
     for lost in run.world.random.sample(run.regions, 2):
         for node in lost.nodes:
             node.cut_power()
