@@ -6,6 +6,7 @@ a key set that is not open raises StorageLocked.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Final
 
 from cryptography.exceptions import InvalidTag
@@ -16,6 +17,7 @@ from stator_core.model.keys.key_format import HASH_BYTES, IDENTIFIER_BYTES, PREF
 from stator_node.features.encryption.data_keys import (
     FOLDER_KEY_SET,
     NONCE_AT,
+    NONCE_BYTES,
     TEXT_AT,
     DataKeySet,
     key_set_of,
@@ -47,6 +49,7 @@ class Entries:
     def __init__(self, key_sets: DataKeySets, owners: Owners) -> None:
         self._key_sets = key_sets
         self._open = key_sets.open
+        self._owners = owners
         self._of_partition = owners.of_partition
         self._collections: dict[bytes, Collection] = {}  # of "items", by anchor: the recent ones
         self._ciphers: dict[bytes, AESGCM] = {}  # by the name of their data key
@@ -79,23 +82,36 @@ class Entries:
         key_set = self._key_set_at(key, at)
         return None if key_set is None else _with_token(key_set, key, at, len(key))
 
-    def sealed(self, family: Family, key: bytes, value: bytes, nonce: bytes = b"") -> Operation:
-        """Raises StorageFailed where a new key set cannot be stored."""
-        if family in WITHOUT_ANCHORS:
-            is_of_table = family == "changes" or key[8:9] == b"E"
-            owner = self._of_partition.get(int.from_bytes(key[:8], "big")) if is_of_table else None
-            number = FOLDER_KEY_SET if owner is None else owner
-            key_set = self._open.get(number) or self._key_sets.make(number)
-            stored: bytes | None = ENCRYPTED + key
-        elif (collection := self.collection(family, key)) is not None:
-            plain, beginning, key_set = collection
-            stored = beginning + key[len(plain) :]
-        else:
-            owner = table_in(family, key)
-            key_set = self._key_sets.make(FOLDER_KEY_SET if owner is None else owner)
-            stored = self.stored_key(family, key)
-        assert stored is not None
-        return family, stored, key_set.encrypt(value, FAMILY_TAGS[family] + key, nonce)
+    def sealed(self, operations: Sequence[Operation]) -> list[Operation]:
+        """Return a batch in encrypted form. Raises StorageFailed if a new key set cannot be stored.
+
+        Every replica pays for each operation, so the usual ones take few calls.
+        """
+        batch: list[Operation] = []
+        nonces, at = self._key_sets.nonces(len(operations)), 0
+        for family, key, value in operations:
+            if family in ("log", "meta"):
+                self._owners.note(family, key, value)
+            if value is None:
+                if (stored := self.stored_key(family, key)) is not None:
+                    batch.append((family, stored, None))
+                continue
+            if family in WITHOUT_ANCHORS:
+                stored, number = ENCRYPTED + key, FOLDER_KEY_SET
+                if family == "changes" or key[8:9] == b"E":
+                    number = self._of_partition.get(int.from_bytes(key[:8]), FOLDER_KEY_SET)
+                key_set = self._open.get(number) or self._key_sets.make(number)
+            elif (collection := self.collection(family, key)) is not None:
+                plain, beginning, key_set = collection
+                stored = beginning + key[len(plain) :]
+            else:
+                owner = table_in(family, key)
+                key_set = self._key_sets.make(FOLDER_KEY_SET if owner is None else owner)
+                stored = self.stored_key(family, key)
+                assert stored is not None
+            nonce, at = nonces[at : at + NONCE_BYTES], at + NONCE_BYTES
+            batch.append((family, stored, key_set.encrypt(value, FAMILY_TAGS[family] + key, nonce)))
+        return batch
 
     def value(self, family: Family, key: bytes, encrypted: bytes) -> bytes:
         """Of the entry under a plain key."""

@@ -104,10 +104,9 @@ class DataKeySets:
         for forget in self.on_removal:
             forget()
 
-    def nonces(self, count: int) -> list[bytes]:
+    def nonces(self, count: int) -> bytes:
         """For one batch, by one system call. None is kept: a cloned machine would repeat it."""
-        drawn = self._chance(count * NONCE_BYTES)
-        return [drawn[at : at + NONCE_BYTES] for at in range(0, len(drawn), NONCE_BYTES)]
+        return self._chance(count * NONCE_BYTES)
 
     def under_own(self, number: int, secret: bytes) -> KeyRecord:
         return KeyRecord(None, Wrapped("", self.own.encrypt(secret, b"r%d" % number)))

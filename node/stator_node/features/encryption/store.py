@@ -169,17 +169,9 @@ class EncryptedStore:
         return self._store.offer(self._encrypted(operations), sync=sync)
 
     def _encrypted(self, operations: Sequence[Operation]) -> list[Operation]:
-        entries, plain = self.entries, self.plain
-        batch: list[Operation] = []
-        nonces = self.key_sets.nonces(len(operations))
-        for (family, key, value), nonce in zip(operations, nonces, strict=True):
-            if family in ("log", "meta"):
-                self.owners.note(family, key, value)
-            if value is not None:
-                batch.append(entries.sealed(family, key, value, nonce))
-            elif (stored := entries.stored_key(family, key)) is not None:
-                batch.append((family, stored, None))
-            if family in plain and self._may_have_plain(family, key):
+        batch = self.entries.sealed(operations)
+        for family, key, _ in operations if self.plain else ():
+            if family in self.plain and self._may_have_plain(family, key):
                 batch.append((family, key, None))
         return batch
 
@@ -233,7 +225,7 @@ class EncryptedStore:
                 ):
                     continue  # Of the other family in this column, whose queued writes do not show.
                 try:
-                    batch += self.entries.sealed(family, key, value), (family, key, None)
+                    batch += *self.entries.sealed([(family, key, value)]), (family, key, None)
                 except StorageLocked:
                     self._passed_over.add(family)
         except StorageDamaged:
