@@ -20,7 +20,7 @@ from stator_core.model.formats.change_format import Change, ChangeFlag
 from stator_core.model.keys import keys
 from stator_core.model.tables.arn import region_of
 from stator_core.model.tables.table import Table
-from stator_core.model.values.item import Item, item_size
+from stator_core.model.values.item import Item, item_size, utf8_length, value_size
 
 SERVICE_IDENTITY: Final = {"type": "Service", "principalId": "dynamodb.amazonaws.com"}
 BOTH_IMAGES: Final = "NEW_AND_OLD_IMAGES"
@@ -127,7 +127,8 @@ def _splicer(of: Stream, shard: Shard, *, is_lean: bool) -> Splicer:
 
     It gives None for an expiry, and where a number set may need DynamoDB's order.
     """
-    key_of, shard_id = keys.layout(of.table, None).decode, shard.shard_id
+    key_of, key_names = keys.layout(of.table, None).decode, of.table.key_names
+    shard_id = shard.shard_id
     shows_new = shard.view_type in stream.NEW_IMAGES
     shows_old = shard.view_type in stream.OLD_IMAGES and not is_lean
     named = f"{of.arn} {shard_id} ".encode()
@@ -141,7 +142,12 @@ def _splicer(of: Stream, shard: Shard, *, is_lean: bool) -> Splicer:
         new, old = change.after if shows_new else b"", change.before if shows_old else b""
         if name is None or b'"NS"' in new or b'"NS"' in old:
             return None
-        key = key_of(change.item_key)
+        new_item = orjson.loads(new) if new and not is_lean else {}
+        old_item = orjson.loads(old) if old else {}
+        if item := new_item or old_item:  # Decoding the stored key takes longer.
+            key = {each: item[each] for each in key_names}
+        else:
+            key = key_of(change.item_key)
         event_id = event_id or xxh3_128_hexdigest(b"%b%d" % (named, stamp))
         number, seconds = stream.sequence_number(stamp), milliseconds_of(stamp) // 1000
         parts = (
@@ -154,7 +160,7 @@ def _splicer(of: Stream, shard: Shard, *, is_lean: bool) -> Splicer:
             old and b',"OldImage":',
             old,
             b',"SequenceNumber":"%b",' % number.encode(),
-            b"" if is_lean else b'"SizeBytes":%d,' % _size_of(key, new, old),
+            b"" if is_lean else b'"SizeBytes":%d,' % _size_of(key, new_item, old_item),
             end,
         )
         return Record(stamp, shard_id, number, event_id, b"".join(parts))
@@ -162,13 +168,21 @@ def _splicer(of: Stream, shard: Shard, *, is_lean: bool) -> Splicer:
     return splice
 
 
-def _size_of(key: Item, new: bytes, old: bytes) -> int:
-    size = item_size(key)
-    if new:
-        size += item_size(orjson.loads(new))
-    if old:
-        size += item_size(orjson.loads(old))
-    return size
+def _size_of(key: Item, new: Item, old: Item) -> int:
+    """Return the size of all three, using up `old`.
+
+    A change leaves most attributes as they were, and comparing one is faster than measuring it. So
+    the old image counts as the new one, corrected for the attributes that differ.
+    """
+    if not (new and old):
+        return item_size(key) + item_size(new or old)
+    size = item_size(key) + 2 * item_size(new)
+    for name, value in new.items():
+        if (was := old.pop(name, None)) is None:
+            size -= utf8_length(name) + value_size(value)
+        elif was != value:
+            size += value_size(was) - value_size(value)
+    return size + item_size(old) if old else size
 
 
 class KinesisRecords:

@@ -40,7 +40,12 @@ def test_a_record_has_the_same_bytes_with_a_filter_and_without(view):
     matching = Settings(patterns=('{"eventSource": ["aws:dynamodb"]}',))
     filtered = StreamRecords(TABLE, "L", shards, matching)
     odd = {'%b "é': {"M": {"n": {"N": "-1.5"}, "s": {"SS": ["%d\n", "ü"]}}}}
-    items = ITEM, ITEM | odd, ITEM | {"set": {"NS": ["1", "2", "10", "30"]}}
+    items = (
+        ITEM,
+        ITEM | odd,
+        ITEM | {"b": {"S": "ü"}},
+        ITEM | {"set": {"NS": ["1", "2", "10", "30"]}},
+    )
     images = [b"", *map(orjson.dumps, items)]
     others = 0, ChangeFlag.ARRIVED, ChangeFlag.BY_SERVICE
 
