@@ -445,5 +445,5 @@ def test_a_read_that_is_not_loaded_is_noticed():
             server.process.executor.disk_reads = ALL_IN_MEMORY
             await server.call("GetItem", **MUSIC, Key=KEY)
 
-    with pytest.raises(AssertionError, match=r"items: engine/commit/replica\.py:_get"):
+    with pytest.raises(AssertionError, match=r"items: engine/commit/item_executor\.py:_get"):
         virtual_hosts.run(main())
