@@ -51,14 +51,11 @@ _BYTES = [bytes((each,)) for each in range(256)]
 
 def escape(content: bytes) -> bytes:
     """The component of S or B without its terminator: what all longer values begin with, too."""
-    return content.replace(b"\x00", _ESCAPED_ZERO) if b"\x00" in content else content
+    return content.replace(b"\x00", _ESCAPED_ZERO)
 
 
 def _string_component(content: str) -> bytes:
-    encoded = content.encode()
-    if b"\x00" in encoded:
-        encoded = encoded.replace(b"\x00", _ESCAPED_ZERO)
-    return encoded + _TERMINATOR
+    return content.encode().replace(b"\x00", _ESCAPED_ZERO) + _TERMINATOR
 
 
 def _binary_component(content: str) -> bytes:
