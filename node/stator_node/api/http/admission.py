@@ -5,7 +5,7 @@ little. Usually there is room and the request begins at once. While too many hav
 of the loop, or are under way, new ones wait by table and operation, and these queues take turns. So
 the loop goes on reading, and storage nodes get no more than they can take between two heartbeats.
 A queue that holds more than two seconds' work is overloaded, and is then kept short (`Overload`).
-A refusal takes a quarter of a write's time, most of it in system calls. So refusals are paced, or
+A refusal takes a fifth of a write's time, most of it in system calls. So refusals are paced, or
 clients that try again at once would leave no time to serve.
 
 Invariants: a request that is refused was not begun; requests begin in their queue's order; no
@@ -35,7 +35,7 @@ STALL_TICKS: Final = 4
 WAIT_TICKS: Final = 20  # A queue is overloaded if it holds more than it has begun in this time.
 SECOND_TICKS: Final = 10
 REFUSALS_PER_TICK_MIN: Final = 100
-REFUSALS_PER_BEGUN: Final = 5  # so they leave about two fifths of the time
+REFUSALS_PER_BEGUN: Final = 5  # so they leave about half of the time
 TAKEN_BACK_PER_TICK: Final = 500  # more, for the requests that waited when an overload began
 
 # Unchecked, and not always the table that the request is for: it only chooses the queue.
@@ -91,6 +91,7 @@ class Admission:
     def __init__(self) -> None:
         self.waiting = 0
         self.shed = 0
+        self.is_refusing = False  # since the last turn, so `refuses_now` is worth asking
         self._waiting_bytes = 0
         self._under_way: UnderWay = set()  # begun without waiting
         self._begun = 0
@@ -121,32 +122,38 @@ class Admission:
             self._timer = loop.call_later(TICK_SECONDS, self._tick, len(self._under_way))
             self._stalled_ticks = 0
             loop.call_soon(self._turn)
-        named = _TABLE.search(body)
-        key = operation, bytes(named[1]) if named else b""
+        key = _queue_key(operation, body)
         queue = self._queues.get(key)
         if queue is None:
             queue = self._queues[key] = Queue()
         own, is_heavy = len(queue.waiting), self._waiting_bytes > WAITING_BYTES_MAX
-        if own >= queue.waiting_max or (
-            self.waiting >= (WAITING_MIN if is_heavy else WAITING_MAX)
-            and own * len(self._queues) >= self.waiting
-        ):
+        is_full = self.waiting >= (WAITING_MIN if is_heavy else WAITING_MAX)
+        if own >= queue.waiting_max or (is_full and own * len(self._queues) >= self.waiting):
             if queue.rate is not None:
                 self._overload(queue, queue.rate)
             self.shed += 1
             queue.refused += 1
-            if self._refusals or self._refusals_allowed < 1:
-                self._refusals.append(refuse)
-                self._refuse_some()
-            else:
-                self._refusals_allowed -= 1
-                refuse()
+            self.is_refusing = True
+            self._refusals.append(refuse)
+            self._refuse_some()
             return
         if is_heavy and own:  # Few and large: rather than hold more, the oldest goes ahead.
             self._begin(queue)
         queue.waiting.append((begin, refuse, len(body)))
         self.waiting += 1
         self._waiting_bytes += len(body)
+
+    def refuses_now(self, operation: str, body: bytes) -> bool:
+        """Count a refusal that the caller sends at once. False: the request needs `enqueue`."""
+        queue = self._queues.get(_queue_key(operation, body))
+        if queue is None or len(queue.waiting) < queue.waiting_max or queue.rate is not None:
+            return False
+        if self._refusals_allowed < 1:  # It is so, too, whenever earlier refusals wait.
+            return False
+        self._refusals_allowed -= 1
+        self.shed += 1
+        queue.refused += 1
+        return True
 
     def _overload(self, queue: Queue, rate: float) -> None:
         """Those who have waited longest are refused: they are the likeliest to have given up."""
@@ -166,6 +173,7 @@ class Admission:
 
     def _turn(self) -> None:
         """Begin a turn's requests, one of each queue after the other."""
+        self.is_refusing = False
         loop, queues = asyncio.get_running_loop(), self._queues
         share = max(1, UNDER_WAY_MAX // max(1, len(queues)))
         ready, begun = list(queues.values()), 0
@@ -224,3 +232,8 @@ class Admission:
         self._taken_back -= taken_back
         self._refusals_allowed = max(REFUSALS_PER_TICK_MIN, earned) + taken_back
         self._refuse_some()
+
+
+def _queue_key(operation: str, body: bytes | bytearray) -> tuple[str, bytes]:
+    named = _TABLE.search(body)
+    return operation, bytes(named[1]) if named else b""

@@ -45,6 +45,7 @@ from stator_node.api.http.response import (
     error_body,
     json_type,
 )
+from stator_node.api.http.skimmer import Skimmer
 from stator_node.api.origins import Peer
 from stator_node.api.sigv4_claim import Headers
 from stator_node.interfaces import CachePort, Executor, RefusalCallback
@@ -65,6 +66,7 @@ class ConnectionOwner(Protocol):
     turned_away: RefusalCallback
     answers: Answers
     reader: RequestReader
+    skimmer: Skimmer
     batch: ReadBatch
     cache: CachePort
     cors: Cors
@@ -150,9 +152,12 @@ class HttpConnection(asyncio.Protocol):
         if parser is None or self._closing:
             self._drain(len(data))
             return
+        server = self._server
         if len(data) > PARSE_SLICE_BYTES or self._paused or self._unparsed:
             self._parse_slices(self._unparsed + data)
-        elif (batch := self._server.batch.received) is not None:
+        elif server.admission.is_refusing and self._is_shed(parser, data):
+            self._write_overloaded(JSON_TYPE)
+        elif (batch := server.batch.received) is not None:
             self._unparsed = data
             batch.append(self)
         else:
@@ -185,6 +190,17 @@ class HttpConnection(asyncio.Protocol):
             data, self._unparsed = self._unparsed, b""
             if self._parser is not None and not self._closing:
                 self._parse(self._parser, data)
+
+    def _is_shed(self, parser: RequestParser, data: bytes) -> bool:
+        """Return whether `data` is the next request to be answered, and is refused unparsed."""
+        if self._busy or self._queue or self._write_paused or parser.received_bytes:
+            return False
+        server = self._server
+        if (skimmed := server.skimmer.skim(data)) is None:
+            return False
+        target, body = skimmed
+        operation = server.reader.operation_in({b"x-amz-target": target})
+        return server.admission.refuses_now(operation, body)
 
     def _parse(self, parser: RequestParser, data: bytes | memoryview) -> None:
         """Parse one slice; its complete requests are answered or queued on the way."""
@@ -290,13 +306,16 @@ class HttpConnection(asyncio.Protocol):
 
     def _not_admitted(self) -> None:
         self._busy = False
-        server, headers = self._server, self._headers
-        if self._transport is None or self._closing or b"origin" in headers:
+        if self._closing or b"origin" in self._headers:
             self._answer(OVERLOADED)
         else:
-            self._since = server.tick
-            self._transport.write(server.answers.overloaded(headers.get(b"content-type")))
+            self._write_overloaded(self._headers.get(b"content-type"))
         self._work_soon()
+
+    def _write_overloaded(self, asked_in: bytes | None) -> None:
+        if self._transport is not None:
+            self._since = self._server.tick
+            self._transport.write(self._server.answers.overloaded(asked_in))
 
     def _admitted(self, method: bytes, url: bytes, body: Body, under_way: UnderWay) -> None:
         self._busy = False

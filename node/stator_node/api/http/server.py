@@ -17,6 +17,7 @@ from stator_node.api.http.limits import HttpLimits
 from stator_node.api.http.request import ExtraEndpoint, RequestReader, noting_invocations
 from stator_node.api.http.response import Answers
 from stator_node.api.http.services.dispatcher import ServiceDispatcher
+from stator_node.api.http.skimmer import Skimmer
 from stator_node.api.request_ids import RequestIds
 from stator_node.api.sigv4 import SignatureVerifier
 from stator_node.api.trace_context import Sample, noting_traces
@@ -61,6 +62,7 @@ class HttpServer(ConnectionServer[HttpConnection]):
         self.reader = RequestReader(
             executor.operations, verify, region, self.limits, extra_endpoints, services.take
         )
+        self.skimmer = Skimmer()
         self.answers.set_date(clock.now())
 
     def _connection(self) -> HttpConnection:

@@ -10,6 +10,8 @@ import pytest
 
 from stator_node.api.http import admission
 from stator_node.api.http.admission import UNDER_WAY_MAX, WAITING_MAX, WAITING_MIN, Admission
+from stator_node.api.http.connection import HttpConnection
+from stator_node.api.http.parser import RequestParser
 from support import http_wire, virtual_time
 
 
@@ -26,7 +28,9 @@ class Pool:
         request = table, next(self._numbers)
         begin = partial(self._begin, request, self.loop.time())
         body = body or orjson.dumps({"TableName": table})
-        if (under_way := self.admission.room()) is not None:
+        if self.admission.is_refusing and self.admission.refuses_now("PutItem", body):
+            self.refused.append(request)
+        elif (under_way := self.admission.room()) is not None:
             begin(under_way)
         else:
             self.admission.enqueue("PutItem", body, begin, partial(self.refused.append, request))
@@ -195,5 +199,55 @@ def test_over_http_a_refusal_is_a_throttle_and_the_connection_goes_on(monkeypatc
                 held.pending[number].resolve(b'{"n":%d}' % number)
                 assert (await taken[number].reply()).json == {"n": number}
             assert (await late.ask(http_wire.request("PutItem"))).status == 200
+
+    http_wire.run(main())
+
+
+class Wire:
+    """The transport of a new connection. It keeps the statuses of the answers that are written."""
+
+    def __init__(self, server):
+        self.statuses, self.connection = [], HttpConnection(server)
+        self.connection.connection_made(self)
+
+    def get_extra_info(self, _name):
+        return None
+
+    def set_write_buffer_limits(self, high, low):
+        pass
+
+    def write(self, answer):
+        self.statuses.append(answer[9:12])
+
+
+def test_a_request_is_refused_unparsed_unless_it_stands_behind_or_within_another(monkeypatch):
+    held, flood, parsed = http_wire.Held(), http_wire.request("PutItem"), []
+    feed = RequestParser.feed
+    monkeypatch.setattr(RequestParser, "feed", lambda *both: parsed.append(feed(*both)))
+
+    def receive(wire, data):
+        """Return whether it was parsed, and how it was answered."""
+        parsed.clear()
+        wire.statuses.clear()
+        wire.connection.data_received(data)
+        return bool(parsed), wire.statuses
+
+    async def main():
+        async with http_wire.serving(http_wire.ScriptedExecutor(GetItem=held)) as served:
+            idle, busy, unfinished = all_three = [Wire(served.endpoint) for _ in range(3)]
+            receive(busy, http_wire.request("GetItem"))
+            receive(unfinished, http_wire.request(body=flood).removesuffix(flood))
+            monkeypatch.setattr(admission, "UNDER_WAY_MAX", 0)
+            monkeypatch.setattr(admission, "WAITING_MAX", 0)
+
+            assert receive(idle, flood) == (True, [b"400"])
+            assert receive(idle, flood) == (False, [b"400"])
+            assert receive(busy, flood) == (True, [])
+            assert receive(unfinished, flood) == (True, [b"400"])
+            probe = http_wire.request(body=b"", method="GET", without=("x-amz-target",))
+            assert receive(idle, probe) == (True, [b"200"])
+            assert served.endpoint.admission.shed == 3
+            for each in all_three:
+                each.connection.connection_lost(None)
 
     http_wire.run(main())
