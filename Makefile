@@ -50,7 +50,7 @@ unexport PYTHONDONTWRITEBYTECODE
 
 .DEFAULT_GOAL := help
 .PHONY: help run kind kind-down setup packages-by-uv test test-kind test-kubernetes test-regions kubernetes-packages check conformance conformance-zones conformance-cache guides faults \
-	test-long test-long-seeds test-long-processes kubernetes-programs simulate differential fuzz bench \
+	test-long test-long-seeds test-long-processes kubernetes-programs simulate differential fuzz mutate bench \
 	bench-quick bench-headline-quick bench-disk-quick bench-against etcd format screenshot profile proto crds peers version clean
 
 help: ## list what can be made
@@ -152,6 +152,10 @@ differential: setup $(DYNOXIDE_FOR_TESTS) ## the same requests to Stator and Dyn
 
 fuzz: .venv/installed-fuzz ## coverage-guided fuzzing of the parsers, bounded (SECONDS_EACH=30)
 	$(BIN)/python tests/fuzz/run.py --seconds $(or $(SECONDS_EACH),30)
+
+mutate: .venv/installed-mutate ## do the quick tests notice planted mistakes? (AREA="raft cache" SAMPLE=100 SEED=1 ONLY=MODULE.FUNCTION)
+	PYTHONPATH=tests $(BIN)/python -m mutation.mutate $(if $(AREA),--area $(AREA)) \
+		$(addprefix --sample=,$(SAMPLE)) $(addprefix --seed=,$(SEED)) $(if $(ONLY),--only $(ONLY))
 
 # One after the other, also under `make -j`. Each replaces its sections of docs/performance.md.
 BENCHMARKS := headline overload disk large-pool peers cluster transactions feeds backups bulk-put large-restore moves triggers search vectors cache console fixture start migrate regions capacity metrics encryption access kubernetes
@@ -289,7 +293,7 @@ version: ## copy the version of pyproject.toml into the chart
 	@rm charts/stator/Chart.yaml.old
 
 clean: ## remove what was built here (not the data)
-	rm -rf .venv .mypy_cache .ruff_cache .pytest_cache .hypothesis .import_linter_cache
+	rm -rf .venv .mypy_cache .ruff_cache .pytest_cache .hypothesis .import_linter_cache .mutation
 
 .venv/bin/pip:
 	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || \
@@ -316,6 +320,10 @@ packages-by-uv: | .venv/bin/pip
 
 .venv/installed-fuzz: .venv/installed-development
 	-$(BIN)/pip install --quiet --disable-pip-version-check -e '.[fuzz]' && touch $@
+
+.venv/installed-mutate: .venv/installed-development
+	$(BIN)/pip install --quiet --disable-pip-version-check -e '.[mutate]'
+	@touch $@
 
 $(DYNOXIDE):
 	cargo install dynoxide-rs --version 3.2.0 --locked --root $(STATOR_CACHE)/dynoxide-3.2.0
