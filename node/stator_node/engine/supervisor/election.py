@@ -192,6 +192,7 @@ class Election:
             await copy.move_in()
             if has_record:
                 logger.info("the record has moved: the folder is only a copy from now on")
+        assert copy.head.is_whole, "half a catalog would lack tables"
         self._context.before_move()
         await copy.load()
         store = ReplicatedStore(self._folder, self._client, copy.head, self._pool_key)

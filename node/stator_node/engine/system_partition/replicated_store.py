@@ -175,6 +175,7 @@ class ReplicatedStore:
 
     async def _send(self, batch: _Batch) -> Head:
         """Send a batch until it is answered. Its revision makes a repeat harmless."""
+        assert batch is self._batches[0] and not batch.is_sent, "batches go in order, one at a time"
         batch.is_sent = True
         self._revision += bool(batch.writes)
         while True:

@@ -143,6 +143,7 @@ class Subscribers:
         now, partition_id = self._host.clock.monotonic(), hosted.partition_id
         if (granted := subscriber.granted.get(partition_id)) is not None:
             if self._holds(granted):
+                assert "cache" in hosted.on_stored, "no write under a grant may go untold"
                 granted.renewed_at = now
                 return granted.grant
             self._revoke(subscriber, partition_id)

@@ -90,6 +90,7 @@ class EpochRequests:
         members = self._members()
 
         def durable() -> None:
+            assert members["epoch"] >= self._durable["epoch"], "a reported epoch never falls"
             self._durable = members
             done()
 
