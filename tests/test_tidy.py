@@ -61,12 +61,9 @@ ENTRANCES: dict[str, str] = {
 TESTED_ELSEWHERE: dict[str, str] = {
     "node/api/grpc/calls.py": "over a socket: test_server",
     "node/api/grpc/limits.py": "likewise",
-    "node/engine/system_partition/replicated_leadership.py": "test_replicated_store",
     "node/features/capacity/cost/watched.py": "test_costs",
     "core/engine/throttling/bill.py": "by what clients get: node/throttling/test_meters",
     "core/engine/throttling/meter.py": "by what clients get: node/throttling/test_meters",
-    "core/engine/transactions/evaluation.py": "the first half of every step: test_steps",
-    "core/engine/transactions/messages.py": "test_steps",
     "core/model/keys/vector_rules.py": "as clients meet it: conformance/test_vector_indexes",
     "core/requests/tables/vector_index.py": "likewise",
     "core/features/vectors/": "as clients meet it: conformance/test_search_vectors",
@@ -81,7 +78,6 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "core/features/access/authorization/": (
         "by what is refused: test_operations, and node/features/access/authorization"
     ),
-    "core/features/backups/archive/retention.py": "likewise: test_reader",
     "core/features/backups/archive/timelines.py": "types alone; test_objects",
     "core/features/backups/requests/": "as clients meet them: conformance/test_backups",
     "core/features/backups/transfers/members.py": "test_export_table, test_import_table",
@@ -155,17 +151,6 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "node/cli/usage/arguments.py": "test_actions, test_insights_and_cost",
     "node/clock.py": "the machine's own: tests/cluster/test_machine_faults.py",
     "node/engine/cluster_client/metrics.py": "between processes: tests/cluster/test_metrics.py",
-    "node/engine/commit/open_records.py": "needs a Raft group: test_participant",
-    "node/engine/storage_node/requests/epoch_requests.py": (
-        "between processes: simulation/test_election"
-    ),
-    "node/engine/storage_node/requests/system_requests.py": (
-        "needs a Raft group: simulation/test_control"
-    ),
-    "node/engine/supervisor/election.py": "between processes: simulation/test_election",
-    "node/engine/system_partition/": (
-        "one protocol: test_replicated_store there, and simulation/test_control"
-    ),
     "node/engine/routing/own_tables.py": "system/test_replicated_store",
     "node/features/access/accounts/replica_account.py": "simulation/test_election",
     "node/cli/triggers/arguments.py": "test_actions",
@@ -180,7 +165,6 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "node/engine/object_store/clouds.py": "on a folder and on S3: test_store",
     "node/engine/object_store/obstore_buckets.py": "on a folder and on S3: test_store",
     "node/engine/object_store/settings.py": "on a folder and on S3: test_store",
-    "node/engine/operations/key_guard.py": "ranges: test_items; locks: test_participant",
     "node/engine/operations/own_region.py": (
         "node/access/test_every_operation, strict/test_regions_apart"
     ),
@@ -188,19 +172,10 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "node/engine/operations/transaction_engine.py": (
         "a Protocol alone; both engines have their tests"
     ),
-    "node/engine/replicas/applying.py": "needs a Raft group: test_splits, test_merges",
     "node/engine/replicas/context.py": "Protocols alone; replica_host.py has its tests",
-    "node/engine/replicas/lifecycle.py": "on running pods: test_replica_host, test_merges",
-    "node/engine/replicas/proposing.py": "needs a Raft group: test_hosted_replica, test_splits",
     "node/engine/replicas/scrub_entries.py": "on running pods: test_scrub_comparison",
     "node/engine/replicas/snapshots.py": "on running pods: test_replica_host",
-    "node/engine/storage_node/requests/control_requests.py": (
-        "asked over the wire: test_node_requests"
-    ),
-    "node/engine/storage_node/requests/item_requests.py": "likewise: test_partition_requests",
-    "node/engine/storage_node/requests/member_requests.py": "likewise: test_node_requests",
-    "node/engine/storage_node/requests/range_requests.py": "likewise: test_splits, test_merges",
-    "node/engine/storage_node/requests/replica_requests.py": "likewise: test_node_requests",
+    "node/engine/storage_node/requests/item_requests.py": "test_partition_requests",
     "node/engine/storage_node/requests/transaction_requests.py": (
         "wiring; tests/node/engine/transactions"
     ),
@@ -209,10 +184,6 @@ TESTED_ELSEWHERE: dict[str, str] = {
     ),
     "node/engine/tables/no_regions.py": "conformance/test_global_tables",
     "node/engine/tables/stale_counts.py": "through boto3: test_local_rules",
-    "node/engine/transactions/fan_out.py": "the splits of test_coordinator",
-    "node/engine/transactions/lock_resolver.py": "test_recovery, test_deleted_tables",
-    "node/engine/transactions/memo_sweep.py": "test_one_process, test_recovery",
-    "node/engine/transactions/step_runner.py": "test_one_process, test_participant",
     "node/engine/usage/delivery.py": "between processes: tests/cluster/test_capacity.py",
     "node/features/access/audit/stage.py": "wiring; tests/node/features/access/audit",
     "node/features/access/authorization/definitions.py": "test_authorizer",
@@ -270,9 +241,7 @@ TESTED_ELSEWHERE: dict[str, str] = {
         "insights/test_rules, conformance/test_cloudwatch"
     ),
     "node/features/cache/counters.py": "numbers alone; test_metrics",
-    "node/features/cache/freshness.py": "in a real process: test_node",
     "node/features/cache/stage.py": "by its answers: test_reads, test_writes",
-    "node/features/cache/subscriber": "with a cache node: test_subscription, simulation/test_cache",
     "node/features/operator_api/backups.py": "tests/operator/backups/test_reconcile.py",
     "node/features/cache/operator_requests.py": "tests/operator/caches/test_reconcile.py",
     "node/features/operator_api/triggers.py": "tests/operator/triggers/test_reconcile.py",

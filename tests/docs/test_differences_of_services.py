@@ -16,9 +16,10 @@ from stator_node.engine.storage.records import Records
 from stator_node.features.cache.attribute_lists import StoredLists
 from stator_node.memory import ManualClock, MemoryItemStore
 from support.access_policies import deny
-from support.caching import CachedCluster, in_virtual_time, song
+from support.caching import CachedCluster, song
 from support.service_clients import client_of
 from support.two_regions import HERE, Client, endpoint, is_denied
+from support.virtual_hosts import in_virtual_time
 
 PAGE = (ROOT / "docs" / "differences.md").read_text(encoding="utf-8")
 BEHAVIOUR = "here"

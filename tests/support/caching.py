@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import functools
 import random
 
 import orjson
@@ -21,7 +20,6 @@ from stator_node.features.cache.node import GatewayCache
 from stator_node.interfaces import Caller, Origin
 from stator_node.pending import as_pending, wait
 from stator_node.roles.gateway import ControlLink, GatewayRole
-from support import virtual_hosts
 from support.small_cluster import CLUSTER, SmallCluster
 from support.table_bodies import attributes, index, keys
 
@@ -102,13 +100,3 @@ class CachedCluster(SmallCluster):
 
 def song(pk="a", sk="1", **strings):
     return {name: {"S": value} for name, value in {"pk": pk, "sk": sk, **strings}.items()}
-
-
-def in_virtual_time(test):
-    """Makes a test of a coroutine function."""
-
-    @functools.wraps(test)
-    def run(*given, **named):
-        virtual_hosts.run(test(*given, **named))
-
-    return run

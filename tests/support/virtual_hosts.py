@@ -9,6 +9,7 @@ story on a busy machine as on an idle one, and an election takes no time.
 from __future__ import annotations
 
 import asyncio
+import functools
 import itertools
 import socket
 
@@ -97,3 +98,13 @@ def run(main):
     """Run a coroutine to its end. Tasks that it leaves behind are cancelled."""
     with asyncio.Runner(loop_factory=HostsLoop) as runner:
         return runner.run(main)
+
+
+def in_virtual_time(test):
+    """Makes a test of a coroutine function."""
+
+    @functools.wraps(test)
+    def in_loop(*given, **named):
+        run(test(*given, **named))
+
+    return in_loop

@@ -177,3 +177,33 @@ def test_beside_a_release_a_doubt_ends_after_a_brief_wait_for_a_node_that_may_kn
     process.now += 4
     assert process.look(-3, c=RELEASE).certainty is Certainty.DOUBTED
     assert process.look(-3, 1, c=RELEASE).certainty is Certainty.ASSUMED
+
+
+@pytest.mark.parametrize("own, offset", [("a", 0), (None, DAY)])
+def test_a_node_keeps_its_time_against_a_single_other_and_a_gateway_follows_it(own, offset):
+    time = running(own).look(0, 5, b=(DAY, DAY))
+    assert time.offset == pytest.approx(offset, abs=0.002)
+
+
+@pytest.mark.parametrize("between", [{"b": 0, "c": 0}, {}])
+def test_two_brief_majorities_for_a_step_do_not_add_up(between):
+    process = running()
+    process.look(DAY, b=DAY, c=0)
+    process.look(0, 3, **between)
+    assert process.look(DAY, b=DAY, c=0).offset == 0
+
+
+def test_a_clock_is_named_above_a_second_and_cleared_below_half_of_one():
+    process = running()
+    named = [bool(process.look(error, 3, b=0, c=0).wrong) for error in (0.8, 1.5, 0.8, 0.3)]
+    assert named == [False, True, True, False]
+
+
+def test_half_of_four_zones_are_no_majority():
+    process = Process(zones=ZONES | {"d": "z4"})
+    assert process.look(0, b=0).certainty is Certainty.UNKNOWN
+    assert process.look(0, b=0, c=0).certainty is Certainty.AGREED
+
+
+def test_a_node_that_is_no_member_has_no_say():
+    assert Process().look(0, stranger=(0, 0)).certainty is Certainty.UNKNOWN

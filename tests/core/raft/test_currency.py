@@ -53,3 +53,23 @@ def test_a_follower_that_applies_nothing_was_current_when_the_first_entry_came()
     follower.step(9_000, append(COMMITTED + 2, commit=COMMITTED + 1))
 
     assert follower.current_at(9_000) == 2_000
+
+
+def test_a_follower_that_is_always_an_entry_behind_is_current_as_of_the_append_before():
+    follower = follower_of_one()
+    for index, now in ((COMMITTED + 1, 2_000), (COMMITTED + 2, 3_000)):
+        follower.step(now, append(index, commit=index))
+        follower.step(now, append(index + 1, commit=index))
+        follower.persisted(now, follower.ready().number)
+        follower.ready()
+        follower.applied(now, index)
+
+        assert follower.current_at(now + 500) == now
+
+
+def test_a_follower_of_a_new_leader_is_not_current_by_its_heartbeats():
+    follower = follower_of_one()
+
+    follower.step(9_000, Heartbeat(3, 2, TERM + 1, COMMITTED, 1, 0))
+
+    assert follower.current_at(9_000) <= 1_000

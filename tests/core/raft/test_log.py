@@ -219,3 +219,14 @@ def test_a_new_group_starts_behind_an_imaginary_snapshot() -> None:
     assert storage.snapshot() == bootstrap_snapshot(ONE)
     assert (storage.first_index(), storage.last_index(), storage.term(1)) == (2, 1, 1)
     assert size_of(entry(2, 2, b"123")) == 27
+
+
+def test_a_write_of_replaced_entries_confirms_exactly_those_that_stay() -> None:
+    log = Log(storage_of(), applied=1)
+    log.accept(1, 1, [entry(2, 2), entry(3, 2)])
+    log.take_unwritten(1)
+    log.accept(2, 2, [entry(3, 3)])
+
+    log.written(1)
+
+    assert log.persisted == 2

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from interaction import Environment
 
-from stator_core.raft.messages import Quiesce
+from stator_core.raft.messages import Quiesce, RequestVote, RequestVoteResponse
 from stator_core.raft.quiescence import may_quiesce
 
 TERM, COMMITTED = 2, 2  # after the election
@@ -76,3 +76,25 @@ def may_rest(environment):
 def test_a_leader_stays_awake_while_something_is_left_to_do(commands):
     assert may_rest(led_by_one("propose 1 x", "stabilize"))
     assert not may_rest(led_by_one(*commands))
+
+
+@pytest.mark.parametrize(
+    "message, promises",
+    [(RequestVote(3, 2, TERM + 1, 9, TERM), True), (RequestVoteResponse(3, 2, TERM, False), False)],
+)
+def test_a_quiet_follower_renews_its_promise_only_when_it_is_asked_to_vote(message, promises):
+    follower = led_by_one().nodes[2].running
+    follower.step(0, Quiesce(1, 2, TERM, COMMITTED))
+
+    follower.step(9_000, message)
+
+    assert (follower.term, follower.state.promise_until > 9_000) == (TERM, promises)
+
+
+def test_a_quiet_leader_that_resigns_has_an_election_timer_again():
+    leader = led_by_one("run 1000").nodes[1].running
+    assert leader.quiesced
+
+    leader.resign(2_000)
+
+    assert leader.deadline() is not None

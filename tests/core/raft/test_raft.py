@@ -299,3 +299,29 @@ def test_a_first_election_waits_for_no_promise_and_a_restart_does() -> None:
     assert fresh.campaign(0)
     assert not environment.nodes[2].running.campaign(999)
     assert environment.nodes[2].running.campaign(1_000)
+
+
+def test_a_follower_ignores_a_link_that_is_back() -> None:
+    follower = led_by_one().nodes[2].running
+
+    follower.connected(0, 3)
+
+    assert follower.ready() is None
+
+
+def test_only_a_leader_resumes_sending_when_entries_are_loaded() -> None:
+    nodes = led_by_one().nodes
+    for number in (1, 2):
+        nodes[number].running.entries_loaded(0)
+
+    assert [nodes[number].running.state.append_due for number in (1, 2)] == [True, False]
+
+
+def test_a_postponed_transfer_does_not_outlast_its_term() -> None:
+    """It would let the replica break its promise to the next leader."""
+    follower = led_by_one().nodes[2].running
+    follower.state.campaign_due = True
+
+    follower.step(0, Heartbeat(3, 2, follower.term + 1, 0, 0))
+
+    assert not follower.state.campaign_due

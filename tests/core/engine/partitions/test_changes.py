@@ -25,6 +25,7 @@ from stator_core.engine.partitions.changes import (
 from stator_core.engine.partitions.descriptor import HashRange, Joint, Replica, Role
 from stator_core.engine.partitions.state import (
     EXPIRIES,
+    LOCAL_INDEXES,
     FeedCursor,
     from_json,
     index_consumer,
@@ -35,7 +36,8 @@ from stator_core.model.feeds.stream_shards import partition_of
 from stator_core.model.formats.change_format import feed_bounds
 from stator_core.model.formats.entry_format import EntryKind, EntryRefused
 from stator_core.model.keys.key_format import HASH_SPACE
-from stator_core.model.tables.table import Table, TimeToLive
+from stator_core.model.tables.replication import Replication
+from stator_core.model.tables.table import Fill, Table, TimeToLive
 from stator_core.raft.messages import Configuration
 from support.partition_states import (
     INDEXED,
@@ -47,7 +49,9 @@ from support.partition_states import (
     members_of,
     split,
     streaming,
+    table_of,
 )
+from support.table_bodies import attributes, index, keys
 
 PLACES = st.integers(1, HASH_SPACE - 1)
 
@@ -304,3 +308,32 @@ def test_a_body_that_this_version_cannot_read_is_never_passed_over(
 def test_a_change_of_a_newer_version_is_refused(kind: EntryKind, body: bytes) -> None:
     with pytest.raises(EntryRefused, match=kind.name):
         apply_change(MUSIC, kind, STAMP, body)
+
+
+def test_a_partition_of_an_index_gets_neither_shards_nor_cursors() -> None:
+    of_index = replace(MUSIC, descriptor=replace(MUSIC.descriptor, table_identifier=4))
+
+    after = described(of_index, replace(streaming("label"), archive_line="owner/line"))
+
+    assert (after.shards, after.cursors, after.table.archive_line) == ((), (), "owner/line")
+
+
+@pytest.mark.parametrize("defers", [True, False])
+def test_local_indexes_are_filled_afterwards_only_if_they_were_deferred(defers: bool) -> None:
+    table = table_of(
+        KeySchema=keys("pk", "sk"),
+        AttributeDefinitions=attributes(pk="S", sk="S", b="S"),
+        LocalSecondaryIndexes=[index("ByB", "pk", "b")],
+    )
+    before = replace(MUSIC, table=replace(table, fill=Fill(defers_indexes=defers)))
+
+    after = described(before, replace(table, fill=Fill()))
+
+    assert [each.name for each in after.cursors] == [LOCAL_INDEXES] * defers
+
+
+def test_a_global_table_feeds_its_indexes_unless_it_is_being_copied() -> None:
+    replicated = replace(INDEXED, replication=Replication("eu-west-2"))
+
+    assert [each.name for each in described(MUSIC, replicated).cursors] == [index_consumer(4)]
+    assert described(MUSIC, replace(replicated, fill=Fill())).cursors == ()

@@ -4,15 +4,14 @@ from __future__ import annotations
 
 import itertools
 
-import orjson
 import pytest
 
 from stator_core.engine.partitions.partition import View
-from stator_core.engine.transactions import messages, steps
+from stator_core.engine.transactions import steps
 from stator_core.engine.transactions.evaluation import WriteView
 from stator_core.engine.transactions.messages import ABORTED, NO_VOTES, UNDECIDED, Outcome, Votes
 from stator_core.limits import ITEM_COLLECTION_BYTES_MAX
-from stator_core.model.formats.transaction_format import Attempt
+from stator_core.model.formats.transaction_format import Attempt, read_memo
 from stator_core.model.keys import keys
 from stator_core.requests.items import put_item
 from stator_core.requests.items.delete_item import DeleteItem
@@ -129,10 +128,24 @@ def test_a_collection_that_has_filled_up_takes_what_was_promised_and_no_more():
     assert reason["Code"] == "ItemCollectionSizeLimitExceeded"
 
 
-def test_messages_are_read_as_they_were_meant():
-    verdict = messages.Verdict(Outcome.CANCELLED, 2**63 + 1, [], [None, {"Code": "X"}])
-    finishes = [messages.Finish(FIRST.primary, FIRST.id, 2**63 + 1)]
+def test_one_refusal_elsewhere_cancels_all_and_the_primary_writes_nothing():
+    primary = Partition()
 
-    assert messages.read_step(messages.step_body(FIRST, [], VOTES)) == (FIRST, [], VOTES)
-    assert messages.read_verdict(orjson.dumps(verdict)) == verdict
-    assert messages.read_finishes(messages.finish_body(finishes)) == finishes
+    verdict = primary.do(steps.decide, FIRST, [put()], VOTES._replace(all_agree=False))
+
+    assert (verdict.outcome, primary.stored) == (Outcome.CANCELLED, {})
+
+
+def test_an_abort_is_remembered_for_as_long_as_its_attempt_could_commit():
+    (write,), _ = steps.abort(FIRST, Partition().write_view)
+
+    until = read_memo(*write[1:]).until
+
+    assert not steps.is_late(FIRST, until) and steps.is_late(FIRST, until + 1)
+
+
+def test_who_meets_a_lock_of_an_aborted_attempt_is_told_so():
+    primary = Partition()
+    primary.do(steps.abort, FIRST)
+
+    assert steps.resolution_of(FIRST, primary.write_view.record) == ABORTED

@@ -130,3 +130,19 @@ def test_with_daxs_staleness_a_write_leaves_pages_alone():
     contents.end(begun(contents, is_write=True), answer_of(NEW), 0)
 
     assert (contents.hit(b"query", 0), contents.hit(KEY, 0)) == (page, answer_of(NEW))
+
+
+def test_a_page_that_is_read_twice_at_once_is_outdated_by_one_change(contents):
+    fills = [begun(contents, b"page", KEY[:12]) for _ in range(2)]
+
+    contents.changed(KEY, NO_DIGEST)
+
+    assert [contents.end(each, answer_of(OLD), 0.0) for each in fills] == [None, None]
+
+
+def test_it_is_empty_only_without_entries_and_reads_under_way(contents):
+    assert contents.is_empty
+    fill = begun(contents)
+    assert not contents.is_empty
+    contents.end(fill, ABSENT, 0.0)
+    assert not contents.is_empty

@@ -79,3 +79,15 @@ def test_leases_are_renewed_while_they_are_used_and_forgotten_in_the_end(leases)
     assert leases.due(1.0) == [LOW, HIGH]
     assert leases.due(USED_SECONDS + 0.5) == [HIGH]
     assert (leases.due(FORGET_SECONDS + 1), len(leases)) == ([], 0)
+
+
+def test_a_revocation_of_a_lease_that_is_not_held_changes_nothing(leases):
+    leases.revoked("one", LOW._replace(partition_id=3))
+
+    assert len(leases) == 2
+
+
+def test_a_lease_that_was_just_renewed_is_not_due(leases):
+    leases.granted("one", LOW, 5.0)
+
+    assert leases.due(5.0 + RENEW_SECONDS / 2) == [HIGH]

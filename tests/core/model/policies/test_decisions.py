@@ -177,3 +177,11 @@ def test_the_managed_policies_allow_more_and_more(name: str, expected: int) -> N
 
     allowed = [one for one in actions if decide(principal, AccessRequest(one, TABLE)).allowed]
     assert allowed == actions[:expected]
+
+
+def test_a_refusal_names_the_accounts_policies_only_if_they_lack_the_allow() -> None:
+    bounds = (named(allow()),), (ELSE,)
+
+    reasons = [decide(user(account_policies=it), AccessRequest(GET, TABLE)).reason for it in bounds]
+
+    assert reasons == [lacks("identity-based policy"), lacks("service control policy")]

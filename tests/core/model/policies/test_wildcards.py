@@ -56,3 +56,9 @@ def test_what_comes_out_of_a_variable_or_an_escape_is_no_wildcard() -> None:
     assert matches("*?$it's")
     assert not matches("a?$it's")
     assert not matches("*a$it's")
+
+
+def test_where_variables_are_not_read_they_are_plain_text() -> None:
+    [found] = filled([template("${name}")], {"name": "ann"})
+
+    assert matcher(found)("${name}")

@@ -11,11 +11,23 @@ import pytest
 
 from stator_core.errors import InternalServerError
 from stator_core.model.formats.entry_format import EntryKind
-from stator_core.raft.messages import AppendEntries, Message, TimeoutNow
+from stator_core.raft.messages import (
+    NORMAL,
+    AppendEntries,
+    AppendEntriesResponse,
+    Entry,
+    Message,
+    RequestVote,
+    RequestVoteResponse,
+    TimeoutNow,
+)
 from stator_core.raft.state import LONG_AGO
 from stator_node.engine.commit.raft_commit import NotLeading, OutcomeUnknown
 from stator_node.engine.replicas.hosted_replica import HostedReplica
+from stator_node.engine.storage.log_store import read_replica
+from stator_node.engine.transport.frame_format import Status
 from support import virtual_hosts
+from support.lone_pod import on_lone_pod, settled, status
 from support.small_cluster import FAST, Pod, SmallCluster
 
 
@@ -262,3 +274,142 @@ def test_a_replica_that_is_destroyed_fails_its_waiting_reads_at_once() -> None:
             assert isinstance(waiting.error, NotLeading)
 
     virtual_hosts.run(run())
+
+
+@on_lone_pod
+async def test_a_vote_and_an_acknowledgement_leave_only_when_they_are_durable(pod):
+    term, last = pod.hosted.raft.term, pod.hosted.raft.last_index
+
+    def promises():
+        kinds = RequestVoteResponse, AppendEntriesResponse
+        return [type(each) for each in pod.sent if isinstance(each, kinds)]
+
+    pod.hold_syncs()
+    pod.receive(RequestVote(3, 1, term + 1, last, term, leadership_transfer=True))
+    entries = [Entry(last + 1, term + 1, NORMAL, b"")]
+    pod.receive(AppendEntries(3, 1, term + 1, last, term, entries, last, 0))
+    await settled()
+    assert promises() == []
+
+    await pod.release_syncs()
+
+    assert promises() == [RequestVoteResponse, AppendEntriesResponse]
+
+
+@on_lone_pod
+async def test_a_leaders_own_copy_counts_only_when_it_is_durable(pod):
+    pod.hold_syncs()
+    write = pod.put()
+    await settled()
+    assert status(write) is None
+
+    await pod.release_syncs()
+
+    assert status(write) is Status.RESULT
+
+
+@on_lone_pod
+async def test_a_new_leader_takes_no_write_before_its_first_entry_is_applied(pod):
+    pod.depose()
+    pod.is_answering, term = False, pod.hosted.raft.term
+    pod.receive(TimeoutNow(3, 1, term))
+    await settled()
+    pod.receive(RequestVoteResponse(3, 1, term + 1, True))
+    await settled()
+
+    assert pod.hosted.raft.leads and status(pod.put()) is Status.UNAVAILABLE
+    assert pod.hosted.snapshot_message(3) is None
+    await pod.answer_again()
+    assert pod.hosted.may_write
+
+
+@pytest.mark.parametrize("paused", ["rebuilding", "lacks_room"])
+@on_lone_pod
+async def test_a_paused_replica_does_not_vote(pod, paused):
+    term, last = pod.hosted.raft.term, pod.hosted.raft.last_index
+    setattr(pod.hosted, paused, True)
+    assert not (pod.hosted.rebuilding and pod.hosted.may_propose)
+
+    pod.receive(RequestVote(3, 1, term + 1, last, term, leadership_transfer=True))
+
+    assert pod.hosted.raft.term == term
+
+
+@on_lone_pod
+async def test_a_replica_that_is_being_rebuilt_still_is_after_a_crash(pod):
+    applied = pod.hosted.log.applied
+    pod.host.rebuild(pod.hosted)
+    await settled()
+
+    await pod.kill()
+    await pod.start()
+
+    assert pod.hosted.rebuilding and pod.hosted.needs_snapshot == applied
+
+
+@on_lone_pod
+async def test_a_snapshot_keeps_the_acknowledged_entries_behind_it_and_waits_for_their_write(pod):
+    hosted, snapshot = pod.hosted, pod.hosted.log.snapshot()
+    pod.is_answering = False
+    pod.hold_syncs()
+    pod.put()
+    await settled()
+    pod.host.rebuild(hosted)
+
+    hosted.take_over(hosted.state, snapshot, hosted.log.newest_timestamp)
+    assert hosted.rebuilding
+    await pod.release_syncs()
+
+    assert not hosted.rebuilding and not hosted.raft.leads
+    assert hosted.raft.last_index == snapshot.index + 1
+
+
+@on_lone_pod
+async def test_the_pod_hears_when_a_replica_stops_leading(pod):
+    changed = []
+    pod.host.on_changed = changed.append
+
+    pod.depose()
+    await settled()
+
+    assert changed == [pod.hosted]
+
+
+@pytest.mark.parametrize("how", ["rebuilds", "stops"])
+@on_lone_pod
+async def test_a_leader_that_pauses_names_a_successor_and_leaves_no_write_waiting(pod, how):
+    pod.is_answering = False
+    write = pod.put()
+    await settled()
+
+    if how == "rebuilds":
+        pod.host.rebuild(pod.hosted)
+    else:
+        pod.hosted.stop(read_replica(pod.store, 1))
+
+    assert status(write) is Status.UNKNOWN and isinstance(pod.sent[-1], TimeoutNow)
+
+
+@on_lone_pod
+async def test_a_vote_whose_write_ends_during_a_rebuild_is_not_sent(pod):
+    term, last = pod.hosted.raft.term, pod.hosted.raft.last_index
+    pod.hold_syncs()
+    pod.receive(RequestVote(3, 1, term + 1, last, term, leadership_transfer=True))
+    await settled()
+    pod.host.rebuild(pod.hosted)
+
+    await pod.release_syncs()
+
+    assert not any(isinstance(each, RequestVoteResponse) for each in pod.sent)
+
+
+@on_lone_pod
+async def test_a_second_rebuild_needs_no_less_than_the_first_and_an_unfit_pod_stays_reluctant(pod):
+    hosted, snapshot, pod.host.is_unfit = pod.hosted, pod.hosted.log.snapshot(), True
+
+    for until in (snapshot.index, 1):
+        hosted.begin_rebuilding(until)
+    assert hosted.needs_snapshot == snapshot.index
+    hosted.take_over(hosted.state, snapshot, hosted.log.newest_timestamp)
+
+    assert hosted.raft.state.is_reluctant

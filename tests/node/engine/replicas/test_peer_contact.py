@@ -1,5 +1,8 @@
 """A replica serves eventual reads while it is sure to be current, or when no other can."""
 
+from dataclasses import replace
+from types import SimpleNamespace
+
 import orjson
 import pytest
 
@@ -8,6 +11,8 @@ from simulation.cluster_run import ending
 from simulation.cluster_world import CONSOLE
 from simulation.link_run import Run
 from simulation.workloads import SPREAD, STREAMED, execute
+from stator_node.engine.replicas.peer_contact import PeerContact
+from support.lone_pod import on_lone_pod
 
 
 @pytest.fixture
@@ -97,3 +102,26 @@ def test_a_replica_that_is_cut_off_sends_readers_of_its_stream_on(monkeypatch):
         run.network.partition(["g1"], ["n2", "n3"])
         run.cluster.run(1.6)
         assert (result_of(count(begun)), gateway().view.old_reads) == (before, len(begun))
+
+
+@on_lone_pod
+async def test_a_quiet_leader_is_current_by_its_contacts_unless_it_is_frozen(pod):
+    hosted, now = pod.hosted, pod.host.now() + 5_000
+    pod.host.now, hosted.raft.state.quiesced = lambda: now, True
+    contact = PeerContact(pod.host, SimpleNamespace(confirmed_at=lambda _: now / 1000))
+    assert contact.age_of(hosted) <= 1
+
+    hosted.state = replace(hosted.state, frozen_for=hosted.state.descriptor.generation)
+    now += 5_000
+
+    assert contact.age_of(hosted) >= 5_000, "its neighbour may have taken it over"
+
+
+@on_lone_pod
+async def test_a_lost_link_is_told_to_the_replicas_that_have_a_peer_there(pod):
+    PeerContact(pod.host, contacts := SimpleNamespace())
+    pod.host.lifecycle.begin_empty(2, 1)
+
+    contacts.on_lost("n3", "it was reset")
+
+    assert [each.is_disconnected for each in pod.hosted.raft.state.others] == [False, True]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import asynccontextmanager
+from types import SimpleNamespace
 
 import pytest
 
@@ -15,6 +16,7 @@ from stator_node.engine.storage_node.time_keeping import keep_time
 from stator_node.engine.transactions import memo_sweep
 from support import small_cluster
 from support.archived_node import SetClock
+from support.lone_pod import on_lone_pod, settled
 from support.small_cluster import Pod, SmallCluster
 from support.table_bodies import attributes, index
 from support.virtual_hosts import run
@@ -187,3 +189,20 @@ def test_a_tombstone_outlasts_its_leaders_step_and_not_a_step_of_all(machines, m
             assert tombstones() == 0
 
     run(story())
+
+
+@on_lone_pod
+async def test_a_leader_that_was_elected_before_the_time_was_known_begins_its_work_then(pod):
+    clock = SimpleNamespace(known=asyncio.Event(), is_doubted=bool, told=None)
+    clock.follow = lambda *_: asyncio.create_task(asyncio.sleep(0))
+    keep_time(pod.node, clock)
+    await settled()
+    assert not pod.hosted.may_propose
+    told = []
+    for name in ("changed", "followed", "process_soon"):
+        setattr(pod.host, name, lambda _, name=name: told.append(name))
+
+    clock.known.set()
+    await asyncio.sleep(0)
+
+    assert pod.hosted.may_propose and told == ["changed", "followed", "process_soon"]

@@ -29,7 +29,12 @@ from stator_node.engine.system_partition.client import StoreAway
 from stator_node.engine.system_partition.confirmed_objects import ConfirmedStore
 from stator_node.engine.system_partition.epochs import SupervisorLinks
 from stator_node.engine.system_partition.leadership import LOOK_SECONDS, Unconfirmed
-from stator_node.engine.system_partition.replicated_store import WRITE_BYTES_MAX, ReplicatedStore
+from stator_node.engine.system_partition.replicated_store import (
+    AGAIN_SECONDS,
+    WAIT_SECONDS,
+    WRITE_BYTES_MAX,
+    ReplicatedStore,
+)
 from stator_node.engine.transport.frame_format import Hello, Status
 from stator_node.engine.transport.links import Address
 from stator_node.features.cache.clusters import Clusters
@@ -41,7 +46,9 @@ from support.dax_clusters import NEW
 from support.encrypted_stores import Encryption
 from support.memory_store import MemoryStore
 from support.scripted_links import LoopClock
+from support.scripted_system import ANSWER_SECONDS, ScriptedSystem
 from support.small_cluster import CALLER, CLUSTER, Pod
+from support.virtual_hosts import in_virtual_time
 
 
 class Nodes:
@@ -401,3 +408,55 @@ def test_a_supervisor_ends_when_the_head_has_writes_that_it_has_not_sent():
             await leadership.confirm()
 
     story(tell)
+
+
+@asynccontextmanager
+async def scripted():
+    system = ScriptedSystem()
+    running = asyncio.create_task((store := system.store()).run())
+    await asyncio.sleep(0.1)
+    yield system, store
+    running.cancel()
+
+
+@in_virtual_time
+async def test_a_write_is_sent_at_once_and_one_that_comes_meanwhile_goes_next():
+    async with scripted() as (system, store):
+        for name in (b"first", b"second"):
+            store.write([("meta", name, b"value")], sync=True)
+            await asyncio.sleep(ANSWER_SECONDS / 4)
+        assert (list(system.records), store.is_committed) == ([b"first"], False)
+
+        await store.committed()
+
+        assert list(system.records) == [b"first", b"second"]
+
+
+@in_virtual_time
+async def test_an_answer_that_was_on_its_way_confirms_nothing():
+    async with scripted() as (system, store):
+        earlier = asyncio.create_task(store.confirm())
+        await asyncio.sleep(ANSWER_SECONDS / 2)
+        system.let_another_claim()
+
+        with pytest.raises(StoreAway, match="another supervisor leads"):
+            await store.confirm()
+        await earlier
+
+
+@in_virtual_time
+async def test_a_batch_is_sent_again_after_pauses_and_new_writes_are_refused_meanwhile():
+    async with scripted() as (system, store):
+        system.is_away = True
+        store.write([("meta", b"early", b"value")], sync=True)
+        with pytest.raises(StoreAway):
+            await store.committed()
+        with pytest.raises(StoreAway):
+            store.write([("meta", b"refused", b"value")], sync=True)
+        assert len(system.asked) <= WAIT_SECONDS / AGAIN_SECONDS
+
+        system.is_away = False
+        await store.committed()
+
+        assert (list(system.records), system.head.revision) == ([b"early"], 1)
+        assert store.why_away() is None

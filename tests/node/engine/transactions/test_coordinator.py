@@ -3,17 +3,28 @@
 from __future__ import annotations
 
 import asyncio
+from types import SimpleNamespace
 
+import orjson
 import pytest
 
+from stator_core.engine.transactions.messages import ABORTED, Outcome, Verdict, read_finishes
 from stator_core.errors import (
     IdempotentParameterMismatchException,
+    InternalServerError,
     ServiceUnavailable,
     TransactionInProgressException,
 )
 from stator_node.engine.cluster_client.operation_codes import OperationCode
-from stator_node.engine.transactions.coordinator import PIGGYBACK_SECONDS_MAX
+from stator_node.engine.transactions.coordinator import (
+    PIGGYBACK_SECONDS_MAX,
+    PIGGYBACK_SECONDS_MIN,
+    Coordinator,
+)
+from stator_node.pending import wait
+from support.scripted_calls import ScriptedCalls, key_in
 from support.two_tables import AWAY, BOTH, HOME, add, codes_of, on_two_tables, put
+from support.virtual_hosts import in_virtual_time
 
 NAMES = "abcdefgh"
 
@@ -184,3 +195,69 @@ async def test_nothing_is_begun_while_a_node_knows_no_transactions(cluster):
 
     with pytest.raises(ServiceUnavailable, match="once all storage nodes"):
         await cluster.write(*BOTH)
+
+
+PREPARE, DECIDE, FINISH = OperationCode.PREPARE, OperationCode.DECIDE, OperationCode.FINISH
+LOCKED_AT, COMMIT_TIME = 2**62, 2**62 + 1
+LOST, NOT_BEGUN = InternalServerError("no answer"), ServiceUnavailable("no leader")
+
+
+async def steps_with(errors):
+    """Write to two partitions, of which each step in `errors` fails once. Return what was sent."""
+
+    def answer(code, _identifier, _body):
+        if code in errors:
+            raise errors.pop(code)
+        stamp = LOCKED_AT if code is PREPARE else COMMIT_TIME
+        return orjson.dumps(Verdict(Outcome.DONE, stamp, [{}]))
+
+    calls = ScriptedCalls(answer)
+    actions = [SimpleNamespace(key=key_in(each), sent={}, size=0) for each in (2, 1)]
+    await asyncio.gather(wait(Coordinator(calls).write(actions, None)), return_exceptions=True)
+    await asyncio.sleep(1)
+    return calls.sent
+
+
+@pytest.mark.parametrize(
+    "errors, steps",
+    [
+        ({}, [PREPARE, DECIDE, COMMIT_TIME]),
+        ({DECIDE: LOST}, [PREPARE, DECIDE]),
+        ({DECIDE: NOT_BEGUN}, [PREPARE, DECIDE, ABORTED]),
+        ({PREPARE: LOST}, [PREPARE, ABORTED, PREPARE, DECIDE, COMMIT_TIME]),
+        ({PREPARE: NOT_BEGUN}, [PREPARE, ABORTED]),
+    ],
+)
+@in_virtual_time
+async def test_locks_are_aborted_only_if_their_attempt_was_surely_not_committed(errors, steps):
+    """A finish is shown by its resolution."""
+    sent = await steps_with(dict(errors))
+
+    shown = [
+        read_finishes(body)[0].resolution if code is FINISH else code for code, _, body in sent
+    ]
+    assert shown == steps
+
+
+@in_virtual_time
+async def test_the_primary_is_the_least_key_and_hears_where_and_when_the_locks_were_taken():
+    _, (_, identifier, body), _ = await steps_with({})
+
+    _, anchors, stamp, all_agree = orjson.loads(body)["votes"]
+    assert (identifier, anchors, stamp, all_agree) == (1, [key_in(2)[:12].hex()], LOCKED_AT, True)
+
+
+@in_virtual_time
+async def test_an_idle_gateway_ends_its_locks_without_waiting_for_other_commits():
+    def slowly(*_):
+        asyncio.get_running_loop().jumping.now += 0.1
+        return orjson.dumps(Verdict(Outcome.DONE, COMMIT_TIME, [{}]))
+
+    coordinator = Coordinator(calls := ScriptedCalls(slowly))
+
+    for tables in ((1, 2), (3, 4)):
+        actions = [SimpleNamespace(key=key_in(each), sent={}, size=0) for each in tables]
+        await wait(coordinator.write(actions, None))
+    await asyncio.sleep(2 * PIGGYBACK_SECONDS_MIN)
+
+    assert [code for code, _, _ in calls.sent] == [PREPARE, DECIDE, FINISH] * 2

@@ -8,12 +8,15 @@ from dataclasses import replace
 import orjson
 import pytest
 
+from stator_core.engine.full_disk import Space
 from stator_core.errors import (
     ConditionalCheckFailedException,
     TransactionConflictException,
 )
 from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.transport.frame_format import Status
 from stator_node.pending import wait
+from support.lone_pod import LOW, on_lone_pod, settled, status, stored_key
 from support.small_cluster import CALLER
 from support.two_tables import AWAY, BOTH, add, on_two_tables
 
@@ -46,3 +49,13 @@ async def test_a_refusal_another_body_and_another_key_make_no_repeat(cluster):
     assert await update(cluster, "x") == 1
     assert await update(cluster, "x", **exists) == 2
     assert await update(cluster, "x", "another key") == 3
+
+
+@on_lone_pod
+async def test_a_full_disk_refuses_a_write_that_may_be_a_repeat_like_any_other(pod):
+    pod.hosted.commit.space, put = Space.FULL, {"TableName": "Music", "Item": {"pk": {"S": LOW}}}
+
+    answer = pod.ask(OperationCode.WRITE_ONCE, ["PutItem", put, "call"])
+    await settled()
+
+    assert status(answer) is Status.REFUSED and pod.store.get(stored_key(LOW)) is None

@@ -4,11 +4,18 @@ from __future__ import annotations
 
 import asyncio
 
+import pytest
+
 from stator_core.model.formats.transaction_format import DECISION, LOCK
+from stator_core.model.keys.key_format import HASH_SPACE
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.transactions import recovery
+from stator_node.engine.transactions.deleted_tables import is_settled
 from stator_node.engine.transactions.recovery import Recovery
+from support.scripted_calls import ScriptedCalls
+from support.scripted_links import music, partition
 from support.two_tables import AWAY, BOTH, HOME, on_two_tables
+from support.virtual_hosts import in_virtual_time
 
 
 async def delete(cluster, name):
@@ -66,3 +73,23 @@ async def test_a_table_that_has_lost_its_majority_is_deleted_all_the_same(cluste
     await delete(cluster, HOME)
 
     assert [1 in pod.partitions for pod in cluster.pods] == [False] * 3
+
+
+LOWER, UPPER = partition(music(), 1, 0, 9), partition(music(), 2, 9, HASH_SPACE)
+
+
+@pytest.mark.parametrize(
+    "known, answer, verdict",
+    [
+        ([LOWER, UPPER], b"true", True),
+        ([LOWER, UPPER], b"false", False),
+        ([LOWER], b"true", None),
+        ([UPPER], b"true", None),
+    ],
+)
+@in_virtual_time
+async def test_a_table_is_settled_only_if_partitions_of_all_hashes_say_so(known, answer, verdict):
+    calls = ScriptedCalls(lambda *_: answer)
+    calls.view.partitions_of = lambda *_: known
+
+    assert await is_settled(calls, 1) is verdict

@@ -3,16 +3,26 @@
 from __future__ import annotations
 
 import asyncio
+from types import SimpleNamespace
 
 import pytest
 
+from stator_core.clock import stamp_at
+from stator_core.engine.transactions import messages, steps
+from stator_core.engine.transactions.messages import ABORTED, UNDECIDED, Finish, Outcome, Votes
 from stator_core.errors import (
+    ThrottlingException,
     TransactionConflictException,
 )
 from stator_core.model.formats import change_format
-from stator_core.model.formats.transaction_format import LOCK
+from stator_core.model.formats.transaction_format import LOCK, Attempt, Effect, lock_write
 from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.storage_node.requests.partition_requests import PartitionRequests
+from stator_node.engine.transactions import participant
 from stator_node.engine.transactions.recovery import Recovery
+from stator_node.engine.transport.frame_format import Status
+from support.held_commit import lock_on
+from support.lone_pod import HIGH, LOW, on_lone_pod, settled, status, stored_key
 from support.one_node import item, table_body
 from support.table_bodies import index, new_index
 from support.two_tables import AWAY, BOTH, HOME, add, at, codes_of, on_two_tables, put
@@ -143,3 +153,107 @@ async def test_a_late_index_cancels_new_transactions_but_no_replay_and_no_finish
     assert await codes_of(cluster.write(*actions)) == ["None", "ThrottlingError"]
     assert await cluster.write(*actions, ClientRequestToken="t") == {}
     await cluster.until(lambda: not cluster.records(LOCK))
+
+
+def attempt_at(pod, name):
+    return Attempt(
+        steps.attempt_id(stamp_at(pod.host.now_milliseconds()), 7), stored_key(name)[:12]
+    )
+
+
+async def locked(pod, attempt):
+    """The item LOW gets this attempt's lock."""
+    lock = lock_on(stored_key(LOW))._replace(attempt=attempt, effect=Effect.PUT, image=b"{}")
+    pod.hosted.commit.answer_after(pod.hosted.commit.stage_together([lock_write(lock)]), b"")
+    await settled()
+
+
+@on_lone_pod
+async def test_a_partition_says_nothing_of_an_attempt_whose_primary_has_been_split_off(pod):
+    attempt = attempt_at(pod, HIGH)
+    await pod.split()
+    step, primary = messages.step_body(attempt), attempt.primary
+    bodies = dict.fromkeys((OperationCode.DECIDE, OperationCode.ABORT, OperationCode.FATE), step)
+    bodies[OperationCode.FINISH] = messages.finish_body([Finish(primary, attempt.id, 5)])
+    bodies[OperationCode.IS_SETTLED] = messages.keys_body([primary])
+    bodies[OperationCode.READ_TOGETHER] = messages.keys_body([stored_key(HIGH)])
+
+    assert {status(pod.ask(code, body)) for code, body in bodies.items()} == {Status.REDIRECT}
+
+
+@on_lone_pod
+async def test_a_commit_is_later_than_its_locks_and_is_told_to_nobody_before_it_is_applied(pod):
+    attempt, pod.is_answering = attempt_at(pod, LOW), False
+    votes = Votes([], [stored_key(HIGH)[:12]], stamp_at(pod.host.now_milliseconds() + 5_000))
+
+    decided = pod.ask(OperationCode.DECIDE, messages.step_body(attempt, (), votes))
+    fate = pod.ask(OperationCode.FATE, messages.step_body(attempt))
+    abort = pod.ask(OperationCode.ABORT, messages.step_body(attempt))
+    await settled()
+    assert (decided.done, abort.done, int(fate.result().body)) == (False, False, UNDECIDED)
+    await pod.answer_again()
+
+    assert (
+        int(abort.result().body) == messages.read_verdict(decided.result().body).stamp > votes.stamp
+    )
+
+
+@on_lone_pod
+async def test_a_finish_ends_only_its_own_attempts_lock_and_is_answered_once_that_is_applied(pod):
+    await locked(pod, attempt := attempt_at(pod, HIGH))
+    commit_time = stamp_at(pod.host.now_milliseconds() + 5_000)
+
+    def finish(attempt_id, resolution):
+        finishes = [Finish(stored_key(LOW)[:12], attempt_id, resolution)]
+        return pod.ask(OperationCode.FINISH, messages.finish_body(finishes))
+
+    finish(b"another attempt.", ABORTED)
+    await settled()
+    pod.is_answering = False
+    answers = [finish(attempt.id, commit_time) for _ in range(2)]
+    await settled()
+    assert [*map(status, answers)] == [None, None]
+    await pod.answer_again()
+
+    assert pod.store.get(stored_key(LOW)) and not pod.hosted.commit.open.locks
+    assert pod.hosted.log.newest_timestamp > commit_time
+
+
+@on_lone_pod
+async def test_a_strong_read_does_not_pass_a_lock_whose_primary_is_silent(pod):
+    await locked(pod, Attempt(bytes(16), (9).to_bytes(4) + bytes(8)))
+
+    read = pod.get(LOW)
+    await asyncio.sleep(0.6)
+
+    assert status(read) is Status.UNAVAILABLE
+
+
+@pytest.mark.parametrize("outcome", [Outcome.DONE, Outcome.TOO_LARGE, Outcome.CANCELLED])
+@on_lone_pod
+async def test_a_primary_writes_nothing_that_is_too_large_for_an_entry_or_throttled(
+    pod, outcome, monkeypatch
+):
+    if outcome is Outcome.TOO_LARGE:
+        monkeypatch.setattr(participant, "DECISION_BYTES_MAX", 10)
+    elif outcome is Outcome.CANCELLED:
+        monkeypatch.setattr(PartitionRequests, "throttled", lambda *_: ThrottlingException("late"))
+    sent = "Put", put("Music", LOW)["Put"], "NONE", "NONE"
+    body = messages.step_body(attempt_at(pod, LOW), [SimpleNamespace(sent=sent, size=0)])
+
+    answer = pod.ask(OperationCode.DECIDE, body)
+    await settled()
+
+    assert messages.read_verdict(answer.result().body).outcome is outcome
+    assert bool(pod.store.get(stored_key(LOW))) is (outcome is Outcome.DONE)
+
+
+@on_lone_pod
+async def test_an_abort_does_not_wait_for_other_writes_to_share_its_entry(pod):
+    await locked(pod, attempt := attempt_at(pod, HIGH))
+    last, finishes = pod.hosted.raft.last_index, [Finish(stored_key(LOW)[:12], attempt.id, ABORTED)]
+
+    pod.ask(OperationCode.FINISH, messages.finish_body(finishes))
+    await asyncio.sleep(participant.PIGGYBACK_SECONDS / 2)
+
+    assert pod.hosted.raft.last_index == last + 1

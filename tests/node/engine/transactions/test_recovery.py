@@ -3,17 +3,30 @@
 from __future__ import annotations
 
 import asyncio
+from types import SimpleNamespace
 
 import pytest
 
 from stator_core.errors import (
     ServiceUnavailable,
 )
-from stator_core.model.formats.transaction_format import LOCK, MEMO
+from stator_core.model.formats.transaction_format import (
+    DECISION,
+    LOCK,
+    MEMO,
+    Decision,
+    bounds,
+    decision_write,
+    lock_write,
+)
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.transactions import memo_sweep
+from stator_node.engine.transactions.recovery import LOCK_SECONDS_MAX, Recovery
+from stator_node.pending import Tasks, as_pending
+from support.held_commit import HeldCommit, lock_on
 from support.scripted_links import LoopClock
 from support.two_tables import BOTH, on_two_tables
+from support.virtual_hosts import in_virtual_time
 
 
 @pytest.mark.parametrize("step, count", [(OperationCode.DECIDE, 0), (OperationCode.FINISH, 1)])
@@ -95,3 +108,70 @@ async def test_a_damaged_lock_is_finished_from_the_other_copies(cluster):
     await cluster.until(cluster.is_at_rest)
 
     assert await cluster.counts() == (1, 1)
+
+
+class Watched:
+    """A leader and its lock resolver, which confirms no finish of the attempts in `silent`."""
+
+    def __init__(self, *writes):
+        self.partition_id, self.may_write, self.commit = 1, True, HeldCommit()
+        self.commit.apply(*writes)
+        self.tasks, self.silent, self.settled, self.meanwhile = Tasks(), [], [], lambda: None
+        self.partitions = {1: self}
+        recovery = Recovery(SimpleNamespace(partitions=self.partitions, clock=LoopClock()), self)
+        recovery.watch(self)
+        self.running = asyncio.create_task(recovery.run())
+
+    def settle(self, locks, *, abort):
+        self.settled.append((locks, abort))
+        return as_pending(True)
+
+    async def finish(self, finishes):
+        self.meanwhile()
+        return [each for each in finishes if each.attempt_id in self.silent]
+
+    async def decisions(self):
+        await asyncio.sleep(0.3)
+        self.commit.apply()
+        return [key[-16:] for key, _ in self.commit.store.cursor("transactions", *bounds(DECISION))]
+
+
+FIRST, SECOND, ANCHOR = b"1" * 16, b"2" * 16, bytes(12)
+DECISIONS = [decision_write(ANCHOR, Decision(each, 5, [ANCHOR])) for each in (FIRST, SECOND)]
+
+
+@in_virtual_time
+async def test_a_decision_stays_until_every_partition_has_confirmed_the_end_of_its_locks():
+    leader = Watched(*DECISIONS)
+    leader.silent = [SECOND]
+    assert await leader.decisions() == [SECOND]
+
+    leader.silent = []
+
+    assert await leader.decisions() == []
+
+
+@pytest.mark.parametrize("change", ["split", "frozen", "removed"])
+@in_virtual_time
+async def test_a_decision_is_deleted_only_by_the_partition_that_may_write_it(change):
+    leader = Watched(*DECISIONS)
+    if change == "split":
+        leader.meanwhile = leader.commit.open.decisions.clear
+    elif change == "removed":
+        leader.partitions.clear()
+    else:
+        leader.may_write = False
+
+    assert await leader.decisions() == [FIRST, SECOND]
+
+
+@in_virtual_time
+async def test_a_lock_is_given_its_time_and_one_in_flight_is_not_forgotten():
+    leader = Watched(lock_write(lock := lock_on(b"an applied lock")))
+    leader.commit.stage_together([lock_write(lock_on(b"a lock in flight"))])
+    await asyncio.sleep(LOCK_SECONDS_MAX - 0.1)
+    assert leader.settled == []
+
+    await asyncio.sleep(0.4)
+
+    assert leader.settled[0] == ([lock], True) and len(leader.commit.open.locks) == 2

@@ -2,8 +2,9 @@
 
 from stator_core.features.monitoring.cloudwatch.statistics import namespace_of, unit_of
 from stator_node.features.cache.metrics import CacheMetrics
-from support.caching import CachedCluster, in_virtual_time, song
+from support.caching import CachedCluster, song
 from support.metrics_page import MetricsPage
+from support.virtual_hosts import in_virtual_time
 
 
 def sums(metrics):

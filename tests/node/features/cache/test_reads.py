@@ -2,13 +2,21 @@
 
 import asyncio
 from dataclasses import replace
+from types import SimpleNamespace
 
 import pytest
 
-from stator_core.errors import ResourceNotFoundException, ValidationException
+from stator_core.errors import ResourceNotFoundException, ServiceUnavailable, ValidationException
 from stator_core.features.cache import leases
+from stator_core.features.cache.contents import Contents
+from stator_core.features.cache.rules import CacheRules
+from stator_node.features.cache.counters import Counters
+from stator_node.features.cache.reads import Reads
 from stator_node.interfaces import Origin
-from support.caching import CALLER, MUSIC, CachedCluster, in_virtual_time, song
+from stator_node.pending import Pending
+from support.caching import CALLER, MUSIC, CachedCluster, song
+from support.scripted_links import music
+from support.virtual_hosts import in_virtual_time
 
 OF_A = {"KeyConditionExpression": "pk = :a", "ExpressionAttributeValues": {":a": {"S": "a"}}}
 OF_JAZZ = {
@@ -199,3 +207,14 @@ async def test_no_page_is_kept_without_a_time_to_live_and_no_error_ever():
         with pytest.raises(ValidationException, match="does not match the schema"):
             await cache("GetItem", TableName="Music", Key={"pk": {"S": "a"}})
         assert (len(cache.entries), cache.counters.errors) == (0, 1)
+
+
+def test_a_read_that_fails_fails_all_who_share_it_and_keeps_nothing():
+    contents, read, table = Contents(CacheRules()), Pending(), music()
+    parts = SimpleNamespace(leases=lambda _: ()), lambda _: table, lambda *_: read, Counters()
+    get_item = Reads(contents, *parts, SimpleNamespace(monotonic=float)).by_name()["GetItem"]
+    answers = [get_item({"TableName": "Music", "Key": {"pk": {"S": "a"}}}, None) for _ in range(2)]
+
+    read.fail(error := ServiceUnavailable("no leader"))
+
+    assert [each.error for each in answers] == [error] * 2 and contents.is_empty

@@ -1,6 +1,7 @@
 """A storage node grants a lease only as a confirmed leader, and only of the range that it holds."""
 
 import asyncio
+import random
 from contextlib import asynccontextmanager
 from types import SimpleNamespace
 
@@ -14,10 +15,14 @@ from stator_core.model.formats.entry_format import EntryKind
 from stator_core.raft.settings import Settings
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.replicas.hosted_replica import HostedReplica
+from stator_node.engine.transport.server import OwnRequest
 from stator_node.features.cache.subscriber import HELD_SECONDS
+from stator_node.features.cache.subscribers import SILENT_SECONDS, Subscribers
 from stator_node.pending import Pending
-from support.caching import in_virtual_time
+from support.partition_states import MUSIC
+from support.scripted_links import LoopClock
 from support.small_cluster import SmallCluster
+from support.virtual_hosts import in_virtual_time
 
 # A leader that hears nobody still leads for a second, which is longer than it waits for a quorum.
 PATIENT = Settings(election_timeout=1000, heartbeat_interval=100, quiesce_after=100)
@@ -210,3 +215,65 @@ async def test_a_leader_that_may_not_serve_grants_nothing(why, monkeypatch):
                 patch.setattr(cluster.pod.partitions[1], "stopped", why)
 
             assert await cluster.granted() == []
+
+
+class LeaderAlone:
+    """A storage node that leads partition 7 under Raft's lease, without a cluster."""
+
+    def __init__(self):
+        self.hosted = SimpleNamespace(partition_id=7, state=MUSIC, stopped=False, on_stored={})
+        self.hosted.raft, self.hosted.confirm_lead = SimpleNamespace(term=2), lambda: None
+        self.partitions, self.keys, self.on_changed = {7: self.hosted}, None, lambda _: None
+        self.clock, self.loop = LoopClock(), asyncio.get_running_loop()
+        self.random_below, self.still_leads = random.Random(1).randrange, lambda *_: True
+        self._handlers = {}
+        requests = SimpleNamespace(register=self._handlers.update, reported={})
+        Subscribers(SimpleNamespace(host=self, requests=requests))
+
+    def watch(self, session="", position=0, is_leaving=False):
+        body, told = messages.watch_bytes(Watch(MEMBER, session, position, [7], is_leaving)), []
+        request = OwnRequest(0, 0, 0, body, lambda _, answer: told.append(answer))
+        self._handlers[OperationCode.CACHE_WATCH](request)
+        return told[0] and messages.news_of(told[0])
+
+    def store(self, *operations):
+        for tell in self.hosted.on_stored.values():
+            tell(operations)
+
+
+@in_virtual_time
+async def test_a_renewal_brings_every_put_and_delete_that_its_own_session_has_not_acknowledged():
+    leader = LeaderAlone()
+    session = leader.watch().session
+    leader.store(("items", b"put", bytes(99)), ("items", b"gone", None), ("changes", b"x", b""))
+
+    changes = leader.watch("an earlier session", 1_000).changes
+
+    assert [key for key, _ in messages.changes_in(changes)] == [b"put", b"gone"]
+    assert leader.watch(session, len(changes)).changes == b""
+
+
+@in_virtual_time
+async def test_a_cache_node_keeps_its_session_while_it_is_heard_and_no_longer():
+    await asyncio.sleep(2 * SILENT_SECONDS)
+    leader = LeaderAlone()
+    first = leader.watch()
+    for _ in range(2):
+        await asyncio.sleep(SILENT_SECONDS - 1)
+        assert leader.watch(first.session) == first
+
+    await asyncio.sleep(SILENT_SECONDS + 2)
+
+    assert leader.hosted.on_stored == {}, "writes no longer pay for the cache"
+    assert leader.watch(first.session).session != first.session
+
+
+@in_virtual_time
+async def test_a_grant_ends_with_its_replicas_state():
+    leader = LeaderAlone()
+    first = leader.watch()
+
+    leader.hosted.state = None
+    leader.on_changed(leader.hosted)
+
+    assert leader.watch(first.session).revoked == first.granted != []

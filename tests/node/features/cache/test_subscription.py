@@ -1,16 +1,35 @@
 """A cache node and the storage nodes, when one of them is slow, away or new."""
 
 import asyncio
+from types import SimpleNamespace
 
 import pytest
 
 from stator_core.engine.partitions.changes import split_body
 from stator_core.errors import DynamoDBError
-from stator_core.features.cache.leases import BEHIND_SECONDS_MAX, LEASE_SECONDS
+from stator_core.features.cache import messages
+from stator_core.features.cache.contents import Contents, Fill
+from stator_core.features.cache.item_answers import ABSENT
+from stator_core.features.cache.leases import BEHIND_SECONDS_MAX, LEASE_SECONDS, Grant
+from stator_core.features.cache.messages import NO_DIGEST, Member, News
+from stator_core.features.cache.rules import CacheNode, CacheRules
 from stator_core.model.formats.entry_format import EntryKind
+from stator_core.model.keys.key_format import HASH_SPACE
+from stator_node.engine.transport.frame_format import Status
 from stator_node.features.cache import subscribers
-from stator_node.features.cache.subscribers import LISTED_SECONDS, TELL_SECONDS
-from support.caching import CachedCluster, in_virtual_time, song
+from stator_node.features.cache.counters import Counters
+from stator_node.features.cache.freshness import hashes_of
+from stator_node.features.cache.subscribers import (
+    CACHES,
+    CONFIRM_SECONDS,
+    LISTED_SECONDS,
+    TELL_SECONDS,
+)
+from stator_node.features.cache.subscription import Subscription
+from support.caching import CachedCluster, song
+from support.partition_states import MUSIC
+from support.scripted_links import LoopClock
+from support.virtual_hosts import in_virtual_time
 
 
 def deafen(cache, monkeypatch):
@@ -135,3 +154,71 @@ async def test_what_was_kept_before_a_split_is_not_served_after_a_write_to_eithe
             await cluster.put(key)
 
         assert [(await cache.get(key))[0] for key in "abcdef"] == [*map(song, "abcdef")]
+
+
+KEY = (3).to_bytes(4) + bytes(8) + b"key"
+GRANT = Grant(7, 1, 3, 0, HASH_SPACE)
+CHANGE = messages.change(KEY, NO_DIGEST)
+RENEWAL = News("session", 0, b"", [GRANT], [], [])
+
+
+class ScriptedLeader:
+    """A cache node's view of one storage node, whose answers the test gives."""
+
+    def __init__(self, report=(CACHES,)):
+        self.nodes, self.asked = {"n1": SimpleNamespace(report=report)}, []
+        self.links = SimpleNamespace(ask=lambda *asked: self.asked.append(asked[-2:]))
+        self.partitions_of, self.leader = lambda *_: [MUSIC.descriptor], lambda _: "n1"
+        self.contents, member = Contents(CacheRules()), Member("shop", CacheNode(1, "z", "h", 1))
+        self.subscription = Subscription(self, LoopClock(), self.contents, Counters(), member)
+
+    def answer(self, news):
+        self.subscription.acquire(hashes_of(KEY))
+        _, answered = self.asked.pop()
+        answered(Status.RESULT, messages.news_bytes(news))
+
+    def keep(self):
+        leases = self.subscription.leases(hashes_of(KEY))
+        self.contents.begin(fill := Fill(KEY, None, None, leases, 0.0))
+        assert self.contents.end(fill, ABSENT, 0.0)
+
+    def is_hit(self):
+        return self.contents.hit(KEY, LoopClock().monotonic()) is not None
+
+
+@pytest.mark.parametrize(
+    "news, is_hit",
+    [
+        pytest.param({}, True, id="nothing has changed"),
+        pytest.param({"position": 0, "changes": CHANGE}, True, id="a change is repeated"),
+        pytest.param({"changes": CHANGE}, False, id="the item has changed"),
+        pytest.param({"position": len(CHANGE) + 1}, False, id="changes are missing"),
+        pytest.param({"session": "another", "granted": []}, False, id="the node has restarted"),
+        pytest.param({"granted": [GRANT._replace(number=2)]}, False, id="the grant is another"),
+        pytest.param({"revoked": [GRANT]}, False, id="the grant was revoked"),
+    ],
+)
+@in_virtual_time
+async def test_an_entry_is_served_after_a_renewal_only_if_no_change_can_have_been_missed(
+    news, is_hit
+):
+    leader = ScriptedLeader()
+    leader.answer(RENEWAL._replace(changes=CHANGE))
+    leader.keep()
+    await asyncio.sleep(LEASE_SECONDS)
+    assert not leader.is_hit()
+
+    leader.answer(RENEWAL._replace(position=len(CHANGE))._replace(**news))
+
+    assert leader.is_hit() is is_hit
+
+
+@in_virtual_time
+async def test_a_lease_is_asked_for_once_with_time_for_a_quorum_and_not_of_an_older_node():
+    leader, older = ScriptedLeader(), ScriptedLeader(report=())
+
+    waits = [leader.subscription.acquire(hashes_of(KEY)) for _ in range(2)]
+
+    ((seconds, _),) = leader.asked
+    assert seconds > CONFIRM_SECONDS and all(waits)
+    assert (older.subscription.acquire(hashes_of(KEY)), older.asked) == (None, [])

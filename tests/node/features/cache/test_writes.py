@@ -2,11 +2,22 @@
 
 import asyncio
 from dataclasses import replace
+from types import SimpleNamespace
 
 import pytest
 
-from stator_core.errors import ConditionalCheckFailedException
-from support.caching import CALLER, CachedCluster, in_virtual_time, song
+from stator_core.errors import (
+    ConditionalCheckFailedException,
+    InternalServerError,
+    ValidationException,
+)
+from stator_core.features.cache.contents import Contents
+from stator_core.features.cache.rules import CacheRules
+from stator_node.features.cache.writes import Writes
+from stator_node.pending import Pending, begun, failed
+from support.caching import CALLER, CachedCluster, song
+from support.scripted_links import music
+from support.virtual_hosts import in_virtual_time
 
 OLD, NEW = song(title="old"), song(title="new")
 KEYED = {"TableName": "Music", "Key": song()}
@@ -75,3 +86,77 @@ async def test_a_refused_write_changes_nothing_and_one_that_may_be_a_repeat_is_n
         assert await cache.get() == (None, True)
         await cache("PutItem", replace(CALLER, invocation="call"), **put)
         assert await cache.get() == (NEW, False)
+
+
+class Alone:
+    """Writes to a table with the key `pk`, whose answers the test gives. All leases run."""
+
+    def __init__(self):
+        self.contents, self.acquired, self.telling = Contents(CacheRules()), [], None
+        self.answer, self.held, table = b"{}", (), music()
+        parts = lambda _: table, lambda *_: self.answer, SimpleNamespace(monotonic=float)
+        self._operations = Writes(self.contents, self, *parts).by_name()
+
+    def leases(self, _hashes):
+        return self.held
+
+    def acquire(self, hashes):
+        self.acquired.append(hashes)
+
+    def tell(self, _keys):
+        return self.telling
+
+    def ask(self, operation, body):
+        return begun(lambda: self._operations[operation](body, CALLER))
+
+    def put(self, item=None):
+        return self.ask("PutItem", {"TableName": "Music", "Item": item or {"pk": {"S": "a"}}})
+
+
+def test_a_write_with_an_unknown_outcome_drops_its_item_and_a_refused_one_leaves_nothing():
+    cache = Alone()
+    cache.put()
+    assert len(cache.contents.entries) == 1
+
+    for error in (InternalServerError("unknown"), ConditionalCheckFailedException("false")):
+        cache.answer = failed(error)
+        assert cache.put().error is error
+        assert cache.contents.is_empty
+
+
+def test_a_write_is_answered_only_after_the_other_nodes_have_dropped_its_item():
+    cache = Alone()
+    cache.telling = Pending()
+
+    answer = cache.put()
+    assert not answer.done
+    cache.telling.resolve(None)
+
+    assert answer.result() == b"{}"
+
+
+def test_no_item_of_a_batch_is_kept_if_some_are_unprocessed():
+    cache, items = Alone(), {"Music": [{"PutRequest": {"Item": {"pk": {"S": "a"}}}}]}
+    cache.answer = b'{"UnprocessedItems":{"Music":[]}}'
+
+    cache.ask("BatchWriteItem", {"RequestItems": items})
+
+    assert cache.contents.is_empty
+
+
+def test_a_write_without_a_lease_is_not_kept_and_asks_for_one():
+    cache = Alone()
+    cache.put()
+    assert cache.acquired == []
+
+    cache.held = None
+    cache.put()
+
+    assert cache.contents.is_empty and len(cache.acquired) == 1
+
+
+def test_an_item_without_its_key_is_left_to_the_table_to_refuse():
+    cache = Alone()
+    cache.answer = failed(error := ValidationException("no key"))
+
+    assert cache.put({"other": {"S": "a"}}).error is error

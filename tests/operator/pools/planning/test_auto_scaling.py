@@ -14,7 +14,7 @@ from pool_world import PoolWorld
 from sample_pool import a_pool, observed, reasons, with_claim, with_node, with_pod
 from scaling_world import BEGIN, DAY, HOUR, MINUTE, ScalingWorld, scaling
 from stator_operator.pools.observation import ObservedPool
-from stator_operator.pools.planning.auto_scaling import Memory, scale
+from stator_operator.pools.planning.auto_scaling import START_SECONDS_MAX, Memory, scale
 from stator_operator.pools.planning.plan import plan
 from stator_operator.pools.planning.scaling_record import ScalingRecord, record_of
 
@@ -347,3 +347,14 @@ def test_whatever_goes_wrong_amid_decisions_no_data_is_lost(seed: int) -> None:
     assert max(sizes) > 3
     assert (len(world.pods), world.observed().lacking) == (3, 0)
     assert all(len(world.data.kept(each)) == COPIES for each in world.data.members)
+
+
+def test_only_the_added_pods_that_have_not_started_are_taken_back() -> None:
+    pool = a_pool(podsPerZone=3, autoScaling=scaling())
+    seen, last = observed(pool, pods=3), "default-zone-1-2"
+    seen = replace(seen, nodes=tuple(each for each in seen.nodes if each.pod != last))
+    memory = Memory(awaited_since={last: BEGIN})
+
+    scaled = scale(pool, seen, record_of(pool, seen, {}), memory, BEGIN + START_SECONDS_MAX)
+
+    assert scaled.record.pods == {"zone-1": 2, "zone-2": 3, "zone-3": 3}

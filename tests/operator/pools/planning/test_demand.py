@@ -83,3 +83,12 @@ def test_a_clock_that_is_set_back_or_a_new_zone_begins_the_history_anew() -> Non
     assert len(history.samples) == 2
     assert len(sampled(history, pool, observed(pool), 50.0).samples) == 1
     assert len(sampled(history, wider, observed(wider), 130.0).samples) == 1
+
+
+def test_the_time_in_which_a_zone_is_silent_does_not_count_as_quiet() -> None:
+    pool = a_pool(autoScaling=scaling())
+    seen = observed(pool)
+    nodes = tuple(replace(each, cores=0.0) for each in seen.nodes)
+
+    assert sampled(History(), pool, replace(seen, nodes=nodes), 5.0).whole_since == 5.0
+    assert sampled(History(), pool, replace(seen, nodes=nodes[1:]), 5.0).whole_since is None

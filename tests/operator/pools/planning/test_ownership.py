@@ -53,3 +53,9 @@ def test_what_is_not_ours_is_not_applied_and_said() -> None:
     assert allowed == actions[1:]
     assert [each.reason for each in waiting] == ["NameTaken"]
     assert separate(actions, {}) == (actions, [])
+
+
+def test_what_is_ours_is_applied_again() -> None:
+    actions = [Apply(WANTED)]
+
+    assert separate(actions, {("Service", "default-gateway"): present()}) == (actions, [])

@@ -7,6 +7,7 @@ from dataclasses import replace
 import pytest
 
 from sample_pool import a_pool, observed, outdated, with_claim, with_node, with_pod
+from stator_core.problems import Cause
 from stator_operator.pools.observation import Departure, ObservedNode, ObservedPool
 from stator_operator.pools.planning.actions import (
     Action,
@@ -150,3 +151,45 @@ def test_a_node_without_pod_and_volume_is_given_up() -> None:
 
     seen = replace(world, nodes=(*world.nodes, gone, foreign))
     assert doings(seen) == [GiveUpNode("node-gone")]
+
+
+DAMAGE = {"is_ready": False, "refusal": f"{Cause.FILE_DAMAGED.value}: a table file"}
+
+
+def stopped(**pod: object) -> ObservedPool:
+    """A pod has ended on a machine that is well. All partitions have leaders."""
+    world = with_pod(replace(observed(POOL, lacking=4), leaderless=0), 1, **pod)
+    return with_node(world, POD, is_heard=False)
+
+
+def test_a_damaged_volume_stays_while_it_may_have_the_only_copy_of_a_partition() -> None:
+    damaged = stopped(**DAMAGE)
+
+    assert DELETED in doings(damaged)
+    assert doings(replace(damaged, leaderless=1)) == []
+    assert doings(replace(damaged, leaderless=None)) == []
+    assert doings(with_pod(damaged, 2, is_ready=False)) == []
+
+
+@pytest.mark.parametrize("pod", [{"is_ready": False}, DAMAGE])
+def test_a_person_can_have_a_stopped_pod_replaced_while_partitions_have_no_leader(pod) -> None:
+    asked = replace(stopped(**pod, is_to_be_replaced=True), leaderless=1)
+
+    assert DELETED in doings(asked)
+    assert DELETED not in doings(with_claim(asked, "default-zone-1-0", is_ending=True))
+
+
+def test_a_serving_pod_keeps_its_volume_while_partitions_need_it_or_another_pod_is_away() -> None:
+    asked = with_pod(observed(POOL), 1, is_to_be_replaced=True)
+
+    assert doings(with_node(asked, POD, needed=1)) == []
+    assert doings(with_pod(asked, 2, is_ready=False)) == []
+
+
+def test_a_silent_node_is_not_given_up_while_its_pod_or_its_volume_is_there() -> None:
+    silent = with_node(observed(POOL), POD, is_heard=False)
+    pods = tuple(each for each in silent.pods if each.name != POD)
+    claims = tuple(each for each in silent.claims if each.pod_name != POD)
+
+    assert doings(replace(silent, pods=pods)) == []
+    assert doings(replace(silent, claims=claims)) == []

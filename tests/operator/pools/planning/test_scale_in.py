@@ -232,3 +232,42 @@ def test_zones_get_smaller_side_by_side() -> None:
     marked = [each for each in doings(ONE, observed(TWO, pods=2)) if isinstance(each, MarkClaim)]
 
     assert len(marked) == 3
+
+
+STAYS = "default-zone-1-0"
+
+
+@pytest.mark.parametrize("stays", [{"is_draining": True}, {"free_bytes": 0}])
+def test_a_node_that_is_drained_or_full_has_no_room(stays: dict[str, object]) -> None:
+    seen = with_node(world(Departure.NONE, used_bytes=1), STAYS, **stays)
+
+    assert doings(ONE, seen) == []
+    assert plan(ONE, seen).waiting[0].reason is Reason.NO_ROOM
+
+
+def test_no_data_is_sent_to_a_volume_that_is_being_deleted() -> None:
+    seen = with_claim(world(Departure.NONE), STAYS, is_ending=True)
+
+    assert MarkClaim(CLAIM, CLAIM_UID, Departure.LEAVING) not in doings(ONE, seen)
+
+
+def test_nothing_leaves_a_suspended_pool() -> None:
+    moved = world(Departure.LEAVING, is_draining=True, replicas=0)
+
+    assert doings(a_pool(suspend=True), moved) == []
+
+
+def test_a_running_pod_is_neither_called_empty_nor_removed_without_the_supervisors_word() -> None:
+    leaving, empty = (
+        replace(world(departure, is_draining=True, replicas=0), nodes=None)
+        for departure in (Departure.LEAVING, Departure.EMPTY)
+    )
+
+    assert doings(ONE, leaving) == []
+    assert applied_sets(ONE, empty)["default-zone-1"] == 2
+    about_to_start = replace(without_pod(empty), sets=empty.sets)
+    assert applied_sets(ONE, about_to_start)["default-zone-1"] == 2
+
+
+def test_a_silent_pod_that_is_wanted_again_keeps_the_mark_that_its_drain_is_ours() -> None:
+    assert doings(TWO, world(Departure.LEAVING, is_heard=False)) == []

@@ -166,3 +166,7 @@ def test_what_is_applied_is_the_set_of_the_zone() -> None:
     bodies = [each.body for each in plan(pool, ObservedPool()).actions if isinstance(each, Apply)]
 
     assert stateful_set(pool, "zone-2", 1) in bodies
+
+
+def test_a_claim_of_the_right_size_may_wait_for_its_volume() -> None:
+    assert kinds(a_pool(), with_claims(observed(a_pool()), is_unprovided=True)) == []

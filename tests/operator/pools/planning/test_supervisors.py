@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+import pytest
+
 from sample_pool import a_pool, observed, with_claim, with_node, with_pod
 from stator_operator.pools.observation import (
     ObservedClaim,
@@ -153,3 +155,20 @@ def test_a_supervisor_without_a_volume_is_replaced_on_request() -> None:
     asked = (replace(NEW, is_to_be_replaced=True),)
     world = with_supervisors(observed(POOL), has_deployment=True, pods=asked)
     assert doings(world) == [RestartPod(NEW.name, NEW.uid)]
+
+
+def test_supervisors_are_replaced_one_at_a_time() -> None:
+    asked = tuple(replace(NEW, name=name, is_to_be_replaced=True) for name in "ab")
+    world = with_supervisors(observed(POOL), has_deployment=True, pods=asked)
+    assert doings(world) == [RestartPod("a", NEW.uid)]
+
+
+@pytest.mark.parametrize("claim", [None, replace(CLAIM, is_ending=True)])
+def test_a_claim_that_is_going_or_gone_is_not_deleted_again(claim) -> None:
+    moved = with_supervisors(steered(), epoch=1, has_deployment=True, pods=(NEW,), claim=claim)
+    assert doings(moved) == REMOVED[:1]
+
+
+def test_a_pool_says_that_the_volume_waits_for_another_supervisor() -> None:
+    alone = with_supervisors(steered(), epoch=1, has_deployment=True)
+    assert [each.reason for each in plan(POOL, alone).waiting] == [Reason.RECORD_MOVES]

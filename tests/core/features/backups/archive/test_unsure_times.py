@@ -15,6 +15,7 @@ from stator_core.features.backups.archive.unsure_times import (
     Unsure,
     joined,
     span_around,
+    with_future,
 )
 from stator_core.features.backups.transfers import export_table
 from stator_core.features.capacity.strict.rules import STRICT
@@ -117,3 +118,21 @@ def test_a_pool_is_refused_at_an_unsure_time_and_its_latest_state_has_all_writes
         pool_plan.plan(record, windows, [], at(2500))
     stamps = [each.stamp for each in pool_plan.plan(record, windows, [], None).tables]
     assert stamps == [at(9000), at(3000)]
+
+
+def test_spans_that_lie_apart_stay_apart_and_an_open_one_is_never_dropped():
+    apart = (Unsure(10, 20, 15, False), Unsure(30, 40, 35))
+    assert joined(apart, 0) == apart
+    assert joined(apart, 50) == apart[1:]
+
+
+def test_stamps_that_are_ahead_again_get_a_span_of_their_own():
+    closed = Unsure(at(10), at(20), at(15), False)
+    spans = with_future((closed,), at(500), at(100))
+    assert spans[0] == closed and refused(spans, 400) == [400]
+    assert with_future(spans, at(500), at(101)) == spans
+
+
+def test_a_small_step_forwards_makes_nothing_unsure():
+    assert spans_after(0, 3) == ()
+    assert ClockWatch(at(1000), 0).look((), at(1000), at(1004), 1) == ()

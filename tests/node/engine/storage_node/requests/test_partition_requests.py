@@ -3,17 +3,28 @@
 from __future__ import annotations
 
 import asyncio
+import copy
+from dataclasses import replace
+from types import SimpleNamespace
 
 import orjson
 import pytest
 
-from stator_core.errors import ConditionalCheckFailedException, ServiceUnavailable
+from stator_core.engine.partitions.changes import split_body
+from stator_core.errors import (
+    ConditionalCheckFailedException,
+    ServiceUnavailable,
+    ValidationException,
+)
+from stator_core.model.formats.entry_format import EntryKind
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import refusal, refused_error
 from stator_node.engine.commit import raft_commit
-from stator_node.engine.transport.frame_format import EVENTUAL, Status
-from stator_node.pending import wait
+from stator_node.engine.commit.storage_errors import StorageError
+from stator_node.engine.transport.frame_format import CURRENT, EVENTUAL, Status
+from stator_node.pending import Pending, wait
 from support import virtual_hosts
+from support.lone_pod import HALF, HIGH, LEASE_SECONDS, LOW, TABLE, on_lone_pod, settled, status
 from support.small_cluster import SmallCluster
 
 PUT = {"TableName": "Music", "Item": {"pk": {"S": "a"}}}
@@ -114,3 +125,164 @@ def test_a_refusal_is_the_same_error_at_the_gateway() -> None:
 
     assert type(again) is ConditionalCheckFailedException
     assert again.body() == error.body()
+
+
+@pytest.mark.parametrize("is_deposed, answer", [(False, Status.RESULT), (True, Status.REDIRECT)])
+@on_lone_pod
+async def test_without_a_lease_a_strong_read_waits_for_a_quorum(pod, is_deposed, answer):
+    pod.is_answering = False
+    assert status(pod.get()) is Status.RESULT
+    await asyncio.sleep(LEASE_SECONDS)
+
+    read = pod.get()
+    await settled()
+    assert status(read) is None
+    if is_deposed:
+        pod.depose()
+    await pod.answer_again()
+
+    assert status(read) is answer
+
+
+@on_lone_pod
+async def test_without_a_lease_a_failed_condition_waits_for_a_quorum_too(pod):
+    pod.is_answering = False
+    await asyncio.sleep(LEASE_SECONDS)
+
+    refused = pod.put(ConditionExpression="attribute_exists(pk)")
+    await settled()
+    assert status(refused) is None
+    await pod.answer_again()
+
+    assert status(refused) is Status.REFUSED
+
+
+@on_lone_pod
+async def test_a_read_that_waits_during_a_split_is_not_answered_for_the_half_that_has_gone(pod):
+    pod.is_answering = False
+    pod.hosted.propose_change(EntryKind.SPLIT, split_body(HALF, 2))
+    await asyncio.sleep(LEASE_SECONDS / 10)
+
+    reads = [pod.get(name) for name in (LOW, HIGH)]
+    await settled()
+    assert [*map(status, reads)] == [None, None]
+    await pod.answer_again()
+
+    assert [*map(status, reads)] == [Status.RESULT, Status.REDIRECT]
+
+
+@on_lone_pod
+async def test_a_frozen_partition_answers_no_strong_read_not_even_one_that_waited(pod):
+    await pod.split()
+    pod.is_answering = False
+    pod.ask(OperationCode.FREEZE, {"left": [1, pod.hosted.state.descriptor.range_epoch]}, 2)
+    await settled()
+
+    waited = pod.get(HIGH, 2)
+    await pod.answer_again()
+
+    answers = waited, pod.get(HIGH, 2), pod.put(HIGH, 2)
+    assert [*map(status, answers)] == [Status.UNAVAILABLE] * 3
+
+
+@pytest.mark.parametrize("paused", ["rebuilding", "stopped", "lacks_room"])
+@on_lone_pod
+async def test_a_paused_replica_answers_not_even_eventual_reads(pod, paused):
+    setattr(pod.hosted, paused, True)
+
+    assert status(pod.get(flags=EVENTUAL)) is Status.UNAVAILABLE
+
+
+@on_lone_pod
+async def test_a_replica_that_may_be_behind_answers_only_who_accepts_that(pod):
+    pod.depose()
+    await settled()
+
+    assert status(pod.get(flags=EVENTUAL | CURRENT)) is Status.UNAVAILABLE
+    assert status(pod.get(flags=EVENTUAL)) is Status.RESULT
+
+
+@on_lone_pod
+async def test_a_leader_that_is_unsure_of_the_time_reads_and_does_not_write(pod):
+    pod.host.knows_time = False
+    assert (status(pod.put()), status(pod.get())) == (Status.UNAVAILABLE, Status.RESULT)
+
+    pod.host.knows_time, pod.host.doubts_time = True, lambda: True
+    assert (status(pod.put()), status(pod.get())) == (Status.UNAVAILABLE, Status.RESULT)
+
+
+@on_lone_pod
+async def test_a_write_that_may_be_in_a_peers_log_is_never_called_safe_to_retry(pod):
+    pod.is_answering = False
+    write = pod.put()
+    await settled()
+
+    pod.hosted.resign()
+
+    assert status(write) is Status.UNKNOWN
+
+
+def answer_to(pod, code, error, flags=0):
+    """The status of a request whose operation raises this error."""
+
+    def fail(_body):
+        raise error
+
+    pod.node.items._of(pod.hosted)[1][code] = fail
+    return status(pod.ask(code, b"", flags=flags))
+
+
+@on_lone_pod
+async def test_a_failed_request_may_go_to_another_replica_only_if_nothing_was_begun(pod):
+    failing, damaged = (StorageError("disk", damaged=each) for each in (False, True))
+
+    assert answer_to(pod, OperationCode.PUT_ITEM, failing) is Status.UNAVAILABLE
+    assert answer_to(pod, OperationCode.BATCH_WRITE_ITEM, failing) is Status.UNKNOWN
+    assert answer_to(pod, OperationCode.PUT_ITEM, RuntimeError("a bug")) is Status.REFUSED
+    assert not pod.hosted.rebuilding
+    assert answer_to(pod, OperationCode.GET_ITEM, damaged) is Status.UNAVAILABLE
+    assert pod.hosted.rebuilding
+
+
+@on_lone_pod
+async def test_a_follower_leaves_it_to_the_leader_to_call_a_read_invalid(pod):
+    asked = OperationCode.QUERY, ValidationException("no such index"), EVENTUAL
+    assert answer_to(pod, *asked) is Status.REFUSED
+
+    pod.depose()
+
+    assert answer_to(pod, *asked) is Status.UNAVAILABLE
+
+
+@on_lone_pod
+async def test_a_strong_tables_items_are_read_only_after_its_log_of_regions(pod):
+    strong, caught_up = copy.copy(TABLE), Pending()
+    object.__setattr__(strong, "strong", "a log")
+    pod.hosted.state = replace(pod.hosted.state, table=strong)
+    log = SimpleNamespace(catch_up=lambda _: caught_up)
+    pod.node.items._of(pod.hosted)[3].strong_items = log
+
+    read = pod.get()
+    assert status(read) is None
+    assert status(pod.ask(OperationCode.IS_SETTLED, [])) is Status.RESULT
+    caught_up.resolve(True)
+    assert status(read) is Status.RESULT
+
+    def refuse(_table):
+        raise ServiceUnavailable("the other Regions are away")
+
+    log.catch_up = refuse
+    assert status(pod.get()) is Status.REFUSED
+
+
+@on_lone_pod
+async def test_a_client_is_served_where_its_key_is_and_does_not_count_as_background(pod):
+    pod.host.keys, begun = SimpleNamespace(refusal=lambda _: None), []
+    pod.node.items.disk_reads = SimpleNamespace(
+        is_watching=True,
+        begin=lambda: begun.append("client"),
+        begin_background=lambda: begun.append("background"),
+    )
+
+    assert (status(pod.get()), begun) == (Status.RESULT, ["client"])
+    pod.host.keys = None

@@ -280,3 +280,15 @@ def test_a_stream_shows_only_its_view_though_the_feed_has_both_images(view, imag
         )
 
     run(story())
+
+
+def test_a_table_is_deleted_only_after_its_backup_is_whole():
+    async def story():
+        it = await music(days=0)
+        await it.archive_manager.retain_now("last", it.table, {})
+
+        await it.archive_manager.before_deletion(it.table)
+
+        assert it.archive_manager.retained_points["last"].whole_at
+
+    run(story())

@@ -5,8 +5,14 @@ import asyncio
 import pytest
 
 from stator_core.sdk_metrics import page
-from stator_node.features.backups.archive.management.removal import CLAIM_SECONDS
+from stator_node.features.backups.archive.management.record import ArchiveRecord, TimelineRecord
+from stator_node.features.backups.archive.management.removal import CLAIM_SECONDS, Claims
+from stator_node.memory import MemoryItemStore
 from support.archived_node import copy_of, hours_pass, music, restart
+from support.memory_store import MemoryBucket
+from support.scripted_links import LoopClock
+from support.scripted_links import music as table_music
+from support.virtual_hosts import in_virtual_time
 from support.virtual_time import run
 
 
@@ -108,3 +114,16 @@ def test_an_old_copy_puts_no_base_into_a_timeline_that_has_gone_on():
         assert await it.restored((await it.backup("b")).moment) == it.items
 
     run(story())
+
+
+@in_virtual_time
+async def test_a_manager_that_is_alone_claims_once_and_complains_of_nobody():
+    record, archive = ArchiveRecord(MemoryItemStore()), MemoryBucket()
+    record.save_owner("owner")
+    record.save_timeline(TimelineRecord("owner/line", table_music()))
+    claims = Claims(record, archive, LoopClock())
+    assert await claims.is_alone()
+    (claim,) = archive.objects
+
+    assert await claims.is_alone() and list(archive.objects) == [claim]
+    claims.check_unshared()

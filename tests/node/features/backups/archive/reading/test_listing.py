@@ -15,9 +15,10 @@ from stator_core.features.backups.archive.timelines import Moment
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_node.engine.object_store.bucket import Page
 from stator_node.features.backups.archive.management.removal import remove_unneeded
-from stator_node.features.backups.archive.reading.listing import SegmentsInTime
+from stator_node.features.backups.archive.reading.listing import Names, SegmentsInTime
 from stator_node.features.backups.archive.reading.reader import Reader
-from support.memory_store import MemoryBucket
+from support.memory_store import MemoryBucket, requests_to
+from support.virtual_hosts import in_virtual_time
 from support.virtual_time import run
 
 LINE, MIDDLE = "owner/line", HASH_SPACE // 2
@@ -110,3 +111,14 @@ def test_covers_are_joined_but_not_over_a_hole():
         covers.add(Cover(0, HASH_SPACE, after, after + 1, after % 2 * after))
     assert len(covers.joined) == 2
     assert [reach(covers.joined, since) for since in (0, 4)] == [(3, 1), (6, 5)]
+
+
+@in_virtual_time
+async def test_names_are_answered_from_the_last_page_while_it_has_some():
+    store = MemoryBucket()
+    store.objects = dict.fromkeys((f"f/{number}" for number in range(9)), b"")
+    names, requests = Names(store, "f/"), requests_to(store)
+
+    found = [(await names.after(each)).names[:1] for each in ("", "f/3", "f/6", "f/8")]
+
+    assert (found, len(requests)) == ([["f/0"], ["f/4"], ["f/7"], []], 2)

@@ -152,3 +152,8 @@ def test_a_share_follows_a_merge_to_the_partition_that_it_had_left():
         history._segment(0, 0, HASH_SPACE, after, after + 5)
 
     assert run(history.read(END)) == history.at(END)
+
+
+def test_a_scratch_folder_is_made_with_its_parents(tmp_path):
+    with Reader(MemoryBucket(), tmp_path / "jobs" / "scratch").scratch_file() as file:
+        assert file.write(b"x")

@@ -1,0 +1,27 @@
+"""Actions are charged once, though they are tried again after meeting a lock of their own token."""
+
+from types import SimpleNamespace
+
+import pytest
+
+from stator_core.engine.partitions.partition import View
+from stator_core.engine.throttling.bill import Bill
+from stator_core.engine.transactions.evaluation import WriteView, try_actions
+from stator_core.model.formats.transaction_format import Attempt, lock_write
+from support.held_commit import lock_on
+
+KEY = b"an anchor...item"
+OWN = Attempt(b"1" * 16, KEY[:12], b"t" * 16)
+
+
+@pytest.mark.parametrize("token, is_charged", [(OWN.token, False), (b"o" * 16, True)])
+def test_a_conflict_is_charged_unless_it_is_with_the_same_token(token, is_charged, monkeypatch):
+    charged, other = [], OWN._replace(id=b"2" * 16, token=token)
+    monkeypatch.setattr(Bill, "settle", lambda bill: charged.append(bill))
+    _, name, stored = lock_write(lock_on(KEY)._replace(attempt=other))
+    write_view = WriteView(View({}.get, {}.get, 1), {name: stored}.get, {KEY}, int, 0)
+
+    trial = try_actions(OWN, [SimpleNamespace(key=KEY)], write_view)
+
+    assert [each["Code"] for each in trial.reasons] == ["TransactionConflict"]
+    assert (bool(charged), trial.twins) == (is_charged, [] if is_charged else [other])

@@ -1,0 +1,19 @@
+"""The messages of a transaction come back as they were sent."""
+
+import orjson
+
+from stator_core.engine.transactions import messages, steps
+from stator_core.engine.transactions.messages import Outcome, Votes
+from stator_core.model.formats.transaction_format import Attempt
+
+ATTEMPT = Attempt(steps.attempt_id(1, 7), b"the primary.")
+
+
+def test_messages_are_read_as_they_were_meant():
+    votes = Votes([{"away": 1}, None], [b"an anchor..."], 5)
+    verdict = messages.Verdict(Outcome.CANCELLED, 2**63 + 1, [], [None, {"Code": "X"}])
+    finishes = [messages.Finish(ATTEMPT.primary, ATTEMPT.id, 2**63 + 1)]
+
+    assert messages.read_step(messages.step_body(ATTEMPT, [], votes)) == (ATTEMPT, [], votes)
+    assert messages.read_verdict(orjson.dumps(verdict)) == verdict
+    assert messages.read_finishes(messages.finish_body(finishes)) == finishes

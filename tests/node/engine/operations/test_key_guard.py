@@ -1,0 +1,56 @@
+"""A partition holds its first hash and not its end, and each kind of check minds locks."""
+
+from types import SimpleNamespace
+
+import pytest
+
+from stator_core.engine.partitions.state import place_key
+from stator_core.model.formats.transaction_format import lock_write
+from stator_node.engine.commit.open_records import ItemsLocked, LockCheck
+from stator_node.engine.operations.key_guard import KeyGuard, OutsideRange
+from support.held_commit import lock_on
+
+
+def key(place):
+    return place_key(3, place) + b"item"
+
+
+def read(start, end):
+    return SimpleNamespace(ranges=[(place_key(3, start), place_key(3, end))], index=None)
+
+
+CHECKS = {
+    "one": lambda guard, place: guard.check(key(place)),
+    "several": lambda guard, place: guard.check_all([key(15), key(place)]),
+    "query": lambda guard, place: guard.check_query(read(place, place + 1)),
+    "scan": lambda guard, place: guard.clip(read(0, 99), place, place + 1),
+}
+
+
+@pytest.fixture
+def guard():
+    return KeyGuard(lambda: (10, 20), lambda _: None)
+
+
+@pytest.mark.parametrize("kind", CHECKS)
+def test_only_the_hashes_of_its_range_pass(guard, kind):
+    for place in (10, 19):
+        CHECKS[kind](guard, place)
+    for place in (9, 20):
+        with pytest.raises(OutsideRange):
+            CHECKS[kind](guard, place)
+
+
+@pytest.mark.parametrize("kind", CHECKS)
+def test_a_locked_item_does_not_pass(guard, kind):
+    _, name, stored = lock_write(lock_on(key(12)))
+    guard.guard = LockCheck({key(12)}, {name: stored}.get)
+
+    CHECKS[kind](guard, 13)
+    with pytest.raises(ItemsLocked):
+        CHECKS[kind](guard, 12)
+
+
+def test_a_scan_reads_no_more_than_its_part(guard):
+    assert guard.clip(read(0, 99), 12, 14).ranges == read(12, 14).ranges
+    assert guard.clip(read(0, 12), 12, 14).ranges == []

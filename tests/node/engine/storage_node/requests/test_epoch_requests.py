@@ -1,0 +1,99 @@
+"""A node obeys the latest supervisor alone, and tells only what it will know after a crash."""
+
+from types import SimpleNamespace
+
+import orjson
+
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.storage_node.requests.epoch_requests import EpochRequests
+from stator_node.engine.system_partition.epochs import STEERED_SECONDS, with_epoch
+from stator_node.engine.transport.frame_format import Status
+from stator_node.engine.transport.server import OwnRequest
+from stator_node.memory import MemoryItemStore
+
+
+class Host:
+    """A node whose disk writes only at `make_durable`."""
+
+    def __init__(self):
+        self.store, self.now, self.answers, self._waiting = MemoryItemStore(), 0.0, [], []
+        self.sync = SimpleNamespace(append=lambda *batch: self._waiting.append(batch))
+        self.clock = SimpleNamespace(monotonic=lambda: self.now)
+        self.restart()
+
+    def restart(self):
+        self._waiting.clear()
+        self.epochs = EpochRequests(self)
+
+    def make_durable(self):
+        while self._waiting:
+            operations, done = self._waiting.pop(0)
+            self.store.write(operations, sync=True)
+            done()
+
+    def request(self, operation, body=b""):
+        return OwnRequest(7, operation, 0, body, lambda *answer: self.answers.append(answer))
+
+    def obeys(self, epoch):
+        body = with_epoch(epoch, OperationCode.SPLIT, b"{}")
+        return self.epochs.unwrapped(self.request(OperationCode.WITH_EPOCH, body)) is not None
+
+    def propose(self, number, proposal=None):
+        body = orjson.dumps({"ballot": [number, "name"], "proposal": proposal})
+        self.epochs.propose(self.request(OperationCode.PROPOSE_SYSTEM, body))
+
+
+def test_an_earlier_epoch_and_none_are_refused_at_once_and_after_a_restart():
+    host = Host()
+    assert [host.obeys(epoch) for epoch in (1, 3, 2, 3)] == [True, True, False, True]
+    host.make_durable()
+    host.restart()
+
+    assert not host.obeys(2)
+    assert not host.epochs.admits(host.request(OperationCode.SPLIT))
+    assert [status for status, _ in host.answers] == [Status.UNAVAILABLE] * 3
+
+
+def test_an_epoch_is_reported_only_once_it_is_durable():
+    host = Host()
+    host.obeys(3)
+    assert host.epochs.report()["epoch"] == 0
+
+    host.make_durable()
+
+    assert host.epochs.report()["epoch"] == 3
+
+
+def test_a_promise_is_answered_only_once_it_is_durable_and_holds_after_a_restart():
+    host = Host()
+    host.propose(5)
+    assert host.answers == []
+    host.make_durable()
+    host.restart()
+
+    host.propose(4, [["a", "b", "c"], True])
+    host.make_durable()
+
+    told = [orjson.loads(body) for _, body in host.answers]
+    assert [(each["promised"][0], each["accepted"]) for each in told] == [(5, None)] * 2
+
+
+def test_no_second_system_partition_is_accepted_once_a_supervisor_has_led():
+    host = Host()
+    host.obeys(1)
+
+    host.propose(9, [["a", "b", "c"], True])
+    host.make_durable()
+
+    assert [status for status, _ in host.answers] == [Status.UNAVAILABLE]
+
+
+def test_a_supervisor_without_an_epoch_is_reported_while_it_asks_for_units():
+    host = Host()
+    host.epochs.admits(host.request(OperationCode.SPLIT))
+    assert not host.epochs.report()["is_steered"]
+
+    host.epochs.admits(host.request(OperationCode.CLAIM_UNITS))
+    assert host.epochs.report()["is_steered"]
+    host.now += STEERED_SECONDS
+    assert not host.epochs.report()["is_steered"]

@@ -1,0 +1,74 @@
+"""A step of a merge or a description that does not fit is refused before it enters the log."""
+
+from stator_core.model.tables import table
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.storage_node.requests import range_requests
+from stator_node.engine.transport.frame_format import Status
+from support.lone_pod import HIGH, TABLE, on_lone_pod, settled, status
+
+
+def is_refused(pod, code, body, partition_id=1):
+    raft = pod.partitions[partition_id].raft
+    last, answer = raft.last_index, pod.ask(code, body, partition_id)
+    assert (status(answer) is Status.RESULT) == (raft.last_index > last)
+    return status(answer) is Status.UNAVAILABLE
+
+
+def left_of(pod):
+    return {"left": [1, pod.hosted.state.descriptor.range_epoch]}
+
+
+@on_lone_pod
+async def test_only_a_whole_neighbour_that_is_frozen_for_it_is_taken_over(pod):
+    await pod.split()
+    assert is_refused(pod, OperationCode.TAKE_OVER, {"right_id": 2})
+    assert not is_refused(pod, OperationCode.FREEZE, left_of(pod), 2)
+    await settled()
+
+    pod.partitions[2].rebuilding = True
+    assert is_refused(pod, OperationCode.TAKE_OVER, {"right_id": 2})
+    pod.partitions[2].rebuilding = False
+    assert not is_refused(pod, OperationCode.TAKE_OVER, {"right_id": 2})
+    await settled()
+
+    assert status(pod.get(HIGH, 2)) is Status.REDIRECT
+    assert status(pod.get(HIGH, 1)) is Status.RESULT
+
+
+@on_lone_pod
+async def test_a_merge_is_given_up_only_for_the_epoch_that_it_was_planned_for(pod):
+    await pod.split()
+    left, epoch = left_of(pod), pod.hosted.state.descriptor.range_epoch
+    pod.ask(OperationCode.FREEZE, left, 2)
+    await settled()
+
+    assert is_refused(pod, OperationCode.REFUSE_MERGE, {"range_epoch": epoch - 1})
+    assert not is_refused(pod, OperationCode.REFUSE_MERGE, {"range_epoch": epoch})
+    await settled()
+    assert is_refused(pod, OperationCode.TAKE_OVER, {"right_id": 2})
+    assert is_refused(pod, OperationCode.THAW, left_of(pod), 2)
+    assert not is_refused(pod, OperationCode.THAW, left, 2)
+    await settled()
+
+    assert pod.partitions[2].may_write
+
+
+@on_lone_pod
+async def test_a_partition_whose_archive_is_late_is_not_frozen(pod, monkeypatch):
+    await pod.split()
+    monkeypatch.setattr(range_requests, "is_archive_late", lambda *_: True)
+
+    assert is_refused(pod, OperationCode.FREEZE, left_of(pod), 2)
+
+
+@on_lone_pod
+async def test_a_description_of_another_table_or_for_another_epoch_is_refused(pod):
+    changed, epoch = TABLE.changed(status="DELETING"), pod.hosted.state.description_epoch
+
+    def is_described(description, epoch):
+        body = {"table": table.to_json(description), "epoch": epoch}
+        return not is_refused(pod, OperationCode.DESCRIBE, body)
+
+    assert not is_described(changed.changed(table_id="another"), epoch)
+    assert not is_described(changed, epoch + 1)
+    assert is_described(changed, epoch)

@@ -1,0 +1,24 @@
+"""A replica is destroyed only for its own table, and that is answered once it is durable."""
+
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.transport.frame_format import Status
+from support.lone_pod import TABLE, on_lone_pod, settled, status
+
+
+@on_lone_pod
+async def test_a_replica_of_another_table_is_not_destroyed(pod):
+    answer = pod.ask(OperationCode.DESTROY_REPLICA, {"replica_id": 1, "table_id": "another"})
+
+    assert status(answer) is Status.UNAVAILABLE and 1 in pod.partitions
+
+
+@on_lone_pod
+async def test_a_destruction_is_answered_only_when_its_tombstone_is_durable(pod):
+    pod.hold_syncs()
+    answer = pod.ask(OperationCode.DESTROY_REPLICA, {"replica_id": 1, "table_id": TABLE.table_id})
+    await settled()
+    assert status(answer) is None
+
+    await pod.release_syncs()
+
+    assert status(answer) is Status.RESULT

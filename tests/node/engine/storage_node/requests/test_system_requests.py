@@ -1,0 +1,95 @@
+"""The system partition's leader orders claims and writes, and reveals only a committed head."""
+
+from types import SimpleNamespace
+
+from stator_core.engine.system_partition import records
+from stator_core.engine.system_partition.head import LEASE_SECONDS
+from stator_core.engine.system_partition.records import SYSTEM_PARTITION, Section
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.storage_node.requests import system_requests
+from stator_node.engine.system_partition import messages
+from stator_node.pending import as_pending
+from support.held_commit import HeldCommit
+
+
+class Leader:
+    """A leader with a lease, whose entries are committed only at `apply`. Epoch 1 has claimed."""
+
+    def __init__(self):
+        self.now, self.commit = 0.0, HeldCommit()
+        self.store, self.apply = self.commit.store, self.commit.apply
+        self.partition_id, self.raft = SYSTEM_PARTITION, SimpleNamespace(term=2)
+        clock = SimpleNamespace(monotonic=lambda: self.now)
+        self._operations = system_requests.kinds(clock).of(self, None, None)
+        self.claim(1)
+        self.apply()
+
+    def ask(self, code, writes=(), **members):
+        return as_pending(self._operations[code](messages.encode(members, writes)))
+
+    def claim(self, epoch, at_once=False):
+        asked = {"supervisor": f"s{epoch}", "after": epoch - 1, "epoch": epoch, "at_once": at_once}
+        return self.ask(OperationCode.SYSTEM_CLAIM, **asked)
+
+    def write(self, epoch, revision, name=b"job/1"):
+        key = records.stored_key(name)
+        writes = [("items", key, records.stored_value(key, b"value"))]
+        asked = {"epoch": epoch, "revision": revision, "is_whole": True}
+        return self.ask(OperationCode.SYSTEM_WRITE, writes, **asked)
+
+    def lease(self):
+        return told(self.ask(OperationCode.SYSTEM_LEASE, epoch=0, releases=False))
+
+    def account(self, known=None):
+        asked = {"section": Section.ACCOUNT, "start": "", "known": known, "by": "gateway"}
+        return messages.decode(self.ask(OperationCode.SYSTEM_READ, **asked).result())[1]
+
+
+def told(answer):
+    return messages.decode(answer.result())[0]
+
+
+def test_neither_a_repeated_write_nor_a_look_reveals_a_head_in_flight():
+    leader = Leader()
+
+    first, repeated = leader.write(1, 1), leader.write(1, 1)
+    assert (first.done, repeated.done, leader.lease()["head"]["revision"]) == (False, False, 0)
+    leader.apply()
+
+    assert told(first) == told(repeated) and told(first)["head"]["revision"] == 1
+
+
+def test_a_write_behind_a_claim_is_refused_even_before_the_claim_is_committed():
+    leader = Leader()
+
+    leader.claim(2, at_once=True)
+    late = leader.write(1, 1)
+    leader.apply()
+
+    assert (told(late)["head"]["epoch"], told(late)["head"]["revision"]) == (2, 0)
+    assert leader.store.get(records.stored_key(b"job/1")) is None
+
+
+def test_a_claim_waits_for_the_lease_which_each_write_renews():
+    leader = Leader()
+    leader.now = LEASE_SECONDS - 1
+    leader.write(1, 1)
+    leader.apply()
+
+    leader.now += LEASE_SECONDS - 1
+    assert told(leader.claim(2))["head"]["epoch"] == 1
+    leader.now += 1
+    leader.claim(2)
+    leader.apply()
+    assert leader.lease()["head"]["epoch"] == 2
+
+
+def test_a_gateway_gets_the_account_again_only_after_a_write_to_it():
+    leader = Leader()
+    leader.write(1, 1, b"account/user")
+    leader.write(1, 2)
+    leader.apply()
+    assert not leader.lease()["gateway_waits"]
+
+    assert (len(leader.account(known=0)), leader.account(known=1)) == (1, [])
+    assert leader.lease()["gateway_waits"]

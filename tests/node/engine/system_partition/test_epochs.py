@@ -1,0 +1,40 @@
+"""A supervisor's commands carry its epoch, and none leaves before its record is committed."""
+
+import asyncio
+
+import pytest
+
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.system_partition.epochs import SupervisorLinks, with_epoch
+from stator_node.engine.transport.frame_format import Hello
+from stator_node.engine.transport.links import NOT_SENT, Links
+from support.scripted_links import LoopClock
+from support.scripted_system import ScriptedSystem
+from support.virtual_hosts import in_virtual_time
+
+CHANGING = """CREATE_PARTITION DESTROY_REPLICA DESCRIBE TRANSFER_LEADER ADD_LEARNER CHANGE_MEMBERS
+SPLIT FREEZE TAKE_OVER REFUSE_MERGE THAW REBUILD TABLES_GONE FILL ARCHIVE_CUT TASK TRIGGERS"""
+
+
+@pytest.mark.parametrize("is_replaced", [False, True])
+@in_virtual_time
+async def test_a_command_leaves_only_if_the_write_before_it_is_committed(is_replaced, monkeypatch):
+    sent, answers, system = [], [], ScriptedSystem()
+    monkeypatch.setattr(Links, "ask", lambda *asked: sent.append((asked[3], asked[5])))
+    links = SupervisorLinks(Hello("cluster", "first", "gateway", ""), LoopClock(), float)
+    links.lead(store := system.store())
+    store.write([("meta", b"identifier", b"7")], sync=True)
+    codes = [OperationCode[name] for name in CHANGING.split()]
+
+    for code in codes:
+        links.ask("n1", 7, code, 0, b"{}", 1.0, lambda *answer: answers.append(answer))
+    await asyncio.sleep(0.1)
+    assert sent == []
+    if is_replaced:
+        system.let_another_claim()
+    running = asyncio.create_task(store.run())
+    await asyncio.sleep(0.1)
+
+    commands = [(OperationCode.WITH_EPOCH, with_epoch(1, code, b"{}")) for code in codes]
+    assert (sent, answers) == (([], [NOT_SENT] * len(codes)) if is_replaced else (commands, []))
+    running.cancel()

@@ -1,0 +1,93 @@
+"""No client hears an answer before what it reveals is committed by the leading supervisor."""
+
+import asyncio
+
+import pytest
+
+from stator_core.errors import ResourceInUseException
+from stator_node.engine.storage.pool_key import PoolKey
+from stator_node.engine.system_partition.client import StoreAway
+from stator_node.engine.system_partition.folder_copy import FolderCopy
+from stator_node.engine.system_partition.leadership import Unconfirmed
+from stator_node.engine.system_partition.replicated_leadership import ReplicatedLeadership
+from stator_node.memory import MemoryItemStore
+from stator_node.pending import wait
+from support.scripted_system import ScriptedSystem
+from support.virtual_hosts import in_virtual_time
+
+
+async def leading(*, has_rivals=True):
+    system = ScriptedSystem()
+    copy = FolderCopy(MemoryItemStore(), system, system.head, PoolKey())
+    leadership = ReplicatedLeadership(system.store(), copy, system, has_rivals=has_rivals)
+    leadership.start()
+    await asyncio.sleep(0.1)
+    return system, leadership
+
+
+def asked(leadership, *, writes=False, error=None):
+    def operation(_body, _caller):
+        if writes:
+            leadership.store.write([("meta", b"job/1", b"value")], sync=True)
+        if error is not None:
+            raise error
+        return b"done"
+
+    return leadership.confirmed(operation)({}, None)
+
+
+@pytest.mark.parametrize("has_rivals", [True, False])
+@in_virtual_time
+async def test_a_write_and_a_refusal_that_reveals_it_are_answered_after_its_commit(has_rivals):
+    system, leadership = await leading(has_rivals=has_rivals)
+
+    written = asked(leadership, writes=True)
+    with pytest.raises(ResourceInUseException):
+        await wait(asked(leadership, error=ResourceInUseException("it exists")))
+
+    assert leadership.store.is_committed and system.records == {b"job/1": b"value"}
+    assert await wait(written) == b"done"
+
+
+@in_virtual_time
+async def test_only_an_operation_that_has_written_has_an_unknown_outcome():
+    system, leadership = await leading()
+    await wait(asked(leadership, writes=True))
+    system.let_another_claim()
+
+    read, write = asked(leadership), asked(leadership, writes=True)
+    await asyncio.sleep(0.1)
+
+    assert (type(read.error), type(write.error)) == (StoreAway, Unconfirmed)
+
+
+@in_virtual_time
+async def test_without_rivals_a_confirmation_needs_no_answer_of_the_nodes():
+    system, leadership = await leading(has_rivals=False)
+    system.is_away = True
+
+    await leadership.confirm()
+
+
+@in_virtual_time
+async def test_it_ends_for_a_later_epoch_and_not_for_its_own():
+    system, leadership = await leading()
+    await asyncio.sleep(1)
+    assert not leadership.ended.is_set()
+
+    system.view.epoch += 1
+    await asyncio.sleep(0.3)
+
+    assert leadership.ended.is_set()
+
+
+@in_virtual_time
+async def test_a_stop_commits_the_last_writes_and_then_releases_the_lease():
+    system, leadership = await leading()
+    leadership.store.write([("meta", b"job/1", b"value")], sync=False)
+
+    await leadership.stop()
+
+    assert system.asked[-2:] == ["write", "release"]
+    with pytest.raises(StoreAway):
+        leadership.store.sync()

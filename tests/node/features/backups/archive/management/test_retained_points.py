@@ -1,0 +1,87 @@
+"""A retained point is whole only after a reader has found it so, and the store has its copy."""
+
+from types import SimpleNamespace
+
+import pytest
+
+from stator_core.features.backups.archive.timelines import Moment, RetainedPoint
+from stator_core.model.formats.object_format import NotRestorable
+from stator_node.engine.object_store.bucket import StoreFailed
+from stator_node.features.backups.archive.management import retained_points
+from stator_node.features.backups.archive.management.record import ArchiveRecord, TimelineRecord
+from stator_node.features.backups.archive.management.retained_points import RetainedPoints
+from stator_node.memory import MemoryItemStore
+from support.archived_table import away
+from support.memory_store import MemoryBucket
+from support.scripted_links import music
+from support.virtual_hosts import in_virtual_time
+
+POINT = RetainedPoint("backup", Moment("owner/line", 50), 50, music())
+
+
+@pytest.fixture
+def it(monkeypatch):
+    """A point that waits. `in_segments` and `in_bundles` say where a reader finds its changes."""
+    made = SimpleNamespace(archive=MemoryBucket(), in_segments=True, in_bundles=True, alone=True)
+
+    def reader(_archive, *, by_watermarks):
+        async def whole_at(_moment):
+            made.meanwhile()
+            if not (made.in_segments or (made.in_bundles and by_watermarks)):
+                raise NotRestorable("a segment is lacking")
+            return 60
+
+        return SimpleNamespace(whole_at=whole_at)
+
+    async def is_alone():
+        return made.alone
+
+    monkeypatch.setattr(retained_points, "Reader", reader)
+    made.record, made.meanwhile = ArchiveRecord(MemoryItemStore()), lambda: None
+    claims = SimpleNamespace(is_alone=is_alone, sightings=0)
+    made.points = RetainedPoints(made.record, made.archive, claims)
+    made.record.save_owner("owner")
+    made.record.save_timeline(TimelineRecord("owner/line", POINT.table))
+    made.points.add(POINT)
+    return made
+
+
+@in_virtual_time
+async def test_a_point_whose_changes_are_only_in_bundles_is_not_whole(it):
+    it.in_segments = False
+
+    assert not await it.points.make_whole(POINT)
+
+    with pytest.raises(NotRestorable, match="lacking"):
+        await it.points.until_whole("backup")
+
+
+@in_virtual_time
+async def test_a_point_is_not_whole_before_the_store_has_its_copy(it):
+    it.archive.before = away
+
+    with pytest.raises(StoreFailed):
+        await it.points.make_whole(POINT)
+
+    assert it.record.retained_points["backup"].whole_at == 0
+
+
+@in_virtual_time
+async def test_a_point_that_is_released_while_it_is_checked_does_not_come_back(it):
+    it.meanwhile = lambda: it.points.remove("backup")
+
+    await it.points.make_whole(POINT)
+
+    assert (it.record.retained_points, it.archive.objects) == ({}, {})
+
+
+@in_virtual_time
+async def test_the_copy_of_a_released_point_stays_while_another_manager_may_need_it(it):
+    await it.points.make_whole(POINT)
+    assert (await it.points.until_whole("backup")).whole_at == 60
+    it.points.remove("backup")
+
+    it.alone = False
+    assert not await it.points.sweep(0) and it.archive.objects
+    it.alone = True
+    assert await it.points.sweep(0) and not it.archive.objects
