@@ -1,7 +1,7 @@
 """Interfaces to execution, disk and clock: Protocols, each with a real and an in-memory form.
 
 `Executor` stands between the two client servers (`api/http/server.py`, `api/grpc/server.py`)
-and the router; `ItemStore` between the replica and the disk (`storage/rocksdb.py`, `memory.py`);
+and the router; `ItemStore` between the engine and the disk (`storage/rocksdb.py`, `memory.py`);
 `Clock` between everybody and time (`clock.py`, `memory.py`).
 """
 

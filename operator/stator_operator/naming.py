@@ -24,7 +24,7 @@ CLUSTER_ANNOTATION: Final = f"{GROUP_LABEL}/cluster-id"
 MAINTENANCE_ANNOTATION: Final = f"{GROUP_LABEL}/maintenance"
 FENCED_ANNOTATION: Final = f"{GROUP_LABEL}/fenced"
 REPLACE_ANNOTATION: Final = f"{GROUP_LABEL}/replace"
-# What the operator notes on a claim: `pool_observation.Departure`.
+# What the operator notes on a claim: `observation.Departure`.
 DEPARTURE_ANNOTATION: Final = f"{GROUP_LABEL}/departure"
 # And that the account on its volume may be sealed by the pool key in the Secret of this name.
 POOL_KEY_ANNOTATION: Final = f"{GROUP_LABEL}/pool-key"

@@ -1,5 +1,6 @@
 """The client API: DynamoDB's JSON over HTTP, gRPC, and authentication.
 
 In: clients' connections, files of access keys and certificates. Out: an operation, its body and its
-caller, to a router. `cli/` opens the servers; what `http/` and `grpc/` stand on lies here.
+caller, to the stages of `roles/gateway.py`. `processes/client_servers.py` opens the servers. The
+files here are what `http/` and `grpc/` share.
 """

@@ -1,1 +1,4 @@
-"""The command line: parses arguments and prints. `processes/` has the servers that it starts."""
+"""The command line: parses arguments and prints. `processes/` has the servers that it starts.
+
+Begin with `commands.py`, which names the module that runs each command.
+"""

@@ -1,6 +1,6 @@
 """`stator cluster status|drain|remove|split|merge|transfer`: one question to the supervisor.
 
-In: settings of the command line, from `__main__.py`. It finds the supervisor by `cluster.json` in
+In: settings of the command line, from `commands.py`. It finds the supervisor by `cluster.json` in
 the cluster's folder and asks it by one frame (`supervisor/requests.py`). Out: tables for people, or
 JSON for programs. Returns 0, or 1 where the cluster cannot be reached or says no; the reason is on
 standard error.

@@ -1,7 +1,7 @@
 """`stator drain`: have the storage pod in which it runs hand over what it leads.
 
 What a preStop hook runs, before the pod is told to end. In: settings of the command line, from
-`__main__.py`. It asks the pod's own health port (`health.py`) and waits. Returns 0, or 1 with the
+`commands.py`. It asks the pod's own health port (`health.py`) and waits. Returns 0, or 1 with the
 reason on standard error: a pod that cannot be drained is ended all the same, and its peers elect.
 """
 

@@ -1,4 +1,7 @@
-"""`stator local`: reads the files for its first steps, and then runs one process or three zones."""
+"""`stator local`: reads its templates and seeds, and runs `processes/local.py`.
+
+With `--zones 3` it runs `processes/local_zones.py` instead.
+"""
 
 from __future__ import annotations
 

@@ -4,4 +4,6 @@ local.py, local_zones.py   control and gateway; the items are here, or in three 
 gateway.py                 gateway
 storage.py                 storage
 supervisor.py              control
+
+Every gateway role is served by `serving.py`, and every control role is made by `control.py`.
 """

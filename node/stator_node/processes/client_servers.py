@@ -1,7 +1,7 @@
 """Opens and closes the HTTP and gRPC servers together, for every way to run a gateway.
 
-In: an executor and the settings of the command line, from `local.py` and `local_zones.py`. Out: two
-ports that are served, and the line that says so. Invariant: either both servers are open or none.
+In: an executor and the settings of the command line, from `serving.py`. Out: two ports that are
+served, and the line that says so. Invariant: either both servers are open or none.
 """
 
 from __future__ import annotations

@@ -1,5 +1,7 @@
 """`stator gateway`: the gateway role alone. It finds the storage pods and the supervisor by name.
 
+`serving.py` takes the requests, and `routing/router.py` sends them to their partitions.
+
 Invariant: it has nothing of its own on any disk, and needs only storage pods to serve items.
 """
 

@@ -1,5 +1,8 @@
 """`stator local`: one process with the control and gateway roles, over the items of one folder.
 
+There is no storage role and no Raft. `serving.py` takes the requests, and `local/router.py`
+executes them.
+
 Prints one line when it serves (`Stator is ready: …`), which scripts may wait for. Exit codes: 0
 after a clean stop (SIGTERM, SIGINT), 1 where it cannot start; the reason is on standard error.
 """

@@ -1,4 +1,8 @@
-"""Runs the gateway role behind the HTTP and gRPC servers, until the process is told to stop."""
+"""Runs the gateway role behind the HTTP and gRPC servers, until the process is told to stop.
+
+A request goes from a server (`client_servers.py`) through the stages of `roles/gateway.py` to the
+router that the process has passed in.
+"""
 
 from __future__ import annotations
 

@@ -6,7 +6,7 @@ from its table, that each item which ends is known by its end, that each item co
 size that is kept of it, and every stream record's checksum, and that it lies in a shard. Of a node
 it reads each replica's log (`verify_replicas.py`) and its range of the table or global index.
 The sound folders of several nodes are then compared (`verify_copies.py`).
-Called by `__main__.py`. Exit code 0: sound; 1: damaged, or the folder cannot be looked at.
+Called by `cli/commands.py`. Exit code 0: sound; 1: damaged, or the folder cannot be looked at.
 Invariant: the folder is left as it was found.
 """
 

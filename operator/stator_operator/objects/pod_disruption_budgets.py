@@ -17,7 +17,7 @@ Object = dict[str, Any]
 
 
 def storage_budget(pool: Pool, staying: int) -> Object:
-    """So many storage pods must go on serving (`pool_disruption.pods_to_stay`).
+    """So many storage pods must go on serving (`disruption.pods_to_stay`).
 
     Not `maxUnavailable`: Kubernetes takes that from the StatefulSets of the pods that exist, so a
     zone whose only pod has just gone would not be missed. A budget cannot have both, and the null

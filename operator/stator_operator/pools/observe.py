@@ -54,7 +54,7 @@ class PoolObservation:
 
     body: Object
     children: Children
-    secrets: dict[str, Object]  # by name: those of `pool_secrets.secret_names`
+    secrets: dict[str, Object]  # by name: those of `secrets.secret_names`
     supervisor: SupervisorAddress | None
     facts: Members | None  # the answer to GET /v1/pool; None: nobody answers
     lacks_service_account: bool = False

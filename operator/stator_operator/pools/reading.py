@@ -35,7 +35,7 @@ from stator_operator.pools.pod_reading import is_started, lost_seconds, obstacle
 from stator_operator.resources.custom_resource import API_VERSION
 from stator_operator.resources.storage_pool import Pool
 
-# States of `placement_types.NodeState` in which a node answers.
+# States of the planner's `NodeState` in which a node answers.
 REPORTING_STATES = frozenset({"ALIVE", "DRAINING"})
 REVISION_LABEL = "controller-revision-hash"  # Kubernetes' own, on a StatefulSet's pods
 

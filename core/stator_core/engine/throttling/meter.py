@@ -1,6 +1,6 @@
 """The meter of a table in one process: it admits requests, and charges them as DynamoDB counts.
 
-The replica calls it for clients' requests, after their checks and before anything is staged. A
+`ItemExecutor` calls it for clients' requests, after their checks and before anything is staged. A
 request that is not admitted raises an error of `refusals.py`. A meter that does not enforce raises
 nothing: it counts the refusal, and takes no units for a request that would not have run.
 """

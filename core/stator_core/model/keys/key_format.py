@@ -40,7 +40,7 @@ PREFIX_BYTES: Final = IDENTIFIER_BYTES + HASH_BYTES  # table and hash: where a p
 IDENTIFIER_MAX: Final = 2**32 - 2  # its successor still is a key, as the end of a table
 HASH_SPACE: Final = 2**64
 
-# Made once: every request is routed and fenced by these.
+# Made once: every request is routed, and its range checked, by these.
 _IDENTIFIER, _HASH = slice(IDENTIFIER_BYTES), slice(IDENTIFIER_BYTES, PREFIX_BYTES)
 _big_endian = int.from_bytes
 

@@ -1,6 +1,6 @@
 """Select and projection against each other and against the index that is read.
 
-Called by `query.py` and `scan.py`: `check_select` while parsing, `check_index` once the index is
+Called by `query.py` and `scan.py`: `check_select` while parsing, the other checks once the index is
 known. AWS: "Query", Select; the texts are as DynamoDB answers (captured 2026-10).
 """
 

@@ -1,8 +1,8 @@
 """CreateTable: what a client may ask of a new table, and the table that comes of it.
 
 In: a request body. Out: `CreateTable`, then a `Table` in CREATING with its indexes. The shell looks
-whether the name is taken (`table_status.check_absent`), gives the identifiers, and makes the table
-ACTIVE with `table_status.table_active` when its partitions serve.
+whether the name is taken (`status.check_absent`), gives the identifiers, and makes the table
+ACTIVE with `status.table_active` when its partitions serve.
 
 AWS: API reference, CreateTable. Order of the refusals as DynamoDB answers (captured 2026-10):
 types, the name alone, members, billing, definitions and keys, indexes, settings.

@@ -1,7 +1,7 @@
 """UpdateTable: validates one change to an existing table, and returns the changed table.
 
 In: a request body, then the table. Out: `UpdateTable`, then the changed `Table`, whose status says
-what the shell has yet to finish: `table_status.table_active` for the table itself, and
+what the shell has yet to finish: `status.table_active` for the table itself, and
 `index_backfilling`, `index_active` or `index_removed` for an index. Which changes may share a call
 is `change_combinations.py`'s, indexes are `index_updates.py`'s.
 

@@ -1,4 +1,6 @@
 """The HTTP server: DynamoDB's JSON protocol.
 
-In: bytes from clients. Out: an operation, its body and its caller, to a router; then the answer.
+`server.py` gives each client a `connection.py`. A request passes `parser.py`, `admission.py` and
+`request.py`. Its operation, body and caller then go to an `Executor`: the stages of
+`roles/gateway.py`, with a router behind them.
 """

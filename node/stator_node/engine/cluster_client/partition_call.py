@@ -7,8 +7,8 @@ only if no other reachable one serves. Retries are bounded in time, and hedges i
 The promise: a write is executed at most once. The status of a try says whether it was begun:
 
 - REDIRECT and UNAVAILABLE mean that it was not, so any request may be sent again. A replica answers
-  so only before it begins (`requests/partition_requests.py`), and a link only for a request
-  that it has not sent (`transport/links.py`).
+  so only before it begins (`storage_node/requests/partition_requests.py`), and a link only for a
+  request that it has not sent (`transport/links.py`).
 - UNKNOWN means that it may have been: a deadline, a lost link or a lost lead came in between. A
   call with `is_write` then fails with a 500. Any other is sent again, so it must be safe to repeat.
 

@@ -85,7 +85,7 @@ class WaitObserver(Protocol):
 
 
 class Commit(Protocol):
-    """How a replica's writes become durable: alone (`GroupCommit`) or with peers (`RaftCommit`)."""
+    """How staged writes become durable: alone (`GroupCommit`) or with peers (`RaftCommit`)."""
 
     store: ItemStore
     open: OpenRecords

@@ -2,7 +2,8 @@
 
 Each operation parses its body (`stator_core.requests`), looks up its table, checks the request
 against it, and hands it to `commit/item_executor.py`. Of several mistakes, the first one is raised.
-`disk.need` and the fence come before any change, because both may have the request handled again.
+`DiskReads.need` and `KeyGuard.check` come before any change, because both may have the request
+handled again.
 """
 
 from __future__ import annotations

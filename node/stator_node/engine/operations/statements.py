@@ -1,7 +1,7 @@
 """PartiQL's three operations: each makes the requests that `stator_core.requests.partiql` asks for.
 
 Called by both routers, and calls their `execute` in turn with the same caller. So a statement is
-routed, fenced, retried and charged exactly as its requests are.
+routed, checked for locks, retried and charged exactly as its requests are.
 """
 
 from __future__ import annotations

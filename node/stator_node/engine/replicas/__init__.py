@@ -12,7 +12,8 @@ Raft decides what to do, and this package keeps the order that its proof needs:
    after its sync (thesis, 10.2.1).
 3. Items and the applied index are stored in one batch (`applying.py`). That needs no sync: a crash
    loses both together, and the log replays them.
-4. A writer is answered after its entry is applied (`commit/raft_commit.py`).
+4. A writer is answered after the leader has applied its entry (`commit/raft_commit.py`). A follower
+   may apply it later, together with the next ones (`hosted_replica.py`).
 
 What would break it: acknowledging an entry before its sync. Leader and follower would count as a
 quorum, the follower loses power and the entry, and then elects the third replica, which never had

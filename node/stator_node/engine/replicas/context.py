@@ -1,4 +1,4 @@
-"""What a hosted replica needs from its pod, as Protocols that `host.ReplicaHost` implements.
+"""What a hosted replica needs from its pod, as Protocols that `ReplicaHost` implements.
 
 The replica's type is a parameter, because the pod only gets it handed back.
 """

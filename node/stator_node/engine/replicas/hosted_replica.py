@@ -5,7 +5,8 @@ in the order that `stator_core.raft.raft` lays down. `proposing.py` decides what
 `applying.py` applies it, and strong reads wait in `confirmed_reads.py`.
 
 A follower applies several entries of writes together, because most of the cost is per batch. No
-client waits for that: an eventual read first calls `apply_deferred`, and other kinds never wait.
+client waits for that: an eventual read first calls `apply_deferred`, and entries of other kinds,
+such as a split, are never deferred.
 
 A replica is `rebuilding` while its state cannot be trusted or a snapshot replaces it. Its Raft then
 neither votes nor acknowledges, like a stopped process. Its log and its vote are kept, or it could

@@ -55,7 +55,7 @@ NEW_CAMPAIGN_SECONDS = 0.1  # until the peers have created their replicas
 
 
 class Host(Protocol):
-    """What this module needs of `host.ReplicaHost`."""
+    """What this module needs of `ReplicaHost`."""
 
     node_id: str
     sync: SyncLoop

@@ -27,7 +27,7 @@ SMALL_FILE_BYTES: Final = 4 << 20
 
 
 class Host(Protocol):
-    """What snapshots need of `host.ReplicaHost`."""
+    """What snapshots need of `ReplicaHost`."""
 
     node_id: str
     links: Links

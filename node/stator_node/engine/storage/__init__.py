@@ -1,5 +1,7 @@
 """The data folder, its RocksDB database and their verification. Only this imports rocksdict.
 
+`folder.py` opens the folder, and `rocksdb.py` is the `ItemStore`. `log_store.py` keeps Raft's logs.
+
 The promise: after a crash or a power cut, the database opens with every synced batch, and with no
 batch whose predecessors are missing. Damage is reported, and never taken for the end of the data.
 The design is in docs/design/storage.md.

@@ -1,7 +1,7 @@
 """Sends the planner's actions to pods as requests, for `supervisor.py`. It decides nothing.
 
-Each request may be sent twice, because a pod refuses what no longer fits its own log. Methods that
-return a bool return whether the request was accepted.
+`storage_node/requests/` answers them. Each request may be sent twice, because a pod refuses what no
+longer fits its own log. Methods that return a bool return whether the request was accepted.
 """
 
 from __future__ import annotations

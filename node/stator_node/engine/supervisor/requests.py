@@ -63,7 +63,7 @@ class SupervisorRequests:
         tables: Mapping[str, StreamOperation],
         account: Callable[[Members], bytes] | None = None,
     ) -> None:
-        """`tables` and `account` (`Book.tell`) answer the gateways of other processes."""
+        """`tables` and `account` (`AccountStore.tell`) answer the gateways of other processes."""
         self._account = account
         self._tables = tables
         self._cluster_id = cluster_id

@@ -5,7 +5,7 @@ rests on a record that could be lost. No clock is trusted for this. See docs/des
 
 1. A supervisor leads by claiming the next *epoch* in the partition's log
    (`supervisor/election.py`). The partition then refuses writes of older epochs
-   (`requests/system_requests.py`).
+   (`storage_node/requests/system_requests.py`).
 2. It loads the records only after its claim (`folder_copy.py`), so it has all that were committed.
 3. Its writes change a local copy at once, and are replicated in order (`replicated_store.py`). So
    their effects must wait for the commit: answers in `replicated_leadership.py`, commands to nodes

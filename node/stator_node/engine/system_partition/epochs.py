@@ -2,7 +2,8 @@
 
     WITH_EPOCH   epoch u64 | operation u8 | its body
 
-A node refuses a command of an older epoch than it has seen (`requests/epoch_requests.py`).
+A node refuses a command of an older epoch than it has seen
+(`storage_node/requests/epoch_requests.py`).
 """
 
 from __future__ import annotations

@@ -66,7 +66,7 @@ class TableCounter:
         self._inherited: set[int] = set()
         self._clock = clock
         self._known: dict[int, _Counted] = {}
-        # Writes since the start, by table identifier; counted up by the replica.
+        # Writes since the start, by table identifier; counted up by `ItemExecutor`.
         self.writes: dict[int, int] = {}
 
     def statistics(self, table: Table) -> TableStatistics:

@@ -55,7 +55,7 @@ class Repeatable:
         self.sent = orjson.dumps((operation, body, call), option=orjson.OPT_SORT_KEYS)
 
     def write(self, executor: ItemExecutor, guard: KeyGuard | None = None) -> Pending[bytes]:
-        """Write, or repeat the stored answer. Raises what the fence raises."""
+        """Write, or repeat the stored answer. Raises what the guard raises."""
         if self.table.strong is not None:  # Its cross-Region log carries no answers.
             if guard is not None:
                 guard.check(self.key)
@@ -67,7 +67,7 @@ class Repeatable:
 
         def step(write_view: WriteView) -> bytes:
             if (memo := steps.remembered(memo_key, write_view)) is not None:
-                return memo.answer  # Before the fence: a later lock on the item does not matter.
+                return memo.answer  # Before the guard: a later lock on the item does not matter.
             if guard is not None:
                 guard.check(self.key)
             if executor.commit.space:

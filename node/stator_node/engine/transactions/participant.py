@@ -1,8 +1,9 @@
 """A leader's side of transactions: each request runs one of the core's `transactions/steps.py`.
 
-Requests come through `requests/transaction_requests.py`. Each method raises, or fails with,
-DynamoDBError and the fence's errors. Invariants: a decision and the primary's items are one log
-entry. A table that is being deleted refuses to prepare and decide, but still finishes and aborts.
+Requests come through `storage_node/requests/transaction_requests.py`. Each method raises, or fails
+with, DynamoDBError and the errors of `KeyGuard`. Invariants: a decision and the primary's items are
+one log entry. A table that is being deleted refuses to prepare and decide, but still finishes and
+aborts.
 """
 
 from __future__ import annotations
@@ -150,7 +151,7 @@ class Participant:
         return orjson.dumps(steps.resolution_of(attempt, self._commit.applied_record))
 
     def read(self, body: bytes) -> bytes:
-        """A `reading.Seen` for each key."""
+        """A `lock_free_reads.Seen` for each key."""
         table, commit = self._serving(), self._commit
         asked = messages.read_keys(body.removeprefix(messages.AGAIN))
         if (disk := self._executor.disk_reads).is_checking:

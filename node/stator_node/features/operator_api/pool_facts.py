@@ -27,7 +27,7 @@ SERVING_STATES = frozenset({"ALIVE", "DRAINING"})
 def is_lacking(partition: StatusRow, states: dict[str, str]) -> bool:
     """Whether a partition is without a leader, or without three voters that serve and keep up.
 
-    `states`: of each node, its `placement_types.NodeState` by name.
+    `states`: of each node, its `NodeState` by name.
     """
     if partition["leader"] is None:
         return True

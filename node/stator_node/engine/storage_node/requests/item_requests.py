@@ -1,6 +1,7 @@
 """Handles a partition's requests for its items, its index entries and its feed.
 
 `partition_requests.py` calls this once for each replica, and gets its operations by their codes.
+`operations/items.py` and `operations/plain.py` execute those on items.
 """
 
 from __future__ import annotations

@@ -1,10 +1,11 @@
-"""Receives all of a pod's frames, and answers the requests for its report and its members.
+"""Receives all of a pod's frames, and answers the requests for its report and for joining.
 
 The supervisor, `stator cluster` and peers send the codes from 32 up, and get JSON. Each request is
 safe to repeat: it names the wanted state, and succeeds if that holds already. The pod obeys only
 what fits its own log, so nobody outside decides a range or a member (`partitions/changes.py`).
 
-Other kinds of request `register` here, in `node.py`. The rest go to `partition_requests.py`.
+Other kinds of request `register` here, in `storage_node/node.py`. The rest go to
+`partition_requests.py`.
 """
 
 from __future__ import annotations

@@ -351,7 +351,7 @@ class PartitionRequests:
                 )
 
     def _of(self, hosted: HostedReplica) -> Served:
-        """Return a replica's operations by code, its fence and its executor, made on first use."""
+        """Return a replica's operations by code, key guard and executor, made on first use."""
         known = self._operations.get(hosted.partition_id)
         if known is None or known[0] is not hosted:
             known = self._operations[hosted.partition_id] = self._put_together(hosted)

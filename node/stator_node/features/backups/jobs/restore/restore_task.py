@@ -1,5 +1,7 @@
 """The task of a restore or rehearsal: copies a share of a moment from the archive to the new table.
 
+It reads with `reading/reader.py`, and writes with `jobs/run_writing.py`.
+
 progress   items, size, is_done, position: the source's stored key to go on from, in hexadecimal
 """
 

@@ -1,5 +1,8 @@
 """Restores: a job has tasks copy a moment from the archive, each a share, into a new table.
 
+`sources.py` finds the moment, and `jobs/table_loader.py` creates the table. `jobs/workers.py` has
+each share copied by a `restore_task.py`.
+
 Each step of a share is on record, so a restart repeats at most one. Invariants: a source of this
 cluster is retained while it is read; a restore that fails leaves no table.
 """
