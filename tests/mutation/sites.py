@@ -67,7 +67,7 @@ class LoadedSource:
         self._functions = collections.defaultdict(list)
         gc.unfreeze()  # Otherwise `get_objects` leaves out what was imported.
         for each in gc.get_objects():
-            if type(each) is FunctionType and "<" not in each.__code__.co_qualname:
+            if type(each) is FunctionType and each.__code__.co_name.isidentifier():
                 self._functions[each.__code__.co_filename].append(each)
         gc.freeze()
 
@@ -89,7 +89,10 @@ class LoadedSource:
             raise LookupError(f"this process has not imported {file}")
         for function in self._functions[file]:
             old_code = function.__code__
-            function.__code__ = codes[old_code.co_qualname, old_code.co_firstlineno]
+            code = codes.get((old_code.co_qualname, old_code.co_firstlineno))
+            # A closure that was made at the import cannot get code that needs other variables.
+            if code is not None and code.co_freevars == old_code.co_freevars:
+                function.__code__ = code
 
 
 def _codes_in(code: CodeType) -> Iterator[CodeType]:

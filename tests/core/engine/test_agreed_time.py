@@ -195,8 +195,10 @@ def test_two_brief_majorities_for_a_step_do_not_add_up(between):
 
 def test_a_clock_is_named_above_a_second_and_cleared_below_half_of_one():
     process = running()
-    named = [bool(process.look(error, 3, b=0, c=0).wrong) for error in (0.8, 1.5, 0.8, 0.3)]
-    assert named == [False, True, True, False]
+    assert not any(process.look(0.8, b=0, c=0).wrong for _ in range(6))
+    assert process.look(1.5, 3, b=0, c=0).wrong
+    assert all(process.look(0.8, b=0, c=0).wrong for _ in range(6))
+    assert not process.look(0.3, b=0, c=0).wrong
 
 
 def test_half_of_four_zones_are_no_majority():

@@ -254,3 +254,17 @@ async def test_a_copy_is_never_moved_into_a_new_system_partition(upgraded, led):
 
     with pytest.raises(RecordRefused):
         await led.begin()
+
+
+@pytest.mark.parametrize("trouble", ["", "it is full"])
+@in_virtual_time
+async def test_a_standby_with_a_bad_disk_does_not_say_that_it_could_take_over(led, trouble):
+    told, disk = [], SimpleNamespace(trouble=trouble)
+    fitness = SimpleNamespace(candidate=lambda *_, **__: None, stand_by=lambda *_: None, disk=disk)
+    led.begin(on_standby=told.append, fitness=fitness)
+    await asyncio.sleep(0.2)
+
+    led.system.renewals += 1
+    await asyncio.sleep(0.2)
+
+    assert told == [not trouble]

@@ -136,3 +136,7 @@ def test_stamps_that_are_ahead_again_get_a_span_of_their_own():
 def test_a_small_step_forwards_makes_nothing_unsure():
     assert spans_after(0, 3) == ()
     assert ClockWatch(at(1000), 0).look((), at(1000), at(1004), 1) == ()
+
+
+def test_a_step_that_was_undone_is_not_undone_again():
+    assert refused(spans_after(0, 30, 0, 1.05), 1050, 1250) == []

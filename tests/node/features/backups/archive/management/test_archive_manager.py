@@ -292,3 +292,22 @@ def test_a_table_is_deleted_only_after_its_backup_is_whole():
         assert it.archive_manager.retained_points["last"].whole_at
 
     run(story())
+
+
+def test_idle_partitions_follow_by_segments_only_while_a_copy_is_suspected():
+    async def story():
+        it = await music()
+        await it.put("a", "second")
+        await asyncio.sleep(5)
+        shared, asked = it.archive_manager.shared, []
+        progress = shared.partitions.progress
+        shared.partitions.progress = lambda *given: (
+            asked.extend(given[1].values()) or progress(*given)
+        )
+
+        for wary_seconds in (0, 3_600):
+            shared.record.save_claims(shared.record.claims, wary_seconds)
+            await asyncio.sleep(3)
+            assert bool(asked[-1].soon) is bool(wary_seconds)
+
+    run(story())

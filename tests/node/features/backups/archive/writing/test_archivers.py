@@ -2,23 +2,27 @@
 
 import asyncio
 import itertools
+from types import SimpleNamespace
 
 import pytest
 
 from stator_core.clock import stamp_at
 from stator_core.engine.partitions.changes import split_body
+from stator_core.features.backups.archive.schedule import BUNDLE_SECONDS
 from stator_core.model.formats.entry_format import EntryKind
 from stator_core.raft.settings import Settings
+from stator_core.sdk_metrics import page
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.object_store.bucket import StoreFailed
 from stator_node.features.backups.archive.reading.reader import Reader
 from stator_node.features.backups.archive.remote import BUNDLES
+from stator_node.features.backups.archive.writing.archivers import Archivers
+from stator_node.memory import MemoryItemStore
 from support.archived_table import ArchivedTable
 from support.memory_store import MemoryBucket, requests_to
+from support.scripted_links import LoopClock
 from support.small_cluster import SmallCluster
-from support.virtual_hosts import run
-
-pytestmark = pytest.mark.long
+from support.virtual_hosts import in_virtual_time, run
 
 PARTITIONS, ROUNDS = 9, 5
 SLOW = Settings(election_timeout=2_000, heartbeat_interval=500, clock_drift_max=100)
@@ -66,6 +70,7 @@ def all_keys(_step):
     return [f"key-{number}" for number in range(3 * PARTITIONS)]
 
 
+@pytest.mark.long
 def test_a_round_takes_one_request_for_each_busy_node():
     async def story():
         async with SmallCluster(settings=SLOW) as cluster:
@@ -84,6 +89,7 @@ def test_a_round_takes_one_request_for_each_busy_node():
     run(story())
 
 
+@pytest.mark.long
 def test_a_store_that_fails_or_stalls_one_request_in_ten_delays_little():
     async def story():
         numbers = itertools.count()
@@ -103,6 +109,7 @@ def test_a_store_that_fails_or_stalls_one_request_in_ten_delays_little():
     run(story())
 
 
+@pytest.mark.long
 def test_beside_a_node_of_a_release_segments_alone_have_every_moment():
     async def story():
         async with SmallCluster(settings=SLOW) as cluster:
@@ -116,3 +123,29 @@ def test_beside_a_node_of_a_release_segments_alone_have_every_moment():
             await it.check_history()
 
     run(story())
+
+
+@in_virtual_time
+async def test_an_archiver_gets_one_turn_at_a_time_and_none_without_work():
+    turns, looks = [], []
+
+    def archiver(name, has_work):
+        return SimpleNamespace(
+            feed=SimpleNamespace(line=f"owner/{name}", is_led=lambda: True),
+            is_busy=False,
+            waiting_bytes=7,
+            lag_seconds=float,
+            has_work=lambda: looks.append(name) or has_work,
+            take_turn=lambda _: turns.append(name) or asyncio.sleep(60),
+        )
+
+    archivers = Archivers(
+        MemoryBucket(), MemoryItemStore(), lambda _: asyncio.sleep(0), LoopClock(), int
+    )
+    archivers._running |= {1: archiver("slow", True), 2: archiver("idle", False)}
+    archivers._begin_within(0)
+    await asyncio.sleep(5 * BUNDLE_SECONDS)
+
+    assert turns == ["slow"] and 1 < looks.count("idle") <= 6
+    assert "stator_archive_waiting_bytes 14" in page(archivers.families())
+    archivers.tasks.cancel()
