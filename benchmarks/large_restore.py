@@ -186,14 +186,14 @@ def archive(parent: Path, count: int) -> None:
 
 async def until_restorable(reader: Reader) -> None:
     """From the store alone."""
-    (timeline,), _ = await reader.lines()
+    (timeline,), _ = await reader.timelines()
     async with asyncio.timeout(WAIT_SECONDS_MAX):
         while await reader.window(timeline) is None:  # noqa: ASYNC110
             await asyncio.sleep(LOOK_SECONDS)
 
 
 async def replace_base(store: EncryptedObjects, count: int) -> None:
-    (timeline,), _ = await Reader(store).lines()
+    (timeline,), _ = await Reader(store).timelines()
     listed = await store.listed(objects.bases_of(timeline.name))
     ((began, ended),) = objects.numbers_in(each.name for each in listed)
     source, slices, step = timeline.table, [], OBJECT_BYTES // ITEM_BYTES

@@ -219,10 +219,10 @@ class ArchiveRun:
         stored = {pin.name: pin for pin in (await reader.retained_points())[0]}
         for name in (*self.backups, *(table.name for table in TABLES)):
             await restored(stored[name].table, stored[name].moment)
-        lines = [line for line in (await reader.lines())[0] if line.days]
-        assert len(lines) == len(TABLES), "a line was given up"
-        first = max(line.earliest for line in lines)
-        last = min([(await reader.window(line)).latest for line in lines])
+        lines = [timeline for timeline in (await reader.timelines())[0] if timeline.days]
+        assert len(lines) == len(TABLES), "a timeline was given up"
+        first = max(timeline.earliest for timeline in lines)
+        last = min([(await reader.window(timeline)).latest for timeline in lines])
         near = sorted(
             {time + off for time, _, _ in history for off in (-1, 0) if first < time <= last}
         )
@@ -235,10 +235,10 @@ class ArchiveRun:
         by_bundles = 0
         for store in self.earlier:
             then, by_segments = Reader(store), Reader(store, by_watermarks=False)
-            for line in (await then.lines())[0]:
-                if line.days and (window := await then.window(line)):
-                    await restored(line.table, Moment(line.name, window.latest), then)
-                    by_bundles += window != await by_segments.window(line)
+            for timeline in (await then.timelines())[0]:
+                if timeline.days and (window := await then.window(timeline)):
+                    await restored(timeline.table, Moment(timeline.name, window.latest), then)
+                    by_bundles += window != await by_segments.window(timeline)
         bases = sum("/bases/" in name for name in self.store.objects)
         counts = {"instants": len(instants), "backups": len(self.backups), "bases": bases}
         return counts | {"by bundles": by_bundles}

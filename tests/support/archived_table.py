@@ -54,7 +54,7 @@ class ArchivedTable:
             self.items[key] = value
         await asyncio.sleep(0.01)
         if self.window:
-            self.history.append((Moment(self.window.line, self.now()), dict(self.items)))
+            self.history.append((Moment(self.window.timeline, self.now()), dict(self.items)))
         await asyncio.sleep(0.01)
 
     async def backup(self, name):

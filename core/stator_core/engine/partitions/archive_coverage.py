@@ -29,7 +29,7 @@ ALL_HASHES: Final = (0, HASH_SPACE)
 class Cover(NamedTuple):
     """States that a segment has every change to hashes [start, end) with after < stamp <= until.
 
-    `vouched` is the *watermark*: no later change to these hashes has a commit time up to it. It
+    `watermark` promises that no later change to these hashes has a commit time up to it. It
     stays below every open lock, whose transaction may have committed without having written its
     item yet.
     """
@@ -38,14 +38,14 @@ class Cover(NamedTuple):
     end: int
     after: int
     until: int
-    vouched: int = 0
+    watermark: int = 0
 
 
 class Reach(NamedTuple):
-    """How far all hashes are covered: up to the stamp `until` and the commit time `vouched`."""
+    """How far all hashes are covered: up to the stamp `until` and the commit time `watermark`."""
 
     until: int
-    vouched: int
+    watermark: int
 
 
 class Covers:
@@ -58,8 +58,8 @@ class Covers:
     def add(self, cover: Cover) -> None:
         at = self._last.get(cover[:2])
         if at is not None and (last := self.joined[at]).after <= cover.after <= last.until:
-            until, watermark = max(last.until, cover.until), max(last.vouched, cover.vouched)
-            self.joined[at] = last._replace(until=until, vouched=watermark)
+            until, watermark = max(last.until, cover.until), max(last.watermark, cover.watermark)
+            self.joined[at] = last._replace(until=until, watermark=watermark)
         else:
             self._last[cover[:2]] = len(self.joined)
             self.joined.append(cover)
@@ -81,5 +81,5 @@ def reach(covers: Collection[Cover], since: int, hashes: Hashes = ALL_HASHES) ->
             # A cover that begins later lies beyond a hole, and does not count.
             if cover.after <= until[part]:
                 until[part] = max(until[part], cover.until)
-                watermark[part] = max(watermark[part], cover.vouched)
+                watermark[part] = max(watermark[part], cover.watermark)
     return Reach(min(until), min(watermark))

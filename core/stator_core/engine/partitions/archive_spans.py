@@ -53,13 +53,13 @@ def remaining(spans: Spans, cursor: int) -> Spans:
     return owed if any(each.since > cursor or each.until != STILL_HELD for each in owed) else ()
 
 
-def covers(spans: Spans, after: int, until: int, vouched: int) -> list[Cover]:
+def covers(spans: Spans, after: int, until: int, watermark: int) -> list[Cover]:
     """Return the covers of a segment with the stamps (after, until].
 
     Hashes that were split off before `until` get no watermark, because their locks left with them.
     """
     return [
-        Cover(start, end, begins, min(ends, until), vouched if until <= ends else 0)
+        Cover(start, end, begins, min(ends, until), watermark if until <= ends else 0)
         for start, end, ends, since, begins in _owed(spans, after)
         if since <= until
     ]

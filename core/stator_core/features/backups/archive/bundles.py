@@ -26,7 +26,7 @@ class Part(NamedTuple):
     A part without records only says, by its cover, that nothing has changed.
     """
 
-    line: str
+    timeline: str
     cover: Cover
     partition_id: int = NO_PARTITION
     cursor: int = 0
@@ -59,8 +59,8 @@ def bundle_name(owner: str, writer: int, number: int) -> str:
 
 def encode_bundle(name: str, bundle: Bundle) -> bytes:
     index = [
-        (line, *(f"{number:x}" for number in (*cover, partition_id, cursor, len(records))))
-        for line, cover, partition_id, cursor, records in bundle.parts
+        (timeline, *(f"{number:x}" for number in (*cover, partition_id, cursor, len(records))))
+        for timeline, cover, partition_id, cursor, records in bundle.parts
     ]
     head = {"run": f"{bundle.run:x}", "has_changes": bundle.has_changes, "parts": index}
     return object_format.encode(
@@ -72,9 +72,11 @@ def read_bundle(name: str, stored: bytes) -> Bundle:
     """Raises NotRestorable."""
     head, records = object_format.read(name, stored)
     parts = []
-    for line, *numbers in head["parts"]:
+    for timeline, *numbers in head["parts"]:
         *cover, partition_id, cursor, count = (int(each, 16) for each in numbers)
-        parts.append(Part(line, Cover(*cover), partition_id, cursor, tuple(islice(records, count))))
+        parts.append(
+            Part(timeline, Cover(*cover), partition_id, cursor, tuple(islice(records, count)))
+        )
     return Bundle(int(head["run"], 16), head["has_changes"], parts)
 
 

@@ -3,12 +3,12 @@
 Golden bytes in tests/core/features/backups/archive/test_objects.py pin the layout: DO NOT CHANGE
 IT, make a version 2.
 
-    lines/LINE                          a `Timeline`
+    lines/TIMELINE                          a `Timeline`
     pins/OWNER/NAME                     a `RetainedPoint`
     claims/OWNER/RUN-COUNT              empty: an archive manager of this owner runs
-    data/LINE/changes/PARTITION-AFTER   a segment: its `Cover`s, and records of the feed
-    data/LINE/bases/BEGAN-ENDED         a base: its `Slice`s. Written after all of them
-    data/LINE/slices/BEGAN/NAME         stored items, in the order of their keys
+    data/TIMELINE/changes/PARTITION-AFTER   a segment: its `Cover`s, and records of the feed
+    data/TIMELINE/bases/BEGAN-ENDED         a base: its `Slice`s. Written after all of them
+    data/TIMELINE/slices/BEGAN/NAME         stored items, in the order of their keys
     bundles/...                         see `bundles.py`
     records/..., watermarks/...         see `pool_objects.py`
 
@@ -79,7 +79,7 @@ def base_name(timeline: str, began: int, ended: int) -> str:
 
 
 def retained_point_name(point: RetainedPoint) -> str:
-    return f"{RETAINED_POINTS}{point.moment.line.partition('/')[0]}/{point.name}"
+    return f"{RETAINED_POINTS}{point.moment.timeline.partition('/')[0]}/{point.name}"
 
 
 def numbers_in(names: Iterable[str]) -> list[tuple[int, int]]:

@@ -41,10 +41,10 @@ Windows = Mapping[str, Sequence[Window]]  # by TableId
 
 
 class TablePlan(NamedTuple):
-    """A table is restored from the timeline `line` as of `stamp`, or made empty without one."""
+    """A table is restored from `timeline` as of `stamp`, or made empty without one."""
 
     name: str
-    line: str = ""
+    timeline: str = ""
     stamp: int = 0
     backup_arn: str | None = None
     message: str | None = None
@@ -110,7 +110,7 @@ def plan(
         (window.latest, table.name)
         for table in record.tables
         for window in windows.get(table.table_id, ())
-        if window.line == table.archive_line
+        if window.timeline == table.archive_line
     )
     warnings = [] if record.stamp else [NO_RECORD]
     if not record.stamp:
@@ -153,9 +153,9 @@ def _of_table(
         if instant <= window.latest and (why := why_unsure(window, instant, name)):
             if not is_latest:
                 raise InvalidRestoreTimeException(why)
-            if window.line == table.archive_line and instant < window.latest:
-                return TablePlan(name, window.line, window.latest, message=MISDATED)
-    found = [TablePlan(name, w.line, min(max(instant, w.earliest), w.latest)) for w in windows]
+            if window.timeline == table.archive_line and instant < window.latest:
+                return TablePlan(name, window.timeline, window.latest, message=MISDATED)
+    found = [TablePlan(name, w.timeline, min(max(instant, w.earliest), w.latest)) for w in windows]
     if exact := next((each for each in found if each.stamp == instant), None):
         return exact
     found += (

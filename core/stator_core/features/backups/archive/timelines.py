@@ -16,7 +16,7 @@ from stator_core.model.tables.table import Table
 class Moment(NamedTuple):
     """A table with all changes up to and including this stamp."""
 
-    line: str
+    timeline: str
     stamp: int
 
 
@@ -26,7 +26,7 @@ class Window(NamedTuple):
     `present` is the clock's stamp if `latest` is ahead of it, and else 0.
     """
 
-    line: str
+    timeline: str
     earliest: int
     latest: int
     days: int

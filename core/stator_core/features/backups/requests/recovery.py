@@ -112,7 +112,7 @@ def moment_in(window: Window | None, seconds: float | None, table_name: str) -> 
             f"Point in time recovery is not enabled for table '{table_name}'"
         )
     if seconds is None:
-        return Moment(window.line, window.latest)
+        return Moment(window.timeline, window.latest)
     if not holds(window, seconds):
         asked, earliest, latest = map(shown_time, (seconds, *times_of(window)))
         raise InvalidRestoreTimeException(
@@ -122,4 +122,4 @@ def moment_in(window: Window | None, seconds: float | None, table_name: str) -> 
     stamp = last_stamp_at(in_milliseconds(seconds))
     if why := why_unsure(window, stamp, table_name):
         raise InvalidRestoreTimeException(why)
-    return Moment(window.line, min(max(stamp, window.earliest), window.latest))
+    return Moment(window.timeline, min(max(stamp, window.earliest), window.latest))

@@ -161,8 +161,8 @@ def needed(shown: Members, table: Table, window: Window | None) -> tuple[Moment,
         return max(stamp_at(milliseconds) - 1, window.earliest)
 
     if period:
-        return Moment(window.line, before(_milliseconds(period["ExportToTime"]))), before(first)
-    return Moment(window.line, before(first + 1)), 0
+        return Moment(window.timeline, before(_milliseconds(period["ExportToTime"]))), before(first)
+    return Moment(window.timeline, before(first + 1)), 0
 
 
 def _milliseconds(seconds: float) -> int:

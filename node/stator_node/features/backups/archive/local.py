@@ -63,13 +63,13 @@ class LocalPartitions:
     def all_bundle(self) -> bool:
         return True
 
-    async def store_idle_covers(self, lines: Sequence[str], above: int) -> list[str]:
-        covers, again = await self.archivers.idle_covers(set(lines), above)
+    async def store_idle_covers(self, timelines: Sequence[str], above: int) -> list[str]:
+        covers, again = await self.archivers.idle_covers(set(timelines), above)
         self.archivers.relay(covers)
         return again
 
-    async def settled_covers(self, lines: Sequence[str]) -> CoversByTimeline:
-        return await self.archivers.settled_covers(set(lines))
+    async def settled_covers(self, timelines: Sequence[str]) -> CoversByTimeline:
+        return await self.archivers.settled_covers(set(timelines))
 
     async def write_slice(self, table: Table, began: int, start: bytes) -> tuple[Slice, int]:
         assert table.archive_line is not None

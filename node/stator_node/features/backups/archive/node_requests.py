@@ -88,9 +88,9 @@ class ArchiveRequests:
         node.background.append(when_cancelled(tasks.cancel))
 
     async def _checkpoint(self, hosted: HostedReplica, body: bytes) -> bytes:
-        line, place, above = orjson.loads(body)
+        timeline, place, above = orjson.loads(body)
         source = HostedSource(self._host, hosted, outlasts_table=True)
-        feed = TimelineFeed(source, line, self._host.clock)
+        feed = TimelineFeed(source, timeline, self._host.clock)
         start, end, epoch = feed.held()
         if not (start <= place < end and hosted.may_write):
             raise NotLeading
@@ -99,7 +99,8 @@ class ArchiveRequests:
         nodes = [each.node_id for each in hosted.state.descriptor.voters]
         return orjson.dumps(
             {
-                **cut._asdict(),
+                "stamp": cut.stamp,
+                "vouched": cut.watermark,  # the name that releases read
                 "first": start,
                 "last": end - 1,
                 "epoch": epoch,
@@ -158,7 +159,7 @@ class ArchiveRequests:
                 self._host.sync.write_now([("meta", OWNER_KEY, owner.encode())])
                 self._owner = owner
         told = self.archivers.progress(
-            {line: CheckpointRequest(*each) for line, each in requests.items()},
+            {timeline: CheckpointRequest(*each) for timeline, each in requests.items()},
             may_begin=all(may_begin),
         )
         answer = [told, self.archivers.is_original] if may_begin else told
@@ -178,8 +179,8 @@ class ArchiveRequests:
         self.archivers.relay(pool_objects.from_json(covers))
         return True
 
-    async def _settled_covers(self, lines: list[str]) -> object:
-        return pool_objects.to_json(await self.archivers.settled_covers(set(lines)))
+    async def _settled_covers(self, timelines: list[str]) -> object:
+        return pool_objects.to_json(await self.archivers.settled_covers(set(timelines)))
 
     async def _save(self, operation: Operation) -> None:
         is_durable = asyncio.Event()

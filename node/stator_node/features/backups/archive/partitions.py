@@ -16,11 +16,11 @@ CoversByTimeline = dict[str, list[Cover]]
 class Checkpoint(NamedTuple):
     """A point in a partition's feed: all changes up to `stamp` are applied.
 
-    Every later change has a greater stamp, and a commit time above `vouched`, the watermark.
+    Every later change has a greater stamp, and a commit time above `watermark`.
     """
 
     stamp: int
-    vouched: int
+    watermark: int
 
 
 class CheckpointRequest(NamedTuple):
@@ -33,10 +33,10 @@ class CheckpointRequest(NamedTuple):
 class Progress(NamedTuple):
     """How far the archiver of the hashes [first, last] is."""
 
-    line: str
+    timeline: str
     first: int
     last: int
-    vouched: int  # the watermark of its segments
+    watermark: int  # that of its segments
     latest: int  # the watermark with its bundles, or the present if it has nothing to store
     moved: int  # the stamp up to which the table's other partitions should be archived
     segments: int  # written since the last report
@@ -46,9 +46,9 @@ class Progress(NamedTuple):
     trouble: Problem | None
 
     @classmethod
-    def of_lost(cls, line: str) -> Progress:
+    def of_lost(cls, timeline: str) -> Progress:
         """Return a report, for no hashes, that a copy of the data has continued this timeline."""
-        return cls(line, 0, -1, 0, 0, 0, 0, 0, 0.0, gives_up=True, trouble=None)
+        return cls(timeline, 0, -1, 0, 0, 0, 0, 0, 0.0, gives_up=True, trouble=None)
 
 
 class Partitions(Protocol):
@@ -72,13 +72,13 @@ class Partitions(Protocol):
     def all_bundle(self) -> bool:
         """Return whether all nodes write bundles. Those of older releases write only segments."""
 
-    async def store_idle_covers(self, lines: Sequence[str], above: int) -> list[str]:
+    async def store_idle_covers(self, timelines: Sequence[str], above: int) -> list[str]:
         """Checkpoint these timelines' partitions, and queue their idle covers for one bundle.
 
         Returns the timelines to ask again: a partition was slow, or has a lock at or below `above`.
         """
 
-    async def settled_covers(self, lines: Sequence[str]) -> CoversByTimeline:
+    async def settled_covers(self, timelines: Sequence[str]) -> CoversByTimeline:
         """Have segments take all changes, and return the idle covers of those that answer."""
 
     async def write_slice(self, table: Table, began: int, start: bytes) -> tuple[Slice, int]:

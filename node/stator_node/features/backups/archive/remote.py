@@ -67,8 +67,8 @@ class RemotePartitions:
     def all_bundle(self) -> bool:
         return all(BUNDLES in node.report for node in self._view.fresh())
 
-    async def store_idle_covers(self, lines: Sequence[str], above: int) -> list[str]:
-        told = await self._ask_all(OperationCode.ARCHIVE_COVERS, [lines, above], ANSWER_SECONDS)
+    async def store_idle_covers(self, timelines: Sequence[str], above: int) -> list[str]:
+        told = await self._ask_all(OperationCode.ARCHIVE_COVERS, [timelines, above], ANSWER_SECONDS)
         answers = {node_id: each for node_id, each in told.items() if each}
         covers = _together(each[0] for each in answers.values())
         is_done = len(answers) == len(told)
@@ -76,10 +76,14 @@ class RemotePartitions:
             writer = max(answers, key=lambda it: (answers[it][2], bool(answers[it][0])))
             code, body = OperationCode.ARCHIVE_RELAY, orjson.dumps(pool_objects.to_json(covers))
             is_done &= bool(await self._ask(writer, 0, code, body, ANSWER_SECONDS))
-        return [line for each in answers.values() for line in each[1]] if is_done else list(lines)
+        return (
+            [timeline for each in answers.values() for timeline in each[1]]
+            if is_done
+            else list(timelines)
+        )
 
-    async def settled_covers(self, lines: Sequence[str]) -> CoversByTimeline:
-        told = await self._ask_all(OperationCode.ARCHIVE_SETTLE, lines, SLICE_SECONDS)
+    async def settled_covers(self, timelines: Sequence[str]) -> CoversByTimeline:
+        told = await self._ask_all(OperationCode.ARCHIVE_SETTLE, timelines, SLICE_SECONDS)
         return _together(filter(None, told.values()))
 
     async def _checkpoints(self, table: Table, above: int) -> list[Any]:
@@ -154,6 +158,6 @@ class RemotePartitions:
 def _together(answers: Iterable[Any]) -> CoversByTimeline:
     covers: CoversByTimeline = {}
     for answer in answers:
-        for line, its in pool_objects.from_json(answer).items():
-            covers.setdefault(line, []).extend(its)
+        for timeline, its in pool_objects.from_json(answer).items():
+            covers.setdefault(timeline, []).extend(its)
     return covers

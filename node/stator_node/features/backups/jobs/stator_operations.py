@@ -98,12 +98,12 @@ class StatorOperations:
         points.sort(key=lambda point: point.moment.stamp)
         return {
             "Tables": [
-                _owner(window.line)
+                _owner(window.timeline)
                 | {"TableName": table.name, "TableId": table.table_id, **recovery.shown(window)}
                 for table, window in windows
             ],
             "Backups": [
-                _owner(each.pin.moment.line) | each.summary()
+                _owner(each.pin.moment.timeline) | each.summary()
                 for each in backup.among(
                     point for point in points if name in (None, point.table.name)
                 )

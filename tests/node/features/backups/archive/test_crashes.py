@@ -54,11 +54,14 @@ def endpoint_to(archive):
 
 async def back_up_and_judge(it, doom):
     await doom.through(lambda: it.archive_manager.set_recovery(it.table, 1))
-    timeline = it.window.line
+    timeline = it.window.timeline
     await doom.through(lambda: it.put("ad", "second"), lambda: it.backup("b"))
     retained = dict(it.items)
     await doom.through(lambda: it.put("be", "third"), it.check_history)
-    assert (await it.restored(it.archive_manager.retained_points["b"].moment), it.window.line) == (
+    assert (
+        await it.restored(it.archive_manager.retained_points["b"].moment),
+        it.window.timeline,
+    ) == (
         retained,
         timeline,
     )

@@ -263,7 +263,7 @@ async def test_a_table_that_has_lost_its_quorum_has_the_window_of_the_store(clus
         await pod.kill()
     await cluster.begin_supervisor_anew()
     await asyncio.sleep(12)
-    it.archive_manager.retain("p", it.table, Moment(it.window.line, it.window.latest), {})
+    it.archive_manager.retain("p", it.table, Moment(it.window.timeline, it.window.latest), {})
     assert await it.restored((await it.backup("p")).moment) == it.items
 
 
@@ -282,9 +282,9 @@ async def test_a_checkpoints_watermark_is_below_a_lock_even_one_in_flight(cluste
     key = hosted.state.item_bounds()[0]
     lock = Lock(key, Attempt(bytes(16), key), prepared_at, Effect.NONE)
     hosted.commit.stage_together([lock_write(lock)])
-    feed = TimelineFeed(HostedSource(host, hosted), it.window.line, host.clock)
+    feed = TimelineFeed(HostedSource(host, hosted), it.window.timeline, host.clock)
     checkpoint = await feed.checkpoint(0)
-    assert checkpoint.vouched == prepared_at - 1 < checkpoint.stamp
+    assert checkpoint.watermark == prepared_at - 1 < checkpoint.stamp
 
 
 @pytest.mark.long

@@ -93,7 +93,7 @@ class ArchiveManager:
         if present is None or present.archive_line is None or not present.recovery_days:
             return None
         timeline, days, now = present.archive_line, present.recovery_days, self.shared.now()
-        kept, work = self._record.lines.get(timeline), self._works.get(timeline)
+        kept, work = self._record.timelines.get(timeline), self._works.get(timeline)
         if kept is None or not kept.began:
             return Window(timeline, now, now, days)
         latest = max(kept.earliest, work.latest if work else 0)
@@ -110,7 +110,7 @@ class ArchiveManager:
                 stamp = await self._moment(fed)
                 if not self._existing(table).recovery_days:
                     now = self.shared.now()
-                    self._record.change_line(timeline, days=days, earliest=stamp, aged=now)
+                    self._record.change_timeline(timeline, days=days, earliest=stamp, aged=now)
         present = self._existing(table)
         if present.recovery_days != days:
             self._catalog.save(present.changed(recovery_days=days))
@@ -141,12 +141,12 @@ class ArchiveManager:
 
     def fail(self, point: RetainedPoint, why: str) -> None:
         self._points.fail(point, why)
-        self._tidy(point.moment.line)
+        self._tidy(point.moment.timeline)
 
     def release(self, name: str) -> None:
         if (point := self.retained_points.get(name)) is not None:
             self._points.remove(name)
-            self._tidy(point.moment.line)
+            self._tidy(point.moment.timeline)
 
     async def before_deletion(self, table: Table) -> None:
         while (present := self._present(table)) and (timeline := present.archive_line):
@@ -234,7 +234,7 @@ class ArchiveManager:
         """
         self.check_found()
         timeline = self._existing(table).archive_line
-        if timeline is None or timeline not in self._record.lines:
+        if timeline is None or timeline not in self._record.timelines:
             self._partitions.check_able()
             timeline = self._open(self._existing(table))
         fed = self._existing(table)
@@ -259,7 +259,7 @@ class ArchiveManager:
         """
         checkpoint = self._partitions.checkpoint
         asked_at, _ = await checkpoint(table, 0)
-        while (settled := await checkpoint(table, asked_at)).vouched < asked_at:  # noqa: ASYNC110
+        while (settled := await checkpoint(table, asked_at)).watermark < asked_at:  # noqa: ASYNC110
             await asyncio.sleep(HURRIED_SECONDS)
         # Otherwise a partition with a slower clock could stamp a later write below the result.
         await checkpoint(table, settled.stamp)
@@ -286,8 +286,8 @@ class ArchiveManager:
         return timeline
 
     def _end(self, table: Table, timeline: str) -> None:
-        if timeline in self._record.lines:
-            self._record.change_line(timeline, days=0)
+        if timeline in self._record.timelines:
+            self._record.change_timeline(timeline, days=0)
         self._catalog.save(table.unarchived())
         self.compaction.news.set()
         self._tidy(timeline)
@@ -297,7 +297,7 @@ class ArchiveManager:
         logger.error("the archive of table %s begins anew: %s", table.name, GIVEN_UP)
         for point in self._points.waiting_on(timeline):
             self._points.fail(point, GIVEN_UP)
-        self._record.change_line(timeline, ended=self.shared.now())
+        self._record.change_timeline(timeline, ended=self.shared.now())
         self._open(table)
         self._tidy(timeline)
 
@@ -317,8 +317,8 @@ class ArchiveManager:
         self.shared.news.set()
 
     def _take_on(self, point: RetainedPoint) -> None:
-        if point.moment.line in self._record.lines:
-            self._work(point.moment.line).news.set()
+        if point.moment.timeline in self._record.timelines:
+            self._work(point.moment.timeline).news.set()
             self.shared.news.set()
         else:
             self._tasks.start(self._check_foreign(point))
@@ -362,13 +362,13 @@ class ArchiveManager:
                 break
             await asyncio.sleep(RETRY_SECONDS)
         self.shared.problems.forget("reading the pins")
-        for timeline in self._record.lines:
+        for timeline in self._record.timelines:
             self._work(timeline)
 
     async def _round(self) -> float:
         """Collect the partitions' progress, and return the seconds until the next round."""
         for table in tuple(self._catalog.tables.values()):
-            if table.archive_line is not None and table.archive_line not in self._record.lines:
+            if table.archive_line is not None and table.archive_line not in self._record.timelines:
                 self._open(table)  # The record was lost before the store had the timeline.
         timelines = (each.archive_line for each in self._catalog.tables.values())
         works = [self._work(timeline) for timeline in timelines if timeline is not None]
@@ -379,7 +379,7 @@ class ArchiveManager:
         self._reported_problem = next((each.trouble for each in reports if each.trouble), None)
         by_timeline = defaultdict(list)
         for each in reports:
-            by_timeline[each.line].append(each)
+            by_timeline[each.timeline].append(each)
         self._has_reports |= all(by_timeline[work.name] for work in works)
         for work in works:
             self._look_after(work, by_timeline[work.name])
@@ -398,7 +398,7 @@ class ArchiveManager:
         table, timeline = work.table(), work.name
         if table is None:
             return
-        self._record.change_line(
+        self._record.change_timeline(
             timeline, table=table.unarchived(), days=table.recovery_days, ended=0
         )
         moved = work.moved
@@ -416,7 +416,7 @@ class ArchiveManager:
 
     async def _check_foreign(self, point: RetainedPoint) -> None:
         """Check that the store can restore a point of another owner, whose data we cannot keep."""
-        work = f"reading {point.moment.line}"
+        work = f"reading {point.moment.timeline}"
         while self._points.waiting.get(point.name) is point:
             with self.shared.problems.noted(work):
                 await self._points.make_whole(point)
@@ -429,11 +429,11 @@ class ArchiveManager:
         while True:
             await asyncio.sleep(RETRY_SECONDS if work in problems.present else CLAIM_SECONDS)
             with problems.noted(work) as attempt:
-                attempt.was_idle = not self._record.lines
+                attempt.was_idle = not self._record.timelines
                 await self.shared.claims.keep_up()
             with problems.noted("removing from the archive"):
                 self.shared.claims.check_unshared()
-            for timeline in self._record.lines if self._points.are_found else ():
+            for timeline in self._record.timelines if self._points.are_found else ():
                 # A timeline may have come with a retained point that another manager has left.
                 self._work(timeline)
 
@@ -451,7 +451,7 @@ class ArchiveManager:
                     raise StoreFailed(OVERWRITES)
                 self._has_probed = True
                 problems.outage.clear()
-            seconds = PROBE_BESIDE_CLAIMS_SECONDS if self._record.lines else PROBE_SECONDS
+            seconds = PROBE_BESIDE_CLAIMS_SECONDS if self._record.timelines else PROBE_SECONDS
             await asyncio.sleep(RETRY_SECONDS)
             if work not in problems.present:
                 with suppress(TimeoutError):

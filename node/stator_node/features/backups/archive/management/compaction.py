@@ -88,7 +88,9 @@ class Compaction:
             told = await shared.partitions.settled_covers(fed) if fed else {}
             # If one partition has not answered, its changes may be in bundles alone. Its timeline
             # then counts among the `others`, whose segments `_finish` writes from the bundles.
-            settled = {line: covers for line, covers in told.items() if has_all_hashes(covers)}
+            settled = {
+                timeline: covers for timeline, covers in told.items() if has_all_hashes(covers)
+            }
             self._begun = Begun(names, set(fed), settled)
         await self._finish(*self._begun)
         self._begun = None
@@ -98,7 +100,7 @@ class Compaction:
         shared, stored = self._shared, self._covers
         if stored is None:
             stored = await stored_watermark(shared.archive, shared.record.owner)
-        is_any_left = names or any(line not in settled for line in stored)
+        is_any_left = names or any(timeline not in settled for timeline in stored)
         others = await self._others(settled) if is_any_left else []
         for timeline in others:
             await write_missing_segments(shared.archive, shared.bundles(), timeline)
@@ -121,10 +123,10 @@ class Compaction:
         stored = [each.name.removeprefix(objects.TIMELINES) for each in listed]
         self._ended.intersection_update(stored)
         return [
-            line
-            for line in dict.fromkeys([*stored, *record.lines])
-            if line not in settled and line not in self._ended
-            if line not in record.lines or record.lines[line].days
+            timeline
+            for timeline in dict.fromkeys([*stored, *record.timelines])
+            if timeline not in settled and timeline not in self._ended
+            if timeline not in record.timelines or record.timelines[timeline].days
         ]
 
     async def _store_watermark(self, stored: CoversByTimeline, covers: CoversByTimeline) -> None:

@@ -73,7 +73,7 @@ async def _write(archive: Objects, parts: list[Part]) -> None:
     after = max(each.cursor for each in parts)
     with suppress(NoSuchObject, ObjectDamaged, NotRestorable):  # No restore could pass it either.
         while segment := bundles.joined(parts, after):
-            name = objects.segment_name(parts[0].line, parts[0].partition_id, after)
+            name = objects.segment_name(parts[0].timeline, parts[0].partition_id, after)
             if await archive.create(name, objects.encode_segment(name, segment[:1], segment[1])):
                 return
             covers, _ = objects.read_segment(name, await archive.get(name))

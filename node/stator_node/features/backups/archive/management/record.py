@@ -2,9 +2,9 @@
 
     archive/owner        the owner, and whether timelines and retained points are still to be found
     archive/claims       the last claim of each recent run, and how long removal still waits
-    archive/lines/LINE   a `TimelineRecord`
+    archive/lines/TIMELINE   a `TimelineRecord`
     archive/pins/NAME    a `RetainedPoint`, or the name of a released one's copy to delete
-    archive-unsure/LINE  a timeline's unsure spans, kept apart so that older releases ignore them
+    archive-unsure/TIMELINE  a timeline's unsure spans, apart so that older releases ignore them
 
 Each is JSON in the item format. Invariant: what is in memory is on disk. Every change raises
 StorageFailed where the disk refuses.
@@ -59,7 +59,7 @@ class ArchiveRecord:
         self.is_lost = False
         self.claims: list[tuple[int, int]] = []
         self.wary_seconds = 0.0  # how long removal still waits, after a sign of another manager
-        self.lines: dict[str, TimelineRecord] = {}
+        self.timelines: dict[str, TimelineRecord] = {}
         self.retained_points: dict[str, RetainedPoint] = {}
         self.unpinned: dict[str, str] = {}  # released points, by the name of their copy to delete
         self.unsure: dict[str, Spans] = {}  # by timeline
@@ -83,7 +83,7 @@ class ArchiveRecord:
                 members["moment"] = Moment(*members["moment"])
                 self.retained_points[members["name"]] = RetainedPoint(**members)
             else:
-                self.lines[members["name"]] = TimelineRecord(**members)
+                self.timelines[members["name"]] = TimelineRecord(**members)
 
     def save_owner(self, owner: str, *, is_lost: bool = False) -> None:
         self._write("owner", {"owner": owner, "is_lost": is_lost})
@@ -94,12 +94,12 @@ class ArchiveRecord:
         self.claims, self.wary_seconds = claims, wary_seconds
 
     def save_timeline(self, timeline: TimelineRecord) -> None:
-        if self.lines.get(timeline.name) != timeline:
+        if self.timelines.get(timeline.name) != timeline:
             self._write(f"lines/{timeline.name}", _members(timeline))
-            self.lines[timeline.name] = timeline
+            self.timelines[timeline.name] = timeline
 
-    def change_line(self, name: str, **changes: Any) -> None:
-        self.save_timeline(replace(self.lines[name], **changes))
+    def change_timeline(self, name: str, **changes: Any) -> None:
+        self.save_timeline(replace(self.timelines[name], **changes))
 
     def save_unsure(self, name: str, spans: Spans) -> None:
         if self.unsure.get(name, ()) != spans:
@@ -110,7 +110,7 @@ class ArchiveRecord:
         self.save_unsure(name, ())
         self.unsure.pop(name, None)
         self._write(f"lines/{name}", None)
-        del self.lines[name]
+        del self.timelines[name]
 
     def save_retained_point(self, point: RetainedPoint) -> None:
         self._write(f"pins/{point.name}", _members(point))

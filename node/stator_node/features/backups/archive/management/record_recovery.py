@@ -28,9 +28,9 @@ async def find_retained_points(record: ArchiveRecord, archive: Objects, now: int
         if name[len(folder) :] not in record.retained_points and name not in record.unpinned:
             with suppress(NoSuchObject):  # Without its timeline it is a put that came too late.
                 point = objects.read_retained_point(name, await archive.get(name))
-                if point.moment.line not in record.lines:
+                if point.moment.timeline not in record.timelines:
                     await _find_timeline(
-                        record, archive, objects.TIMELINES + point.moment.line, now
+                        record, archive, objects.TIMELINES + point.moment.timeline, now
                     )
                 if point.name not in record.retained_points:
                     record.save_retained_point(point)
@@ -43,12 +43,12 @@ async def compare_timeline(record: ArchiveRecord, archive: Objects, timeline: st
         stored = objects.read_timeline(name, await archive.get(name))
     except (NoSuchObject, ObjectDamaged, NotRestorable):
         if not await archive.listed(objects.bases_of(timeline)):
-            record.change_line(timeline, is_broken=True)
+            record.change_timeline(timeline, is_broken=True)
     else:
-        kept = record.lines[timeline]
+        kept = record.timelines[timeline]
         has_ended = stored.earliest == kept.earliest and kept.days and not stored.days
         if stored.earliest > kept.earliest or has_ended:
-            record.change_line(timeline, earliest=stored.earliest, is_broken=True)
+            record.change_timeline(timeline, earliest=stored.earliest, is_broken=True)
 
 
 async def _find_timeline(record: ArchiveRecord, archive: Objects, name: str, now: int) -> None:

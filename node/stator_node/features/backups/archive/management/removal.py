@@ -55,7 +55,7 @@ class Claims:
 
     async def is_alone(self) -> bool:
         async with self._renewing:
-            if self._record.lines and not self._has_claimed:
+            if self._record.timelines and not self._has_claimed:
                 await self._renew()
         if not self._record.wary_seconds:
             await self._look()
@@ -64,7 +64,7 @@ class Claims:
     async def keep_up(self) -> None:
         """Renew the claim, or withdraw it if there are no timelines. Call every `CLAIM_SECONDS`."""
         async with self._renewing:
-            if self._record.lines:
+            if self._record.timelines:
                 await self._renew()
             elif self._record.claims:
                 self._has_claimed, self._renewed_at = False, None

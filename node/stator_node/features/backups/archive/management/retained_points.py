@@ -39,7 +39,7 @@ class RetainedPoints:
         return self._failed.get(name)
 
     def waiting_on(self, timeline: str | None) -> list[RetainedPoint]:
-        return [each for each in self.waiting.values() if each.moment.line == timeline]
+        return [each for each in self.waiting.values() if each.moment.timeline == timeline]
 
     def add(self, point: RetainedPoint) -> None:
         self._record.save_retained_point(point)
@@ -70,7 +70,7 @@ class RetainedPoints:
         try:
             # Bundles are deleted soon, so a point of our own must be whole by segments alone.
             reader = Reader(
-                self._archive, by_watermarks=point.moment.line not in self._record.lines
+                self._archive, by_watermarks=point.moment.timeline not in self._record.timelines
             )
             whole = replace(point, whole_at=await reader.whole_at(point.moment))
         except NotRestorable as error:
@@ -79,7 +79,10 @@ class RetainedPoints:
             self.fail(point, str(error))
             return False
         async with self._copying:
-            if self.waiting.get(point.name) is point and point.moment.line in self._record.lines:
+            if (
+                self.waiting.get(point.name) is point
+                and point.moment.timeline in self._record.timelines
+            ):
                 await self._archive.put(
                     objects.retained_point_name(whole), objects.encode_retained_point(whole)
                 )

@@ -115,7 +115,7 @@ class TimelineMaintenance:
 
     @property
     def kept(self) -> TimelineRecord:
-        return self._record.lines[self.name]
+        return self._record.timelines[self.name]
 
     def table(self) -> Table | None:
         """Return the table, or None if it no longer feeds this timeline."""
@@ -141,7 +141,7 @@ class TimelineMaintenance:
         """Take in the partitions' reports, of which some may be missing. Raises StorageFailed."""
         kept, now = self.kept, self._shared.clock.monotonic()
         latest, watermark = reach(
-            [Cover(p.first, p.last + 1, 0, p.latest, p.vouched) for p in reports], 0
+            [Cover(p.first, p.last + 1, 0, p.latest, p.watermark) for p in reports], 0
         )
         self.watermark = max(self.watermark, watermark)
         if latest:
@@ -155,7 +155,7 @@ class TimelineMaintenance:
             self.moved, self.moved_at = moved, now
         self._weight += sum(each.size for each in reports)
         if any(each.size for each in reports):
-            self._record.change_line(self.name, has_changed=True)
+            self._record.change_timeline(self.name, has_changed=True)
         is_heavy = self._weight > max(kept.base_bytes, BASE_WEIGHT_MIN)
         days = 1 if self._weight >= kept.base_bytes * DAILY_BASE_SHARE else kept.days
         is_old = kept.has_changed and self.latest - kept.based > days * DAY
@@ -198,21 +198,21 @@ class TimelineMaintenance:
         if not self.kept.began:
             stamp, _ = await self._shared.partitions.checkpoint(table, 0)
             if not self.kept.began:
-                self._record.change_line(self.name, began=stamp, earliest=stamp)
+                self._record.change_timeline(self.name, began=stamp, earliest=stamp)
 
     async def keep(self) -> None:
         """Maintain the timeline until it is removed from the record."""
         problems, work = self._shared.problems, f"keeping {self.name}"
         bases = asyncio.create_task(self._take_bases())
         try:
-            while self.name in self._record.lines:
+            while self.name in self._record.timelines:
                 if self.table() is None:
                     bases.cancel()
                 with problems.noted(work):
                     await self._step()
                 if work in problems.present:
                     await asyncio.sleep(RETRY_SECONDS)
-                elif self.name in self._record.lines:
+                elif self.name in self._record.timelines:
                     await rest(self.news, TIDY_SECONDS)
         finally:
             bases.cancel()
@@ -270,7 +270,7 @@ class TimelineMaintenance:
         earliest = max(kept.earliest, min(horizon, self.watermark))
         days = 0 if 0 < kept.ended < horizon else kept.days
         change = {"aged": aged, "earliest": earliest, "days": days, "weight": self._weight}
-        self._record.change_line(self.name, **change)
+        self._record.change_timeline(self.name, **change)
         self.is_untidy |= (earliest, days) != (kept.earliest, kept.days)
 
     async def _copy(self) -> None:
@@ -295,7 +295,7 @@ class TimelineMaintenance:
         needed = [
             (point.since, point.whole_at or retention.FOREVER)
             for point in self._record.retained_points.values()
-            if point.moment.line == self.name
+            if point.moment.timeline == self.name
         ]
         if kept.days or is_fed:
             needed.append((self._copied.earliest if self._copied else 0, retention.FOREVER))
@@ -355,7 +355,7 @@ class TimelineMaintenance:
             return
         name = objects.base_name(self.name, base.began, base.ended)
         await shared.archive.put(name, objects.encode_base(name, base.slices))
-        self._record.change_line(
+        self._record.change_timeline(
             self.name,
             whole_from=self.kept.whole_from or base.ended,
             based=base.ended,

@@ -68,7 +68,7 @@ class BundleIndex:
 
         async def offer(name: str, parts: Iterable[Part]) -> None:
             for part in parts:
-                if take and part.line == timeline and part.records and is_wanted(_source(part)):
+                if take and part.timeline == timeline and part.records and is_wanted(_source(part)):
                     await take(name, part)
 
         async with self._reading:
@@ -118,7 +118,7 @@ class BundleIndex:
     def _add(self, name: str, parts: Iterable[Part]) -> None:
         self._read.add(name)
         for part in parts:
-            its = self._timelines[part.line]
+            its = self._timelines[part.timeline]
             (its.changed if part.records else its.idle).add(part.cover)
             if part.records:
                 its.names.setdefault(_source(part), []).append(name)

@@ -67,7 +67,7 @@ class Reader:
         """Return such a reader for another Region's store, which shows only one timeline."""
         return Reader(store, self._scratch, self.scratch_cipher, by_watermarks=False)
 
-    async def lines(self, prefix: str = "") -> tuple[list[Timeline], list[str]]:
+    async def timelines(self, prefix: str = "") -> tuple[list[Timeline], list[str]]:
         """Return the timelines with this prefix, and the errors of those that are unreadable."""
         return await self._all(objects.TIMELINES + prefix, objects.read_timeline)
 
@@ -131,14 +131,14 @@ class Reader:
 
     async def try_base(self, moment: Moment) -> None:
         """Read a base's first and last objects, whose encryption keys may differ, as a check."""
-        name = objects.base_name(moment.line, *await self._base_for(moment))
+        name = objects.base_name(moment.timeline, *await self._base_for(moment))
         await get_object(
             self._store, objects.read_base(name, await get_object(self._store, name))[0].name
         )
 
     async def base_size(self, moment: Moment) -> tuple[int, int]:
         """Return the items and bytes of a moment's base, as an estimate of the table's size."""
-        name = objects.base_name(moment.line, *await self._base_for(moment))
+        name = objects.base_name(moment.timeline, *await self._base_for(moment))
         slices = objects.read_base(name, await get_object(self._store, name))
         return sum(each.items for each in slices), sum(each.size for each in slices)
 
@@ -146,7 +146,10 @@ class Reader:
     async def state(self, moment: Moment, share: int = 0, shares: int = 1) -> AsyncIterator[State]:
         """Yield the items at a moment, for one of `shares` equal parts of the table's hashes."""
         began, ended = await self._base_for(moment)
-        name, get = objects.base_name(moment.line, began, ended), partial(get_object, self._store)
+        name, get = (
+            objects.base_name(moment.timeline, began, ended),
+            partial(get_object, self._store),
+        )
         with self._changed_items() as done, self._changed_items() as undone:
             of = share, shares
             state = State(get, objects.read_base(name, await get(name)), of, done, undone)
@@ -184,9 +187,11 @@ class Reader:
         return self._scratch is None or shutil.disk_usage(self._scratch).free >= needed
 
     async def _base_for(self, moment: Moment) -> retention.Base:
-        base = retention.base_for(await self._numbers(objects.bases_of(moment.line)), moment.stamp)
+        base = retention.base_for(
+            await self._numbers(objects.bases_of(moment.timeline)), moment.stamp
+        )
         if base is None:
-            raise NotRestorable(f"{objects.bases_of(moment.line)} has no base for that time")
+            raise NotRestorable(f"{objects.bases_of(moment.timeline)} has no base for that time")
         return base
 
     async def _whole(
@@ -198,10 +203,10 @@ class Reader:
         hashes: Hashes = ALL_HASHES,
     ) -> list[Cover]:
         """Walk the changes after `after`, and return the covers. Raises NotRestorable at a gap."""
-        walk = Walk(self._known, moment.line, after, Reach(until, moment.stamp), take, hashes)
+        walk = Walk(self._known, moment.timeline, after, Reach(until, moment.stamp), take, hashes)
         await walk.run(by_watermarks=self._by_watermarks)
         if not walk.is_enough():
-            where = objects.segments_of(moment.line)
+            where = objects.segments_of(moment.timeline)
             lacks = f"{where} lacks the segment after {walk.reached().until:016x}"
             raise NotRestorable(walk.damage or lacks)
         return walk.covers

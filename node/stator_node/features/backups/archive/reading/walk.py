@@ -93,7 +93,7 @@ class Walk:
 
     def is_enough(self) -> bool:
         reached = self.reached()
-        return reached.until >= self._goal.until and reached.vouched >= self._goal.vouched
+        return reached.until >= self._goal.until and reached.watermark >= self._goal.watermark
 
     async def run(self, *, by_watermarks: bool) -> None:
         """Read until the goal is reached or the store has no more. `is_enough` tells which."""

@@ -64,7 +64,7 @@ class Archiver:
         hurry: Callable[[], None],
     ) -> None:
         self.feed = feed
-        self.work = f"archiving partition {feed.partition_id} to {feed.line}"
+        self.work = f"archiving partition {feed.partition_id} to {feed.timeline}"
         self.is_busy = False
         self.waiting_bytes = 0
         self._counted = 0  # the stamp up to which `waiting_bytes` are counted
@@ -120,7 +120,7 @@ class Archiver:
         written, self._segments, self._size = (self._segments, self._size), 0, 0
         start, end, _ = feed.held()
         stamps, lag = (watermark, latest, self._moved), self._age_seconds(oldest)
-        return Progress(feed.line, start, end - 1, *stamps, *written, lag, gives_up, problem)
+        return Progress(feed.timeline, start, end - 1, *stamps, *written, lag, gives_up, problem)
 
     async def idle_cover(self, above: int) -> Cover | None:
         """Pass a checkpoint, and return the cover from the last change up to it.
@@ -129,7 +129,7 @@ class Archiver:
         segment of this term and range. Raises NotLeading, StorageFailed, and the errors of a write.
         """
         checkpoint = await self.feed.checkpoint(above)
-        if not (checkpoint.vouched and self._watermark_now()) or self._is_lost:
+        if not (checkpoint.watermark and self._watermark_now()) or self._is_lost:
             return None
         start, end, _ = self.feed.held()
         return Cover(start, end, self._last_change(checkpoint.stamp), *checkpoint)
@@ -213,13 +213,13 @@ class Archiver:
         held_bytes = self._bundled_bytes + size
         # The next part must still fit into the same segment.
         is_small = is_all and size <= PART_BYTES and held_bytes <= OBJECT_BYTES - PART_BYTES
-        if not (is_small and checkpoint.vouched):
+        if not (is_small and checkpoint.watermark):
             return False
         if records:
             cover = Cover(start, end, after, *checkpoint)
-            await join(Part(feed.line, cover, feed.partition_id, feed.cursor(), records), True)
+            await join(Part(feed.timeline, cover, feed.partition_id, feed.cursor(), records), True)
             self._bundled, self._bundled_bytes = stamp_of(records[-1][0]), held_bytes
-            self._latest = max(self._latest, checkpoint.vouched)
+            self._latest = max(self._latest, checkpoint.watermark)
             feed.source.note_bundled(self._bundled)
         return True
 
@@ -230,7 +230,7 @@ class Archiver:
         has_changes = self._last_change(checkpoint.stamp) > feed.cursor()
 
         def is_due() -> bool:
-            is_news = has_changes or checkpoint.vouched > self._watermark_now()
+            is_news = has_changes or checkpoint.watermark > self._watermark_now()
             return is_news and feed.cursor() < checkpoint.stamp
 
         if is_due():
@@ -244,8 +244,8 @@ class Archiver:
                 except (NotRestorable, ObjectDamaged):
                     self._is_lost = True
                     raise
-            if is_whole and checkpoint.vouched:
-                self._watermark, self._watermark_for = checkpoint.vouched, held
+            if is_whole and checkpoint.watermark:
+                self._watermark, self._watermark_for = checkpoint.watermark, held
         self._bundled_bytes = 0
 
     async def _write_segment(self, checkpoint: Checkpoint) -> bool:
@@ -255,7 +255,7 @@ class Archiver:
         records, size, is_all = await self._read(after, checkpoint.stamp, Limit(size=SEGMENT_BYTES))
         # A segment that stops short has no watermark: later changes may have earlier commit times.
         until, watermark = checkpoint if is_all else (stamp_of(records[-1][0]), 0)
-        name = objects.segment_name(feed.line, feed.partition_id, after)
+        name = objects.segment_name(feed.timeline, feed.partition_id, after)
         content = objects.encode_segment(
             name, archive_spans.covers(owed, after, until, watermark), records
         )

@@ -100,11 +100,11 @@ class Archivers:
         self._asked_at, self._requested = self._clock.monotonic(), requests.keys()
         self._begin_within(0 if may_begin else BEGIN_SECONDS)
         led = self._led()
-        reports = [Progress.of_lost(line) for line in self._writer.lost]
+        reports = [Progress.of_lost(timeline) for timeline in self._writer.lost]
         waiting = [each.waiting_bytes for each in led]
         too_large = max(waiting) if any(waiting) and sum(waiting) > self._free_bytes() else None
         for each in led:
-            request = requests.get(each.feed.line, CheckpointRequest())
+            request = requests.get(each.feed.timeline, CheckpointRequest())
             with suppress(StorageFailed):  # The archiver meets it too, and says so.
                 reports.append(each.progress(request, is_too_large=each.waiting_bytes == too_large))
         return reports
@@ -113,24 +113,28 @@ class Archivers:
         return any(each.has_work() for each in self._led())
 
     async def idle_covers(
-        self, lines: Collection[str], above: int
+        self, timelines: Collection[str], above: int
     ) -> tuple[CoversByTimeline, list[str]]:
         """Return the idle covers of the partitions led here, and the timelines to ask again.
 
         A timeline must be asked again if a partition has failed, or its watermark is below `above`.
         """
         ask = partial(Archiver.idle_cover, above=above)
-        covers, failed = await self._covers(lines, ask, CHECKPOINT_SECONDS)
-        locked = (line for line, its in covers.items() if any(it.vouched < above for it in its))
+        covers, failed = await self._covers(timelines, ask, CHECKPOINT_SECONDS)
+        locked = (
+            timeline for timeline, its in covers.items() if any(it.watermark < above for it in its)
+        )
         return covers, [*failed, *locked]
 
-    async def settled_covers(self, lines: Collection[str]) -> CoversByTimeline:
+    async def settled_covers(self, timelines: Collection[str]) -> CoversByTimeline:
         """Return idle covers once segments have all changes before them. Some may be missing."""
-        return (await self._covers(lines, Archiver.settled_cover, SETTLE_SECONDS))[0]
+        return (await self._covers(timelines, Archiver.settled_cover, SETTLE_SECONDS))[0]
 
     def relay(self, covers: Mapping[str, Sequence[Cover]]) -> None:
         """Put these covers into the next bundle. They may be of other nodes' partitions."""
-        self._writer.add_covers(Part(line, each) for line, its in covers.items() for each in its)
+        self._writer.add_covers(
+            Part(timeline, each) for timeline, its in covers.items() for each in its
+        )
 
     def families(self) -> Iterator[Family]:
         led = self._led()
@@ -147,7 +151,9 @@ class Archivers:
         return [each for each in self._running.values() if each.feed.is_led()]
 
     def _timelines(self) -> list[str]:
-        return list(dict.fromkeys([*self._requested, *(each.feed.line for each in self._led())]))
+        return list(
+            dict.fromkeys([*self._requested, *(each.feed.timeline for each in self._led())])
+        )
 
     def _forget(self, partition_id: int) -> None:
         if (ended := self._running.pop(partition_id, None)) is not None:
@@ -185,7 +191,7 @@ class Archivers:
         turns = [
             self._start_turn(each)
             for each in self._led()
-            if not each.is_busy and each.feed.line not in self._writer.lost and each.has_work()
+            if not each.is_busy and each.feed.timeline not in self._writer.lost and each.has_work()
         ]
         if turns:
             await asyncio.wait(turns, timeout=CHECKPOINT_SECONDS)
@@ -196,7 +202,7 @@ class Archivers:
         ready: asyncio.Future[None] = asyncio.get_running_loop().create_future()
 
         async def join(part: Part | None, has_changes: bool) -> None:
-            stored = self._writer.add(archiver.feed.line, part, has_changes=has_changes)
+            stored = self._writer.add(archiver.feed.timeline, part, has_changes=has_changes)
             ready.set_result(None)
             await stored
 
@@ -213,7 +219,7 @@ class Archivers:
 
     async def _covers(
         self,
-        lines: Collection[str],
+        timelines: Collection[str],
         ask: Callable[[Archiver], Awaitable[Cover | None]],
         seconds: float,
     ) -> tuple[CoversByTimeline, list[str]]:
@@ -225,11 +231,15 @@ class Archivers:
             try:
                 async with asyncio.timeout(seconds):
                     if (cover := await ask(archiver)) is not None:
-                        found.setdefault(archiver.feed.line, []).append(cover)
+                        found.setdefault(archiver.feed.timeline, []).append(cover)
             except (NotLeading, DynamoDBError, StorageFailed, TimeoutError):
-                failed.append(archiver.feed.line)
+                failed.append(archiver.feed.timeline)
 
         lost = self._writer.lost
-        asked = [it for it in self._led() if it.feed.line in lines and it.feed.line not in lost]
+        asked = [
+            it
+            for it in self._led()
+            if it.feed.timeline in timelines and it.feed.timeline not in lost
+        ]
         await asyncio.gather(*map(of, asked))
         return found, failed

@@ -50,7 +50,7 @@ class Position(NamedTuple):
 class Waiting(NamedTuple):
     """An archiver that waits for a bundle. It has no `part` if it is about to write segments."""
 
-    line: str
+    timeline: str
     part: Part | None
     has_changes: bool
     stored: asyncio.Future[None]
@@ -80,15 +80,15 @@ class BundleWriter:
     def lost(self) -> Collection[str]:
         return self._position.lost
 
-    def add(self, line: str, part: Part | None, *, has_changes: bool) -> asyncio.Future[None]:
+    def add(self, timeline: str, part: Part | None, *, has_changes: bool) -> asyncio.Future[None]:
         """Queue a part. Ends as the next `flush` does; with NotLeading for a lost timeline."""
         stored: asyncio.Future[None] = asyncio.get_running_loop().create_future()
-        self._waiting.append(Waiting(line, part, has_changes, stored))
+        self._waiting.append(Waiting(timeline, part, has_changes, stored))
         return stored
 
     def add_covers(self, parts: Iterable[Part]) -> None:
         """Queue idle covers. They stay queued until they are stored or replaced by newer ones."""
-        self._covers.update(((each.line, each.cover.start), each) for each in parts)
+        self._covers.update(((each.timeline, each.cover.start), each) for each in parts)
 
     async def flush(self, *, may_write: bool) -> bool:
         """Write what is queued, and return whether a bundle was written.
@@ -99,7 +99,7 @@ class BundleWriter:
             await self._check()
             if self._covers:
                 known = set(self._timelines())
-                self._covers = {key: it for key, it in self._covers.items() if it.line in known}
+                self._covers = {key: it for key, it in self._covers.items() if it.timeline in known}
             left = len(self._waiting)
             if not (may_write and (left or self._covers)):
                 return False
@@ -159,7 +159,7 @@ class BundleWriter:
             await self._move_to(self._position._replace(number=self._position.number + 1))
             self._is_number_used = False
         name = bundles.bundle_name(*self._position[:3])
-        kept = [each for each in parts if each.line not in self.lost]
+        kept = [each for each in parts if each.timeline not in self.lost]
         content = bundles.encode_bundle(name, Bundle(self._run, has_changes, kept))
         create = partial(self._archive.create, name, content)
         is_stored = await retried(create, seconds_to_write(content))
@@ -189,7 +189,7 @@ class BundleWriter:
         for each in ended:
             if each.stored.done():
                 continue
-            if failure := error or (NotLeading() if each.line in self.lost else None):
+            if failure := error or (NotLeading() if each.timeline in self.lost else None):
                 each.stored.set_exception(failure)
             else:
                 each.stored.set_result(None)

@@ -106,7 +106,7 @@ class RecordArchiver:
         stamps = pool_objects.stamps_in(each.name for each in listed)
         if stamps[-1:] != self._stamps[-1:]:  # The archive was emptied, or a copy writes to it.
             self._stored = None
-        windows = [each.earliest for each in shared.record.lines.values() if each.days]
+        windows = [each.earliest for each in shared.record.timelines.values() if each.days]
         horizon = min([shared.now() - RECOVERY_DAYS_MAX * DAY, *windows])
         if not shared.record.wary_seconds and (old := pool_objects.outdated(stamps, horizon)):
             await shared.archive.delete([pool_objects.record_name(owner, each) for each in old])

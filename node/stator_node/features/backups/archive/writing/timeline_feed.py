@@ -23,7 +23,7 @@ class TimelineFeed:
 
     def __init__(self, source: Source, timeline: str, clock: Clock) -> None:
         self.source = source
-        self.line = timeline
+        self.timeline = timeline
         self.partition_id = source.partition_id
         self.reader = FeedReader(source, TURN_ENTRIES)
         self._name = archive_consumer(timeline)

@@ -183,7 +183,7 @@ class SharedArchive:
         if asked["call"] == "keep":
             return {"pin": name, "is_whole": bool(point.whole_at)}
         desired = asked["name" if asked["call"] == "get" else "prefix"]
-        if not desired.startswith(objects.data_of(point.moment.line)) or ".." in desired:
+        if not desired.startswith(objects.data_of(point.moment.timeline)) or ".." in desired:
             raise NotRestorable(f"{desired} is no object of the source")
         if asked["call"] == "listed":
             return {"all": [tuple(each) for each in await archive.listed(desired)]}
@@ -207,7 +207,7 @@ class SharedArchive:
             table = self._context.catalog.tables.get(table_name_of(arn))
             moment = Moment(*asked["moment"])
             window = table and archive_manager.window(table)
-            if not (table and window and window.line == moment.line):
+            if not (table and window and window.timeline == moment.timeline):
                 raise NotRestorable("the source table was deleted, or its recovery switched off")
             archive_manager.retain(name, table, moment, {NOTE: sender})
         return str(name)

@@ -232,7 +232,7 @@ class PoolRestores:
         while self._activating() >= ACTIVATING_MAX:  # noqa: ASYNC110  # Other jobs do it.
             await asyncio.sleep(LOOK_SECONDS)
         seconds = seconds_of(plan.stamp or job.facts["instant"])
-        source = Source(table, Moment(plan.line, plan.stamp), seconds, plan.backup_arn)
+        source = Source(table, Moment(plan.timeline, plan.stamp), seconds, plan.backup_arn)
         name, maker = _child_name(job, plan), self._maker_of(table)
         self._tables.start_with_settings(source, maker, name, job.facts["try"])
         await running_scheduler().next_slice(WorkClass.JOBS)
@@ -296,7 +296,7 @@ def _planned(owner: str, facts: PoolRestoreFacts) -> Members:
 def _table_planned(table: TablePlan) -> Members:
     shown = {
         "TableName": table.name,
-        "Source": "BACKUP" if table.backup_arn else "RECOVERY" if table.line else "EMPTY",
+        "Source": "BACKUP" if table.backup_arn else "RECOVERY" if table.timeline else "EMPTY",
         "RestoreDateTime": seconds_of(table.stamp),
         "SourceBackupArn": table.backup_arn,
         "Warning": table.message,

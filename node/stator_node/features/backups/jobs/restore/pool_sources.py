@@ -51,7 +51,7 @@ class PoolSources:
                 raise ValidationException(f"The archive has nothing of the pool {owner}{when}")
             windows = await self._windows(record, timelines, asked)
             plan = pool_plan.plan(record, windows, backups, asked)
-            await _each(self._try, [each for each in plan.tables if each.line])
+            await _each(self._try, [each for each in plan.tables if each.timeline])
         except NotRestorable as error:
             raise ValidationException(f"The archive cannot be read: {error}.") from None
         return plan, record
@@ -59,7 +59,7 @@ class PoolSources:
     async def read(self, owner: str, stamp: int, asked: int | None) -> StoredPool:
         """With the record of this stamp; 0: none. Raises NotRestorable."""
         record = await self._record(owner, stamp) if stamp else None
-        timelines, unreadable = await self._reader.lines(f"{owner}/")
+        timelines, unreadable = await self._reader.timelines(f"{owner}/")
         points, more = await self._reader.retained_points(f"{owner}/")
         if unreadable or more:
             raise NotRestorable([*unreadable, *more][0])
@@ -135,8 +135,8 @@ class PoolSources:
         return windows
 
     async def _try(self, table: TablePlan) -> None:
-        await self._reader.try_base(Moment(table.line, table.stamp))
-        await self._reader.whole_at(Moment(table.line, table.stamp))
+        await self._reader.try_base(Moment(table.timeline, table.stamp))
+        await self._reader.whole_at(Moment(table.timeline, table.stamp))
 
 
 async def _each(work: Callable[[T], Awaitable[R]], things: Iterable[T]) -> list[R]:

@@ -191,7 +191,7 @@ class Rehearsals:
             comparison = Comparison(source, aside, reader.scratch_cipher)
             await comparison.scan(self._items(job, source), self._items(job, scratch))
             end = await self._archived_now(job, source, "end")
-            if end.line != moment.line:
+            if end.timeline != moment.timeline:
                 raise NotRestorable("the table's archive has ended or begun anew meanwhile")
 
             async def judge() -> ComparisonCounts:

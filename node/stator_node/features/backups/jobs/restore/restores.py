@@ -227,7 +227,7 @@ class Restores:
     async def fill(self, job: CopyJob, table: Table) -> None:
         """A rehearsal uses it too."""
         facts = job.facts
-        if not Moment(*facts["moment"]).line:
+        if not Moment(*facts["moment"]).timeline:
             self._filling.divide(job, size=0)
             return
         reader = await self._reader_of(job)

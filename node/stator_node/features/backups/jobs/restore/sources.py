@@ -106,7 +106,7 @@ class Sources:
         _refuse_several(name, {t.table_id: recovery.times_of(w)[1] for t, w in fitting})
         if fitting:
             table, window = max(fitting, key=lambda each: each[1].latest)
-            if own is None or window.line != own.archive_line:
+            if own is None or window.timeline != own.archive_line:
                 return await self._checked(in_window(table, window, seconds))
             if seconds is None:  # It may be the empty successor of a table whose key is missing.
                 _refuse_unreadable(unreadable, f" This cluster's has SourceTableId {own.table_id}.")
@@ -125,14 +125,14 @@ class Sources:
 
         A timeline whose end cannot be read may still be whole at `seconds`: `_checked` finds out.
         """
-        timelines, unreadable = await self._reader.lines()
+        timelines, unreadable = await self._reader.timelines()
         found = [
             (table, window)
             for table in self._context.catalog.tables.values()
             if _is_meant(table, name, table_id)
             and (window := self._context.archive_manager.window(table))
         ]
-        fed, now = {window.line for _, window in found}, self._context.clock.now()
+        fed, now = {window.timeline for _, window in found}, self._context.clock.now()
         for timeline in timelines:
             if (
                 timeline.days

@@ -49,7 +49,7 @@ def test_an_idle_table_writes_only_its_claim_and_its_window_follows_the_clock():
         await asyncio.sleep(120)
         assert unclaimed(it) == before
         assert it.now() - it.window.latest <= stamp_at(1000)
-        it.archive_manager.retain("p", it.table, Moment(it.window.line, it.window.latest), {})
+        it.archive_manager.retain("p", it.table, Moment(it.window.timeline, it.window.latest), {})
         assert await it.restored((await it.archive_manager.until_whole("p")).moment) == it.items
 
     run(story())
@@ -144,7 +144,7 @@ def test_a_feed_past_its_bound_is_given_up_and_the_window_says_so(hours, free_by
         await it.check_history()
         it.archive_manager.release("b")
         await hours_pass(36 * 24)
-        assert it.names(lost.line) == []
+        assert it.names(lost.timeline) == []
 
     run(story())
 
@@ -159,7 +159,7 @@ def test_what_has_left_the_window_goes_unless_a_retained_point_needs_it():
         gone = it.history[1][0]
         it.history = [each for each in it.history if each[0].stamp >= it.now() - DAY]
         await it.check_history()
-        assert (await it.restored(Moment(gone.line, it.window.earliest)))["a"] == "6"
+        assert (await it.restored(Moment(gone.timeline, it.window.earliest)))["a"] == "6"
         assert await it.restored(point.moment) == dict.fromkeys("abc", "first")
         with pytest.raises(NotRestorable):
             await it.restored(gone)

@@ -56,7 +56,7 @@ async def test_a_deleted_tables_changes_leave_the_bundles_that_it_shared():
 async def test_what_only_bundles_have_of_a_timeline_outlasts_a_folder_that_is_put_back():
     original = await music()
     await asyncio.sleep(5)
-    start_copy, line = copy_of(original), original.window.line
+    start_copy, timeline = copy_of(original), original.window.timeline
     await original.put("az", "lost with the folder")
     await original.check_history()
     await original.process.crash()
@@ -64,11 +64,11 @@ async def test_what_only_bundles_have_of_a_timeline_outlasts_a_folder_that_is_pu
     await it.put("b", "the copy's")
     for _ in range(4):
         await hours_pass(1)
-        [old] = [each for each in (await it.reader.lines())[0] if each.name == line]
+        [old] = [each for each in (await it.reader.timelines())[0] if each.name == timeline]
         moment, items = original.history[-1]
         last = moment._replace(stamp=(await it.reader.window(old)).latest)
         assert await it.restored(moment) == await it.restored(last) == items
-    assert (it.names("bundles/"), it.window.line != line) == ([], True)
+    assert (it.names("bundles/"), it.window.timeline != timeline) == ([], True)
 
 
 @in_virtual_time

@@ -36,7 +36,7 @@ def test_one_that_needs_nothing_removes_nothing_until_the_other_is_gone(order):
     async def story():
         it, other = (await side_by_side())[::order]
         await it.put("a", "second")
-        own, timeline = await it.backup("own"), it.window.line
+        own, timeline = await it.backup("own"), it.window.timeline
         other.archive_manager.release("both")
         await other.archive_manager.set_recovery(other.table, 0)
         await minutes_pass(2)
@@ -47,7 +47,7 @@ def test_one_that_needs_nothing_removes_nothing_until_the_other_is_gone(order):
         for each in (it, other):
             assert "give it another archive" in each.archive_manager.status()["trouble"]["message"]
             assert 'reason="ArchiveShared"' in page(each.archive_manager.families())
-        assert (it.window.line, len(it.names("pins/"))) == (timeline, 2)
+        assert (it.window.timeline, len(it.names("pins/"))) == (timeline, 2)
         assert await it.restored(
             it.archive_manager.retained_points["both"].moment
         ) == dict.fromkeys("abc", "first")

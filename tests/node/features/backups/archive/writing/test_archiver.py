@@ -25,7 +25,7 @@ class Feed:
     """A `TimelineFeed` of the hashes [0, 10), with its reader and archiver, at the stamp `time`."""
 
     def __init__(self, *stamps, archive=None, value=b"change"):
-        self.line, self.partition_id, self.reader = LINE, 1, self
+        self.timeline, self.partition_id, self.reader = LINE, 1, self
         self.stamps, self.value, self.time = list(stamps), value, 100
         self.delivered, self.epoch, self.parts, self.locks = 0, 1, [], {}
         self.source = SimpleNamespace(
@@ -84,10 +84,10 @@ async def test_changes_that_only_a_bundle_has_stay_in_the_feed_until_a_segment_h
 
     told = await feed.turn(110, time=200)
     assert [each.cover[2:] for each in feed.parts] == [(100, 200, 200)]
-    assert (feed.delivered, told.vouched, told.latest) == (100, 100, 200)
+    assert (feed.delivered, told.watermark, told.latest) == (100, 100, 200)
 
     feed.progress(at_once=200)
-    assert (await feed.turn()).vouched == 200
+    assert (await feed.turn()).watermark == 200
     assert feed.segments() == [(0, 100, 100, [10]), (100, 200, 200, [110])]
 
 
@@ -104,7 +104,7 @@ async def test_a_segment_that_stops_short_of_its_checkpoint_has_no_watermark(mon
 
     feed.archive.create = create_one
 
-    assert (await feed.turn()).vouched == 0
+    assert (await feed.turn()).watermark == 0
     assert (feed.segments(), feed.delivered) == ([(0, 20, 0, [5, 10, 20])], 20)
 
 
@@ -139,7 +139,7 @@ async def test_a_watermark_and_idle_covers_end_with_the_range_that_they_were_for
 
     feed.epoch += 1
 
-    assert feed.progress().vouched == 0 and await feed.archiver.idle_cover(0) is None
+    assert feed.progress().watermark == 0 and await feed.archiver.idle_cover(0) is None
 
 
 @in_virtual_time

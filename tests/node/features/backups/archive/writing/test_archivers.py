@@ -55,7 +55,7 @@ async def spread(cluster):
 
 async def worst_lag(it, keys_of):
     """Writes every two seconds. In seconds, of the window as it is told and as it is stored."""
-    lines, lag = (await it.reader.lines())[0], 0
+    lines, lag = (await it.reader.timelines())[0], 0
     for step in range(4 * ROUNDS):
         due = asyncio.get_running_loop().time() + 0.5
         if step % 4 == 0:

@@ -10,7 +10,7 @@ from support.memory_store import at_once
 async def latest(pool, name):
     """In seconds, by the store alone."""
     reader = Reader(pool.archive, by_watermarks=True)
-    [timeline] = [each for each in (await reader.lines())[0] if each.table.name == name]
+    [timeline] = [each for each in (await reader.timelines())[0] if each.table.name == name]
     return ((await reader.window(timeline)).latest >> 16) / 1000
 
 
@@ -45,10 +45,10 @@ async def test_a_change_that_the_store_lacks_is_never_passed_nor_is_the_window_c
     await asyncio.sleep(600)
     await pool.put("Busy", "second")
     await asyncio.sleep(8)
-    reached, line = await latest(pool, "Stuck"), pool.tables["Stuck"].archive_line
+    reached, timeline = await latest(pool, "Stuck"), pool.tables["Stuck"].archive_line
 
     async def hold(verb, name):
-        if verb == "create" and line in name:
+        if verb == "create" and timeline in name:
             await asyncio.Event().wait()
 
     pool.archive.before = hold
