@@ -27,12 +27,13 @@ from pathlib import Path
 
 import access
 import backups
-from cluster_events import TABLE
+from cluster_events import TABLE, Zones
 from clusters import NO_HOT_SPLITS, stator_single, stator_zones
 from commits import tree_of
 from comparison import Run, on_generator_core, processes_of
 from headline_cases import PRODUCTION_FLAGS
 from load import Connections, Signer
+from partitions import split_evenly
 from performance_page import row
 from processor_time import given_to, of_tree
 from servers import SIGNER, Server
@@ -51,11 +52,12 @@ from workloads import (
 CLIENTS = 64
 TURN_REQUESTS = 4 * CLIENTS
 WARM_UP_TURNS = 4
-CASES = {  # the kind of server, and whether every feature is on
-    "bare-1": (stator_single, False),
-    "production-1": (stator_single, True),
-    "bare-3": (stator_zones, False),
-    "production-3": (stator_zones, True),
+CASES = {  # the kind of server, whether every feature is on, and the table's partitions
+    "bare-1": (stator_single, False, 1),
+    "production-1": (stator_single, True, 1),
+    "bare-3": (stator_zones, False, 1),
+    "production-3": (stator_zones, True, 1),
+    "100-partitions": (stator_zones, False, 100),
 }
 REQUESTS: dict[str, Callable[[Signer], list[bytes]]] = {
     "strong-get": partial(requests_of, strong_read),
@@ -87,7 +89,7 @@ def main() -> None:
 
 
 def start(
-    run: Run, tree: Path, python: str, kind: Callable[[], Server], production: bool
+    run: Run, tree: Path, python: str, kind: Callable[[], Server], production: bool, partitions: int
 ) -> tuple[Server, Signer]:
     """A filled server as the headline cases have it, and who asks it."""
     plain = kind()
@@ -96,6 +98,8 @@ def start(
     flagged = replace(plain, words=[*plain.words, *flags])
     server = run.start(of_tree(flagged, plain.name, tree, python))
     create_table(server.port, SIGNER, TABLE, units=TABLE_WRITE_UNITS_MAX)
+    if partitions > 1:
+        split_evenly(Zones(server), partitions)
     fill(server.port, SIGNER, TABLE, map(item, range(ITEMS)))
     if production:
         backups.switch_on(server, TABLE)
