@@ -54,7 +54,7 @@ of, usual = MemoryBudget.of, MemoryBudget.of(DEFAULT_BYTES).write_buffers_bytes
 MemoryBudget.of = lambda it: MemoryBudget(of(it).cache_bytes, usual)
 """
 COUNTING_AT_ONCE = """
-from stator_node.engine.storage import worker_walks
+from stator_node.engine.storage.worker import worker_walks
 from stator_node.engine.tables import quiet_start
 quiet_start.QUIET_SECONDS = 0
 quiet_start.FIRST_WALKS_BYTES_PER_SECOND = worker_walks.BYTES_MIN = float("inf")

@@ -496,6 +496,22 @@ def test_no_module_is_dead() -> None:
     assert dead - by_name - set(ENTRANCES) == set()
 
 
+def test_the_scripts_in_strings_import_what_is_there() -> None:
+    """Python only prints an error of `sitecustomize`, so its test would run without the patch."""
+    modules = {module_name(path): path for path in tracked() if re.match(r"\w+/stator_.*py$", path)}
+    statement = re.compile(r"^ *from (stator_[\w.]+) import ([\w, ]+)$", re.MULTILINE)
+    missing = [
+        f"{path}: {module}.{name}"
+        for path in python_files("tests", "benchmarks")
+        for module, names in statement.findall(text_of(path))
+        for name in (each.split()[0] for each in names.split(","))
+        if f"{module}.{name}" not in modules
+        and not (module in modules and re.search(rf"\b{name}\b(?!\.py)", text_of(modules[module])))
+    ]
+
+    assert missing == []
+
+
 def test_no_modules_import_each_other_in_a_circle() -> None:
     product = {module_name(path): imports_of(path) for path in python_files(*PRODUCT)}
     modules = {module_name(path) for path in python_files(*PRODUCT) if "__init__" not in path}

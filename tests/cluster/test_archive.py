@@ -22,7 +22,7 @@ from support.s3_server import BUCKET, REGION, S3Server
 KEY, NEWER_KEY, WRONG_KEY = (secrets.token_hex(32) for _ in range(3))
 # Python runs this at its start.
 COMPACTING_AT_ONCE = """
-from stator_node.features.backups.archive import compaction
+from stator_node.features.backups.archive.management import compaction
 compaction.COMPACTION_SECONDS = 0
 """
 PUTS_OF_RECORDS = {("PUT records", "before"), ("PUT records", "after")}

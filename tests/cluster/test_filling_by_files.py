@@ -27,8 +27,9 @@ from support.blackbox import STATOR, wait_for
 # stops before it has applied the entry.
 SITE = """
 import os, pathlib, signal
-from stator_node.engine.storage import folder_staging, worker_walks
-from stator_node.features.backups.archive import slices
+from stator_node.engine.storage.staged_files import folder_staging
+from stator_node.engine.storage.worker import worker_walks
+from stator_node.features.backups.archive.writing import slices
 from stator_node.engine.ingestion import file_sinks
 
 worker_walks.WRITE_BUFFERS_BYTES_MIN, worker_walks.bytes_below_limit = 0, lambda: 1 << 40

@@ -19,11 +19,12 @@ SECRET, ITEMS = "confidential", 100
 # each folder has its own secret, as for a release's table, so does the first with an entry file.
 SITE = """
 import os, pathlib, signal, sys
-from stator_node.engine.replicas import moving
-from stator_node.engine.storage import entry_files, folder_staging, worker_walks
+from stator_node.engine.replicas import snapshot_resources
+from stator_node.engine.storage.staged_files import entry_files, folder_staging
+from stator_node.engine.storage.worker import worker_walks
 
 worker_walks.WRITE_BUFFERS_BYTES_MIN, worker_walks.bytes_below_limit = 0, lambda: 1 << 40
-moving.Moving.file_bytes = lambda _: 2 << 20
+snapshot_resources.SnapshotResources.file_bytes = lambda _: 2 << 20
 
 def stopping(add, note):
     def stopping_add(self, entries):

@@ -19,8 +19,8 @@ from support.blackbox import wait_for
 # portions in the file `portions`. The first two to get there stop amid their third slice.
 SITE = """
 import os, pathlib, signal, sys
-from stator_node.engine.storage import worker_walks
-from stator_node.features.backups.archive import slices
+from stator_node.engine.storage.worker import worker_walks
+from stator_node.features.backups.archive.writing import slices
 from stator_node.features.backups.files import export_lines
 
 worker_walks.BYTES_MIN, worker_walks.LOG_BYTES_PER_BYTE_MAX = 20_000, 10_000

@@ -1,4 +1,7 @@
-"""A pool as the planners take it, and what is there of it, for tests."""
+"""A pool as the planners take it, and what is there of it, for tests.
+
+A test imports this under a release too, so it names only modules that 5cc1aab has.
+"""
 
 from __future__ import annotations
 
@@ -6,7 +9,6 @@ import copy
 from dataclasses import replace
 from typing import Any
 
-from stator_operator import naming
 from stator_operator.pools.observation import (
     ObservedClaim,
     ObservedNode,
@@ -14,8 +16,6 @@ from stator_operator.pools.observation import (
     ObservedPool,
     ObservedSet,
 )
-from stator_operator.pools.planning.actions import Apply
-from stator_operator.pools.planning.plan import plan
 from stator_operator.resources.storage_pool import PodSettings, Pool, pool_of
 
 BODY: dict[str, Any] = {
@@ -92,20 +92,3 @@ def with_claim(world: ObservedPool, pod: str, **changes: object) -> ObservedPool
 def with_node(world: ObservedPool, pod: str, **changes: object) -> ObservedPool:
     nodes = tuple(replace(each, **changes) if each.pod == pod else each for each in world.nodes)
     return replace(world, nodes=nodes)
-
-
-def kinds(pool: Pool, world: ObservedPool) -> list[type]:
-    return [type(each) for each in plan(pool, world).actions if not isinstance(each, Apply)]
-
-
-def reasons(pool: Pool, world: ObservedPool) -> list[str]:
-    return [each.reason for each in plan(pool, world).waiting]
-
-
-def applied_sets(pool: Pool, world: ObservedPool) -> dict[str, int]:
-    bodies = [each.body for each in plan(pool, world).actions if isinstance(each, Apply)]
-    return {
-        body["metadata"]["name"]: body["spec"]["replicas"]
-        for body in bodies
-        if naming.ZONE_LABEL in body["metadata"]["labels"]
-    }

@@ -105,7 +105,10 @@ def test_a_split_loads_nothing_and_both_halves_follow_their_writes(loads):
     async def main():
         async with Things() as cluster:
             await cluster.begin()
-            await cluster.check()
+            # A replica loads a tenant at its first search, and after a redirect any may be asked.
+            for pod in reversed(cluster.pods):
+                cluster.view._zone = pod.zone
+                await cluster.check()
             loads.clear()
             await cluster.split("all", 100)
             await cluster.split("by-tenant", 101)

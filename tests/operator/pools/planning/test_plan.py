@@ -10,8 +10,9 @@ from hypothesis import example, given
 from hypothesis import strategies as st
 
 from pool_data import COPIES
+from pool_plans import applied_sets, kinds, reasons
 from pool_world import PoolWorld
-from sample_pool import a_pool, applied_sets, kinds, observed, reasons, with_pod
+from sample_pool import a_pool, observed, with_pod
 from stator_operator.kubernetes.event_reasons import EVENTS
 from stator_operator.pools.observation import Departure, ObservedPool
 from stator_operator.pools.planning.actions import Apply, Reason

@@ -6,14 +6,8 @@ from dataclasses import replace
 
 import pytest
 
-from sample_pool import (
-    GIBIBYTE,
-    a_pool,
-    applied_sets,
-    observed,
-    with_claim,
-    with_node,
-)
+from pool_plans import applied_sets
+from sample_pool import GIBIBYTE, a_pool, observed, with_claim, with_node
 from scaling_world import scaling
 from stator_operator.pools.observation import Departure, ObservedPool
 from stator_operator.pools.planning.actions import (

@@ -6,7 +6,8 @@ from dataclasses import replace
 
 import pytest
 
-from sample_pool import a_pool, applied_sets, kinds, observed, reasons, with_claim
+from pool_plans import applied_sets, kinds, reasons
+from sample_pool import a_pool, observed, with_claim
 from stator_operator.objects.stateful_set import stateful_set
 from stator_operator.pools.observation import ObservedClaim, ObservedPool
 from stator_operator.pools.planning.actions import (

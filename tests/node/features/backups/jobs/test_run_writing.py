@@ -237,7 +237,7 @@ async def test_a_small_table_goes_through_the_log(fill):
 async def test_a_table_with_indexes_gets_its_items_by_files_and_then_its_entries(fill):
     async def change_leader(filling):
         number = filling.source.partition_id
-        filling.note()
+        filling.save_cursor()
         await asyncio.sleep(0.1)
         batch = item_batches.encode([(place_key(0, 0), b"{}", 0)])
         late = await fill.process.ask(

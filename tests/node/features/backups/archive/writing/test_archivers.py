@@ -131,7 +131,7 @@ async def test_an_archiver_gets_one_turn_at_a_time_and_none_without_work():
 
     def archiver(name, has_work):
         return SimpleNamespace(
-            feed=SimpleNamespace(line=f"owner/{name}", is_led=lambda: True),
+            feed=SimpleNamespace(timeline=f"owner/{name}", is_led=lambda: True),
             is_busy=False,
             waiting_bytes=7,
             lag_seconds=float,
