@@ -232,6 +232,7 @@ async def test_releases_are_shut_out_of_a_folder_and_it_is_marked_before_it_is_m
     await led.begin(before_move=shut_out)
 
     assert states == [FolderState.OWN, FolderState.MOVING]
+    assert led.done == [], "it has a record, so it rebuilds none"
     assert led.system.head.is_whole and led.system.records == {RECORD: b"value"}
 
 

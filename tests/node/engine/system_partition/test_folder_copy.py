@@ -2,9 +2,12 @@
 
 import base64
 
+import pytest
+
 from stator_core.engine.system_partition.head import Head
 from stator_node.engine.storage.pool_key import PoolKey
 from stator_node.engine.system_partition import folder_copy
+from stator_node.engine.system_partition.client import StoreAway
 from stator_node.engine.system_partition.folder_copy import FolderCopy, FolderState
 from stator_node.memory import MemoryItemStore
 from support.scripted_system import ScriptedSystem
@@ -46,3 +49,13 @@ async def test_a_load_marks_the_folder_as_a_copy_and_seals_the_account_once(tmp_
     assert folder.get_from("meta", b"account/user") == b"secret"
     assert b"secret" not in system.records[b"account/user"]
     assert system.asked.count("write") == 1
+
+
+@in_virtual_time
+async def test_a_move_ends_when_its_write_is_refused():
+    system = ScriptedSystem(Head(1, "first"))
+    copy, write = FolderCopy(MemoryItemStore(), system, system.head, PoolKey()), system.write
+    system.write = lambda *asked, **more: system.let_another_claim() or write(*asked, **more)
+
+    with pytest.raises(StoreAway, match="another supervisor leads"):
+        await copy.move_in()

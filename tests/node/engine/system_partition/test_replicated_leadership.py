@@ -1,6 +1,7 @@
 """No client hears an answer before what it reveals is committed by the leading supervisor."""
 
 import asyncio
+from types import SimpleNamespace
 
 import pytest
 
@@ -91,3 +92,28 @@ async def test_a_stop_commits_the_last_writes_and_then_releases_the_lease():
     assert system.asked[-2:] == ["write", "release"]
     with pytest.raises(StoreAway):
         leadership.store.sync()
+
+
+@in_virtual_time
+async def test_a_stop_without_an_answer_refuses_writes_at_once():
+    system, leadership = await leading()
+    system.is_away = True
+
+    await leadership.stop()
+
+    assert leadership.why_away() == "another supervisor leads"
+
+
+@in_virtual_time
+async def test_minutes_that_cannot_be_read_are_tried_again_after_a_pause():
+    system, tries = ScriptedSystem(), []
+
+    async def load_minutes():
+        tries.append(await asyncio.sleep(0.01))
+        raise ValueError("damaged")
+
+    copy = SimpleNamespace(load_minutes=load_minutes)
+    ReplicatedLeadership(system.store(), copy, system, has_rivals=True).start()
+    await asyncio.sleep(3)
+
+    assert len(tries) == 2

@@ -460,3 +460,12 @@ async def test_a_batch_is_sent_again_after_pauses_and_new_writes_are_refused_mea
 
         assert (list(system.records), system.head.revision) == ([b"early"], 1)
         assert store.why_away() is None
+
+
+def test_no_command_waits_for_the_deletion_of_a_range():
+    store = ScriptedSystem().store()
+    store.write([("meta", b"job/1", b"value")], sync=False)
+
+    store.delete_range("meta", b"job/", b"job0")
+
+    assert store.is_committed and store.get_from("meta", b"job/1") is None

@@ -8,7 +8,12 @@ from types import SimpleNamespace
 import orjson
 import pytest
 
-from stator_core.engine.transactions.messages import ABORTED, Outcome, Verdict, read_finishes
+from stator_core.engine.transactions.messages import (
+    ABORTED,
+    Outcome,
+    Verdict,
+    read_finishes,
+)
 from stator_core.errors import (
     IdempotentParameterMismatchException,
     InternalServerError,
@@ -261,3 +266,17 @@ async def test_an_idle_gateway_ends_its_locks_without_waiting_for_other_commits(
     await asyncio.sleep(2 * PIGGYBACK_SECONDS_MIN)
 
     assert [code for code, _, _ in calls.sent] == [PREPARE, DECIDE, FINISH] * 2
+
+
+@in_virtual_time
+async def test_two_gateways_that_begin_at_one_moment_have_attempts_of_their_own():
+    attempts = set()
+    for chance in (0.25, 0.5):
+        calls = ScriptedCalls(lambda *_: orjson.dumps(Verdict(Outcome.DONE, COMMIT_TIME, [{}])))
+        calls.chance, calls.clock.now = lambda chance=chance: chance, float
+        await wait(
+            Coordinator(calls).write([SimpleNamespace(key=key_in(1), sent={}, size=0)], None)
+        )
+        attempts.add(orjson.loads(calls.sent[0][2])["attempt"][0])
+
+    assert len(attempts) == 2

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import asyncio
+import copy
 from dataclasses import replace
+from types import SimpleNamespace
 
 import orjson
 import pytest
@@ -14,9 +16,10 @@ from stator_core.errors import (
     TransactionConflictException,
 )
 from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.transactions.deduplication import Repeatable
 from stator_node.engine.transport.frame_format import Status
 from stator_node.pending import wait
-from support.lone_pod import LOW, on_lone_pod, settled, status, stored_key
+from support.lone_pod import HIGH, LOW, TABLE, on_lone_pod, settled, status, stored_key
 from support.small_cluster import CALLER
 from support.two_tables import AWAY, BOTH, add, on_two_tables
 
@@ -59,3 +62,21 @@ async def test_a_full_disk_refuses_a_write_that_may_be_a_repeat_like_any_other(p
     await settled()
 
     assert status(answer) is Status.REFUSED and pod.store.get(stored_key(LOW)) is None
+
+
+@on_lone_pod
+async def test_a_repeat_is_answered_only_by_the_partition_that_has_its_item_now(pod):
+    write = ["PutItem", {"TableName": "Music", "Item": {"pk": {"S": HIGH}}}, "call"]
+    pod.ask(OperationCode.WRITE_ONCE, write)
+    await settled()
+    await pod.split()
+
+    assert status(pod.ask(OperationCode.WRITE_ONCE, write)) is Status.REDIRECT
+
+
+def test_a_strong_tables_write_goes_to_its_log_of_regions_like_any_other():
+    strong, put = copy.copy(TABLE), {"TableName": "Music", "Item": {"pk": {"S": LOW}}}
+    object.__setattr__(strong, "strong", "a log")
+    write = Repeatable("PutItem", put, "call", lambda _: strong)
+
+    assert write.write(SimpleNamespace(write=lambda *asked: asked)) == (strong, write.request)

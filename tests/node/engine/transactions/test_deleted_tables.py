@@ -3,17 +3,19 @@
 from __future__ import annotations
 
 import asyncio
+from types import SimpleNamespace
 
 import pytest
 
 from stator_core.model.formats.transaction_format import DECISION, LOCK
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.cluster_client.view import TRANSACTIONS
 from stator_node.engine.transactions import recovery
-from stator_node.engine.transactions.deleted_tables import is_settled
+from stator_node.engine.transactions.deleted_tables import announce_gone, is_settled
 from stator_node.engine.transactions.recovery import Recovery
 from support.scripted_calls import ScriptedCalls
-from support.scripted_links import music, partition
+from support.scripted_links import ScriptedLinks, music, partition
 from support.two_tables import AWAY, BOTH, HOME, on_two_tables
 from support.virtual_hosts import in_virtual_time
 
@@ -93,3 +95,12 @@ async def test_a_table_is_settled_only_if_partitions_of_all_hashes_say_so(known,
     calls.view.partitions_of = lambda *_: known
 
     assert await is_settled(calls, 1) is verdict
+
+
+def test_a_table_that_only_does_not_answer_is_not_called_gone():
+    node = SimpleNamespace(node_id="n1", report={TRANSACTIONS: {"missed": [1, 2, 3]}})
+    view = SimpleNamespace(fresh=lambda: [node], links=ScriptedLinks())
+
+    announce_gone(view, SimpleNamespace(tables={"living": music(1), "leaving": music(2)}), {2})
+
+    assert [each.members for each in view.links.asked] == [[2, 3]]

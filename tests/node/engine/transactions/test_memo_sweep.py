@@ -4,6 +4,8 @@ import asyncio
 from functools import partial
 from types import SimpleNamespace
 
+import pytest
+
 from stator_core.clock import HybridClock, stamp_at
 from stator_core.model.formats.transaction_format import MEMO, Memo, bounds, memo_write
 from stator_node.engine.transactions.memo_sweep import ROUND_SECONDS, run, sweep
@@ -49,3 +51,11 @@ async def test_a_pod_sweeps_only_the_partitions_that_it_leads():
 
     assert [each.commit.record(OVER) is None for each in (led, followed)] == [True, False]
     sweeping.cancel()
+
+
+@in_virtual_time
+async def test_a_partition_without_memos_is_not_read_again():
+    commit = HeldCommit()
+    await left_at(commit, 10, HybridClock())
+
+    await sweep(commit, pytest.fail, None, None)

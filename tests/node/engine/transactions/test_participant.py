@@ -248,12 +248,21 @@ async def test_a_primary_writes_nothing_that_is_too_large_for_an_entry_or_thrott
     assert bool(pod.store.get(stored_key(LOW))) is (outcome is Outcome.DONE)
 
 
+@pytest.mark.parametrize("resolution, entries", [(ABORTED, 1), (5, 0)])
 @on_lone_pod
-async def test_an_abort_does_not_wait_for_other_writes_to_share_its_entry(pod):
+async def test_only_a_commit_waits_for_other_writes_to_share_its_entry(pod, resolution, entries):
     await locked(pod, attempt := attempt_at(pod, HIGH))
-    last, finishes = pod.hosted.raft.last_index, [Finish(stored_key(LOW)[:12], attempt.id, ABORTED)]
+    last, finishes = (
+        pod.hosted.raft.last_index,
+        [Finish(stored_key(LOW)[:12], attempt.id, resolution)],
+    )
 
     pod.ask(OperationCode.FINISH, messages.finish_body(finishes))
     await asyncio.sleep(participant.PIGGYBACK_SECONDS / 2)
 
-    assert pod.hosted.raft.last_index == last + 1
+    assert pod.hosted.raft.last_index == last + entries
+
+
+@on_lone_pod
+async def test_a_partition_that_may_still_decide_is_not_settled(pod):
+    assert pod.ask(OperationCode.IS_SETTLED, []).result().body == b"false"

@@ -4,16 +4,22 @@ import asyncio
 from dataclasses import replace
 from types import SimpleNamespace
 
+import orjson
 import pytest
 
-from stator_core.errors import ResourceNotFoundException, ServiceUnavailable, ValidationException
+from stator_core.errors import (
+    ProvisionedThroughputExceededException,
+    ResourceNotFoundException,
+    ServiceUnavailable,
+    ValidationException,
+)
 from stator_core.features.cache import leases
 from stator_core.features.cache.contents import Contents
 from stator_core.features.cache.rules import CacheRules
 from stator_node.features.cache.counters import Counters
 from stator_node.features.cache.reads import Reads
 from stator_node.interfaces import Origin
-from stator_node.pending import Pending
+from stator_node.pending import Pending, failed
 from support.caching import CALLER, MUSIC, CachedCluster, song
 from support.scripted_links import music
 from support.virtual_hosts import in_virtual_time
@@ -218,3 +224,15 @@ def test_a_read_that_fails_fails_all_who_share_it_and_keeps_nothing():
     read.fail(error := ServiceUnavailable("no leader"))
 
     assert [each.error for each in answers] == [error] * 2 and contents.is_empty
+
+
+def test_a_throttled_key_of_a_batch_is_handed_back():
+    keys, table = [{"pk": {"S": name}} for name in "ab"], music()
+    paid = b'{"ConsumedCapacity":{"TableName":"Music","CapacityUnits":0.5}}'
+    answers = [failed(ProvisionedThroughputExceededException("too many")), paid]
+    parts = SimpleNamespace(leases=lambda _: ()), lambda _: table, lambda *_: answers.pop()
+    reads = Reads(Contents(CacheRules()), *parts, Counters(), SimpleNamespace(monotonic=float))
+
+    answer = reads.by_name()["BatchGetItem"]({"RequestItems": {"Music": {"Keys": keys}}}, None)
+
+    assert orjson.loads(answer)["UnprocessedKeys"]["Music"]["Keys"] == keys[1:]

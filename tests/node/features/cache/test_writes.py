@@ -160,3 +160,10 @@ def test_an_item_without_its_key_is_left_to_the_table_to_refuse():
     cache.answer = failed(error := ValidationException("no key"))
 
     assert cache.put({"other": {"S": "a"}}).error is error
+
+
+def test_no_other_node_is_told_of_a_batch_that_cannot_be_read():
+    cache = Alone()
+    cache.answer, cache.telling = failed(error := ValidationException("empty")), Pending()
+
+    assert cache.ask("BatchWriteItem", {"RequestItems": {}}).error is error
