@@ -1,4 +1,4 @@
-# What `helm install` takes; docs/reference/chart.md says it all in one table.
+# What `helm install` takes; docs/reference/chart.md adds notes.
 
 image:
   # The project's image, as the nodes can get it: see the Dockerfile.

@@ -221,7 +221,7 @@ def add_node(parser: argparse.ArgumentParser) -> None:
         type=lambda text: size_of(text, 1 << 20, "a second's bytes"),
         metavar="SIZE",
         help="the most that this pod sends and receives, together, for replicas that are moved or "
-        "rebuilt, such as 50Mi (no limit)",
+        "rebuilt, such as 50Mi (16Mi while clients wait for a processor, and else no limit)",
     )
     options.add_disk_reserve(parser)
     options.add_seeds(parser, required=False)

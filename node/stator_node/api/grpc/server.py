@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 FLUSH_SECONDS = 0.2
 
 
-class GrpcServer(grpc.GenericRpcHandler):  # type: ignore[misc]
+class GrpcServer(grpc.GenericRpcHandler):  # type: ignore[misc]  # grpc has no types.
     """`start`, then `stop`. `make_calls` is given the address that is listened on."""
 
     def __init__(

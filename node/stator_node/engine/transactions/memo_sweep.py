@@ -63,9 +63,8 @@ async def sweep(commit: Commit, held: Bounds, clock: Clock, stamps: HybridClock)
             else:
                 commit.open.may_have_memos = True
         if not over:
-            # Keeps the invariant above, even if the wall clock now goes back.
             return None
-        stamps.observe(now)
+        stamps.observe(now)  # Keeps the invariant above, even if the wall clock now goes back.
         return commit.stage_together(over)
 
     try:
