@@ -4,8 +4,8 @@
                                        [--no-beside | --only-beside] [--no-verify]
 
 A server archives an empty table, whose base is then replaced: writing gigabytes through the API
-would take longer than all restores. Prints as it goes. A run of all cases writes
-docs/performance.md. Three zones need six times the table's size on the disk.
+would take longer than all restores. Memory is that of the greatest process. Three zones need six
+times the table's size on the disk.
 """
 
 from __future__ import annotations
@@ -29,7 +29,6 @@ import orjson
 
 from backups import BESIDE_RATE, WAIT_SECONDS_MAX, Rewriting, call, catch_up, sized, switch_on
 from clusters import ZONES, stator_single, stator_zones
-from performance_page import Section, table
 from processor_time import children_of
 from servers import SIGNER, STATOR, Server, free_port
 from stator_core.engine.partitions.state import place_key
@@ -64,24 +63,30 @@ ADDED: dict[str, dict[str, object]] = {
     },
     "region": {"ReplicaUpdates": [{"Create": {"RegionName": FAR_REGION}}]},
 }
-COLUMNS = ("", "MB", "seconds", "MB for a second of processor", "aim", "greatest process, MB")
-BESIDE = ("", "p99 alone, ms", "p99 beside it, ms", "ratio (aim: 2)", "MB a second")
+
+
+class Cost(NamedTuple):
+    seconds: float
+    megabytes_per_processor_second: float  # of all processes, with their workers
+    memory_megabytes: float
+
+    def __str__(self) -> str:
+        return "{:.0f} s, {:.1f} MB for a second of processor, {:.0f} MB of memory".format(*self)
 
 
 class Case(NamedTuple):
     shown: str
     zones: int
-    aim: str = ""
     is_encrypted: bool = False
     is_import: bool = False
     adds: str = ""  # to the restored table. Only that is measured, and only at the least size.
 
 
 CASES = {
-    "one": Case("a restore in one process", 1, "60"),
-    "zones": Case("a restore on three zones", ZONES, "30"),
-    "encrypted": Case("the same with encryption", ZONES, "15", is_encrypted=True),
-    "import": Case("an import on three zones", ZONES, "12", is_import=True),
+    "one": Case("a restore in one process", 1),
+    "zones": Case("a restore on three zones", ZONES),
+    "encrypted": Case("the same with encryption", ZONES, is_encrypted=True),
+    "import": Case("an import on three zones", ZONES, is_import=True),
     "index": Case("a new global index on three zones", ZONES, adds="index"),
     "region": Case("a new replica in a second Region of three zones", ZONES, adds="region"),
 }
@@ -97,42 +102,34 @@ def main() -> None:
     parser.add_argument("--no-verify", action="store_true", help="not `stator verify`")
     parser.add_argument("--folder", type=Path, help="where data folders are made")
     options = parser.parse_args()
-    given = " ".join(f"--megabytes {each}" for each in options.megabytes or ())
-    command = "make bench-large-restore" + (given and f' OPTIONS="{given}"')
-    section, rows, beside = Section("A large restore", command), [], []
     sizes, cases = options.megabytes or MEGABYTES, [CASES[each] for each in options.case or CASES]
     for megabytes in sizes:
-        with tempfile.TemporaryDirectory(prefix="stator-bench-", dir=options.folder) as name:
-            parent, count = Path(name), megabytes * 10**6 // ITEM_BYTES
-            make_sources(parent, count, cases)
+        with sources(megabytes, cases, options.folder) as (parent, count):
             for case, program in itertools.product(cases, options.program or [STATOR]):
-                is_measured = not options.only_beside and (megabytes == min(sizes) or not case.adds)
-                if is_measured and case.adds:
-                    rows.append([case.shown, f"{megabytes:,}", *added(parent, case, program)])
-                    print(program, *rows[-1], sep=" | ", flush=True)
-                elif is_measured:
-                    with started(parent, case, program) as server:
-                        rows.append([case.shown, f"{megabytes:,}", *alone(server, case, count)])
-                        print(program, *rows[-1], sep=" | ", flush=True)
-                        if not options.no_verify:
-                            verify(server, case, count)
+                title = f"{case.shown}, {megabytes:,} MB" + f", {program}" * bool(options.program)
+                if not options.only_beside and (megabytes == min(sizes) or not case.adds):
+                    found = measure(parent, case, count, program, verifies=not options.no_verify)
+                    print(f"{title}: {found}", flush=True)
                 if megabytes == min(sizes) and not options.no_beside:
                     with started_regions(parent, case, program) as (server, *_):
-                        beside.append([case.shown, *beside_others(server, case, count)])
-                    print(program, *beside[-1], sep=" | ", flush=True)
-    is_part = options.no_beside or options.only_beside or options.no_verify
-    if not (options.case or options.program or is_part):
-        section.write(
-            [
-                "Items of 1 KB. The archive is compressed, encrypted and on the data's disk. The",
-                f"import reads {IMPORTED_FILES} files of unsorted DynamoDB JSON in gzip. Processor",
-                "time is that of all processes, with their workers. Afterwards `stator verify`",
-                "finds all items in each node's folder, and the replicas equal.",
-                *table(COLUMNS, rows),
-                f"Another table takes {BESIDE_RATE} PutItem a second, without and then beside it.",
-                *table(BESIDE, beside),
-            ]
-        )
+                        print(f"{title}: {beside_others(server, case, count)}", flush=True)
+
+
+def figures(megabytes: int) -> dict[str, dict[str, float]]:
+    """The cost of each case, for docs/performance.md."""
+    with sources(megabytes, [*CASES.values()]) as (parent, count):
+        return {name: measure(parent, case, count)._asdict() for name, case in CASES.items()}
+
+
+@contextlib.contextmanager
+def sources(
+    megabytes: int, cases: list[Case], folder: Path | None = None
+) -> Iterator[tuple[Path, int]]:
+    """A folder with what the cases read, and the number of items."""
+    with tempfile.TemporaryDirectory(prefix="stator-bench-", dir=folder) as name:
+        parent, count = Path(name), megabytes * 10**6 // ITEM_BYTES
+        make_sources(parent, count, cases)
+        yield parent, count
 
 
 @contextlib.contextmanager
@@ -264,8 +261,8 @@ class Adding:
         return bool(statuses) and {shown["TableStatus"], *statuses} == {"ACTIVE"}
 
 
-def restore(server: Server, case: Case, target: str) -> int:
-    """Returns the number of its items, once the nodes have counted them."""
+def restore(server: Server, case: Case, target: str) -> None:
+    """Returns once the nodes have counted its items."""
     filling = Filling(server, case, target)
     while not filling.is_done():
         time.sleep(LOOK_SECONDS)
@@ -275,47 +272,33 @@ def restore(server: Server, case: Case, target: str) -> int:
         time.sleep(LOOK_SECONDS)
         if any(map(children_of, children_of(pid))):
             quiet_from = time.perf_counter()
-    return filling.items
 
 
-def alone(server: Server, case: Case, count: int) -> list[str]:
-    assert server.process is not None
-    pid, memory = server.process.pid, 0.0
-    before, began = processor_seconds(pid), time.perf_counter()
-    filling = Filling(server, case, "filled")
-    while not filling.is_done():
-        time.sleep(LOOK_SECONDS)
-        memory = max(memory, greatest_megabytes(pid))
-    took, used = time.perf_counter() - began, processor_seconds(pid) - before
-    assert filling.items == count, filling.items
-    check_samples(server, count)
-    return [f"{took:.0f}", f"{count * ITEM_BYTES / 1e6 / used:.1f}", case.aim, f"{memory:.0f}"]
+def measure(
+    parent: Path, case: Case, count: int, program: Path = STATOR, *, verifies: bool = True
+) -> Cost:
+    """From the request until all is ACTIVE. An index has all attributes of every item."""
+    with started_regions(parent, case, program) as servers:
+        if case.adds:
+            restore(servers[0], case, "filled")
+        pids, memory = [each.process.pid for each in servers if each.process], 0.0
+        before, began = sum(map(processor_seconds, pids)), time.perf_counter()
+        work, is_done = (Adding if case.adds else Filling)(servers[0], case, "filled"), False
+        while not is_done:
+            time.sleep(LOOK_SECONDS)
+            is_done, memory = work.is_done(), max(memory, *map(greatest_megabytes, pids))
+        took, used = time.perf_counter() - began, sum(map(processor_seconds, pids)) - before
+        assert isinstance(work, Adding) or work.items == count
+        (check_index if case.adds == "index" else check_samples)(servers[-1], count)
+        if verifies:
+            verify(servers[-1], case, count)
+    return Cost(took, count * ITEM_BYTES / 1e6 / used, memory)
 
 
 def check_samples(server: Server, count: int) -> None:
     for number in range(0, count, count // CHECKED_ITEMS):
         asked = {"TableName": "filled", "Key": {"id": key_of(number)}, "ConsistentRead": True}
         assert call(server, "GetItem", **asked)["Item"] == sized(number, ITEM_BYTES)
-
-
-def added(parent: Path, case: Case, program: Path) -> list[str]:
-    """From the UpdateTable until all is ACTIVE. The index has all attributes of every item."""
-    with started_regions(parent, case, program) as servers:
-        count = restore(near := servers[0], case, "filled")
-        pids = [each.process.pid for each in servers if each.process]
-        before, began = sum(map(processor_seconds, pids)), time.perf_counter()
-        adding = Adding(near, case, "filled")
-        while not adding.is_done():
-            time.sleep(LOOK_SECONDS)
-        took, used = time.perf_counter() - began, sum(map(processor_seconds, pids)) - before
-        memory = max(map(greatest_megabytes, pids))
-        if case.adds == "index":
-            check_index(near, count)
-            verify(near, case, count)
-        for far in servers[1:]:
-            check_samples(far, count)
-            verify(far, case, count)
-    return [f"{took:.0f}", f"{count * ITEM_BYTES / 1e6 / used:.1f}", "", f"{memory:.0f}"]
 
 
 def check_index(server: Server, count: int) -> None:
@@ -365,7 +348,7 @@ def verify(server: Server, case: Case, count: int) -> None:
     assert not left, left
 
 
-def beside_others(server: Server, case: Case, count: int) -> list[str]:
+def beside_others(server: Server, case: Case, count: int) -> str:
     other, within = Rewriting(server, "other"), []
     if case.adds:
         restore(server, case, "beside")
@@ -376,7 +359,10 @@ def beside_others(server: Server, case: Case, count: int) -> list[str]:
         within += other.at_rate(BESIDE_SECONDS)
     rate = count * ITEM_BYTES / 1e6 / (time.perf_counter() - began)
     before, now = (statistics.quantiles(each, n=100)[98] / 1e6 for each in (without, within))
-    return [f"{each:.1f}" for each in (before, now, now / before, rate)]
+    return (
+        f"{rate:.1f} MB a second beside {BESIDE_RATE} puts a second, whose p99 is {now:.1f} ms, "
+        f"and {before:.1f} without: {now / before:.1f} times"
+    )
 
 
 if __name__ == "__main__":

@@ -2,8 +2,6 @@
 
     python benchmarks/moves.py [--megabytes 500 5000] [--keys plain|encrypted] [--folder DIR]
 
-A run of both kinds writes its section of docs/performance.md.
-
 Three zones get one table, as table files. Each item is 1 KB that does not compress, under a
 partition key of its own. Then a node loses its folder, for processor time and memory. Up to 500 MB
 another does so beside clients, for their latency. Both count from the first new replica until all
@@ -35,9 +33,9 @@ from clusters import NO_HOT_SPLITS, node_folder, stator_zones, storage_pid
 from disk_files import IDENTIFIER
 from disk_run import OTHERS_RATE, Traffic, together
 from disk_table import ITEM_BYTES, switch_stream
+from large_restore import Cost
 from load import Outcome
 from partitions import split_evenly
-from performance_page import Section, table
 from processor_time import children_of
 from servers import SIGNER, STATOR, Server
 from stator_core.clock import stamp_at
@@ -53,7 +51,7 @@ from stator_node.features.encryption.opening import Encryption
 from stator_node.interfaces import ItemStore
 from workloads import SEED, create_table, key_of
 
-COLUMNS = ("MB", "folders", "seconds", "MB for a second of processor", "memory MB", "p99 ms")
+KEYS = ("plain", "encrypted")
 MEGABYTES = [500, 5_000]
 PARTITIONS = 4
 FILE_ITEMS = 50_000
@@ -82,32 +80,26 @@ class Rebuilding:
 def main() -> None:
     parser = argparse.ArgumentParser(description="A lost volume is rebuilt")
     parser.add_argument("--megabytes", type=int, nargs="+", default=MEGABYTES)
-    parser.add_argument("--keys", nargs="+", choices=("plain", "encrypted"))
+    parser.add_argument("--keys", nargs="+", choices=KEYS, default=KEYS)
     parser.add_argument("--folder", type=Path, help="where data folders are made")
-    options, rows = parser.parse_args(), []
-    sizes = " ".join(map(str, options.megabytes))
-    given = "" if options.megabytes == MEGABYTES else f' OPTIONS="--megabytes {sizes}"'
-    section = Section("A lost volume", f"make bench-moves{given}")
-    for keys in options.keys or ("plain", "encrypted"):
+    options = parser.parse_args()
+    for keys in options.keys:
         for megabytes in options.megabytes:
             with tempfile.TemporaryDirectory(prefix="stator-bench-", dir=options.folder) as parent:
-                key = Path(parent, "key") if keys == "encrypted" else None
-                found = measure(Path(parent), megabytes, key, megabytes <= MEGABYTES[0])
-                rows.append([f"{megabytes:,}", keys, *found])
-            print(" | ".join(rows[-1]), flush=True)
-    lines = [
-        f"Three zones, {PARTITIONS} partitions, items of 1 KB that do not compress.",
-        "Processor time and memory are those of all processes. The aims are 100 MB for a second",
-        f"of processor, and 40 encrypted. The p99 is of {OTHERS_RATE} requests a second while it",
-        f"is rebuilt again, {UPDATES:.0%} of them updates; its aim is twice that without.",
-        "",
-        *table(COLUMNS, rows),
-    ]
-    if not options.keys:
-        section.write(lines)
+                measure(Path(parent), megabytes, keys, with_clients=megabytes <= MEGABYTES[0])
 
 
-def measure(parent: Path, megabytes: int, key: Path | None, with_clients: bool) -> list[str]:
+def figures(megabytes: int) -> dict[str, dict[str, float]]:
+    """The cost with and without encryption, for docs/performance.md."""
+    found = {}
+    for keys in KEYS:
+        with tempfile.TemporaryDirectory(prefix="stator-bench-") as parent:
+            found[keys] = measure(Path(parent), megabytes, keys, with_clients=False)._asdict()
+    return found
+
+
+def measure(parent: Path, megabytes: int, keys: str, *, with_clients: bool) -> Cost:
+    key = parent / "key" if keys == "encrypted" else None
     items = megabytes * 1_000_000 // ITEM_BYTES
     flags = [] if key is None else [f"--encryption-key={key}"]
     plain = stator_zones()
@@ -116,7 +108,10 @@ def measure(parent: Path, megabytes: int, key: Path | None, with_clients: bool) 
         load(server, parent, items, key)
         zones = Zones(server)
         alone = rebuild(zones, "zone-3", lambda: time.sleep(TURN_SECONDS))
-        latency = beside_clients(zones, items) if with_clients else ""
+        cost = Cost(alone.seconds, megabytes / alone.processor_seconds, alone.memory_bytes / 1e6)
+        print(f"{keys}, {megabytes:,} MB: {cost}", flush=True)
+        if with_clients:
+            print(f"the clients' p99 in ms: {beside_clients(zones, items)}", flush=True)
         zones.wait("replicas that lack nothing", lambda: has_no_lag(zones))
         server.end()
         said = subprocess.check_output([STATOR, "verify", zones.data, *flags], text=True)
@@ -124,12 +119,7 @@ def measure(parent: Path, megabytes: int, key: Path | None, with_clients: bool) 
         assert said.endswith("; equal\n") and f"of {TABLE} in" not in said, said  # none left out
     finally:
         server.stop()
-    return [
-        f"{alone.seconds:.1f}",
-        f"{megabytes / alone.processor_seconds:.0f}",
-        f"{alone.memory_bytes / 1e6:,.0f}",
-        latency,
-    ]
+    return cost
 
 
 def beside_clients(zones: Zones, items: int) -> str:
