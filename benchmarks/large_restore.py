@@ -111,8 +111,8 @@ def main() -> None:
                     found = measure(parent, case, count, program, verifies=not options.no_verify)
                     print(f"{title}: {found}", flush=True)
                 if megabytes == min(sizes) and not options.no_beside:
-                    with started_regions(parent, case, program) as (server, *_):
-                        print(f"{title}: {beside_others(server, case, count)}", flush=True)
+                    with started_regions(parent, case, program) as servers:
+                        print(f"{title}: {beside_others(servers, case, count)}", flush=True)
 
 
 def figures(megabytes: int) -> dict[str, dict[str, float]]:
@@ -157,6 +157,15 @@ def started_regions(parent: Path, case: Case, program: Path) -> Iterator[list[Se
     flags = [[f"--region={name}", f"--regions={addresses}"] for name in names] or [[]]
     with contextlib.ExitStack() as stack:
         yield [stack.enter_context(started(parent, case, program, *each)) for each in flags]
+
+
+def give_idle_priority(pid: int) -> None:
+    """To a process and all below it. Threads and workers that start later inherit it."""
+    for thread in Path(f"/proc/{pid}/task").glob("*"):
+        with contextlib.suppress(ProcessLookupError):
+            os.sched_setscheduler(int(thread.name), os.SCHED_IDLE, os.sched_param(0))
+    for child in children_of(pid):
+        give_idle_priority(child)
 
 
 def make_sources(parent: Path, count: int, cases: list[Case]) -> None:
@@ -348,7 +357,13 @@ def verify(server: Server, case: Case, count: int) -> None:
     assert not left, left
 
 
-def beside_others(server: Server, case: Case, count: int) -> str:
+def beside_others(servers: list[Server], case: Case, count: int) -> str:
+    server = servers[0]
+    # A real second Region has machines of its own. This one has no clients to give way to, so it
+    # would take the first one's processors.
+    for far in servers[1:]:
+        assert far.process is not None
+        give_idle_priority(far.process.pid)
     other, within = Rewriting(server, "other"), []
     if case.adds:
         restore(server, case, "beside")
