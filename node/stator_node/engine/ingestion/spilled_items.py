@@ -13,6 +13,7 @@ run. Every method raises OSError where the disk refuses. The worker imports this
 from __future__ import annotations
 
 import asyncio
+import io
 import os
 from array import array
 from collections.abc import Callable, Iterable, Sequence
@@ -26,6 +27,7 @@ from stator_core.engine.ingestion.item_batches import SizedItem
 from stator_core.engine.ingestion.sorted_runs import Piece, Run
 from stator_core.engine.partitions.state import place_key
 from stator_core.model.keys.key_format import IDENTIFIER_BYTES, segment_bounds
+from stator_node.engine.storage.staged_files.write_back import is_sync_due
 from stator_node.interfaces import ScratchCipher
 
 BUCKETS: Final = 256  # Each has an equal range of hashes, so that is by a hash's first byte.
@@ -111,7 +113,7 @@ class SpilledItems:
                 held.clear()
             offsets.append(offsets[-1] + length)
             if parts and (len(parts) >= 2 * _BATCHES_IN_A_WRITE or bucket + 1 == self._buckets):
-                file.write(b"".join(parts))
+                _append(file, b"".join(parts))
                 parts.clear()
         self._blocks.append((start, offsets))
         self._spilled_size = self.size
@@ -167,3 +169,10 @@ class SpilledItems:
     def _piece(self, bucket: int, batches: list[bytes]) -> Piece:
         start, end = (place_key(self._identifier, e) for e in segment_bounds(bucket, self._buckets))
         return Piece(start, end, tuple(batches))
+
+
+def _append(file: IO[bytes], content: bytes) -> None:
+    size_before = file.tell()
+    if is_sync_due(size_before, size_before + file.write(content)):
+        with suppress(io.UnsupportedOperation):  # The file is in memory.
+            os.fsync(file.fileno())

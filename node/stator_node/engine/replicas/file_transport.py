@@ -22,6 +22,7 @@ from xxhash import xxh3_64_digest
 
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.storage.staged_files.staging import Place
+from stator_node.engine.storage.staged_files.write_back import is_sync_due
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.links import Links
 from stator_node.interfaces import StorageFailed
@@ -39,7 +40,6 @@ CHUNK_DIVISOR: Final = 4  # Chunks are so many times smaller while clients wait 
 CHUNK_SECONDS_MAX: Final = 60.0  # It may wait for its holder's limit. A dead link ends it sooner.
 ATTEMPTS: Final = 3
 RETRY_SECONDS: Final = 0.2
-SYNC_EVERY: Final = 8  # chunks. Otherwise the log's syncs would wait behind a whole file's bytes.
 _CHECKSUM_BYTES: Final = 8
 
 
@@ -108,12 +108,12 @@ class FileTransport:
         offsets = range(0, offered.size_bytes, step)
         under_way: deque[asyncio.Task[memoryview]] = deque()
         try:
-            for number in range(len(offsets)):
+            for number, start in enumerate(offsets):
                 for offset in offsets[number + len(under_way) : number + CHUNKS_UNDER_WAY]:
                     size = min(step, offered.size_bytes - offset)
                     under_way.append(loop.create_task(self._chunk(node_id, offered, offset, size)))
                 content = await under_way.popleft()
-                syncs = is_kept and (not under_way or (number + 1) % SYNC_EVERY == 0)
+                syncs = is_kept and (not under_way or is_sync_due(start, start + step))
                 await loop.run_in_executor(None, _append, place, name, content, syncs)
                 on_bytes(len(content))
         finally:

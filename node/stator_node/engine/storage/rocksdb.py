@@ -103,11 +103,9 @@ def database_options(
     *, create: bool, strict_log: bool, buffered_log: bool, file_bytes: int = TABLE_FILE_BYTES_MAX
 ) -> Options:
     """The options of the database. `strict_log` refuses an incomplete last record too."""
+    options, _ = Options.load_latest(str(BUFFERED_LOG_OPTIONS if buffered_log else TABLE_OPTIONS))
     if buffered_log:
-        options, _ = Options.load_latest(str(BUFFERED_LOG_OPTIONS))
         options.set_writable_file_max_buffer_size(LOG_BUFFER_BYTES)
-    else:
-        options = Options(raw_mode=True)
     options.create_if_missing(create)
     options.create_missing_column_families(True)
     options.set_max_background_jobs(BACKGROUND_JOBS_MAX)

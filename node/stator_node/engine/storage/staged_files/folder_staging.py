@@ -37,6 +37,7 @@ from stator_node.engine.storage.staged_files.staging import (
     TableFile,
     TableWriter,
 )
+from stator_node.engine.storage.staged_files.write_back import is_sync_due
 from stator_node.engine.storage.worker.overwritten import WatchedItemStore
 from stator_node.engine.storage.worker.range_walks import Entries
 from stator_node.interfaces import Family, ItemStore, KeyRange, StorageFailed
@@ -94,9 +95,9 @@ class FolderPlace:
 
     def table_writer(self, name: str, family: Family, *, takes_sealed: bool = False) -> TableWriter:
         if self.seal is None:
-            return _Writer(self.path / name, family, None)
+            return _Writer(self, name, family, None)
         sealer = _SealedAlready() if takes_sealed else self.seal.sealer(family)
-        return _Writer(self.path / name, family, sealer)
+        return _Writer(self, name, family, sealer)
 
     def sealed_items(self, store: ItemStore, walked: KeyRange) -> SealedItems | None:
         return None if self.seal is None else self.seal.sealed_items(store, walked)
@@ -118,8 +119,11 @@ class _SealedAlready:
 
 
 class _Writer:
-    def __init__(self, path: Path, family: Family, sealer: Sealer | None) -> None:
-        self._path, self._family, self._sealer = path, family, sealer
+    def __init__(
+        self, place: FolderPlace, name: str, family: Family, sealer: Sealer | None
+    ) -> None:
+        self._place, self._path = place, place.path / name
+        self._family, self._sealer = family, sealer
         self._file: SstFileWriter | None = None  # It is opened once there is a sample.
         self._sample: Entries = []
         self._sample_bytes = 0
@@ -158,8 +162,11 @@ class _Writer:
                 file = self._file = SstFileWriter(options)
                 file.open(str(self._path))
                 stored, self._sample = self._sample + stored, []
+            size_before = file.file_size()
             for key, value in stored:
                 file[key] = value
+            if is_sync_due(size_before, file.file_size()):
+                self._place.sync(self._path.name)
         except Exception as error:  # rocksdict raises bare Exception with RocksDB's text.
             raise StorageFailed(str(error)) from error
         return file
