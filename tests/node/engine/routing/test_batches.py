@@ -96,6 +96,27 @@ def test_only_a_locked_item_goes_back_and_an_unknown_outcome_is_not_sent_again(m
     virtual_hosts.run(run())
 
 
+def test_the_keys_of_an_unavailable_partition_come_back_unprocessed() -> None:
+    async def run() -> None:
+        async with SmallCluster() as cluster:
+            await cluster.create_table()
+            await cluster.split_in_two()
+            await write(cluster, range(10))
+            intercept(cluster, lambda body: ServiceUnavailable() if b"key-1" in body else None)
+            keys = [{"pk": item(n)["pk"]} for n in range(10)]
+            asked = {"Music": {"Keys": keys, "ConsistentRead": True}}
+            answer = await cluster.execute("BatchGetItem", RequestItems=asked)
+
+            found, left = answer["Responses"]["Music"], answer["UnprocessedKeys"]["Music"]["Keys"]
+            assert found
+            assert keys[1] in left
+            assert sorted(({"pk": each["pk"]} for each in found + left), key=str) == keys
+            with pytest.raises(ServiceUnavailable):
+                await cluster.execute("BatchGetItem", RequestItems=answer["UnprocessedKeys"])
+
+    virtual_hosts.run(run())
+
+
 def test_a_batch_that_was_written_in_part_does_not_say_that_nothing_was_begun() -> None:
     async def run() -> None:
         async with SmallCluster() as cluster:
