@@ -5,8 +5,10 @@ little. Usually there is room and the request begins at once. While too many hav
 of the loop, or are under way, new ones wait by table and operation, and these queues take turns. So
 the loop goes on reading, and storage nodes get no more than they can take between two heartbeats.
 A queue that holds more than two seconds' work is overloaded, and is then kept short (`Overload`).
-A refusal takes a fifth of a write's time, most of it in system calls. So refusals are paced, or
-clients that try again at once would leave no time to serve.
+A refusal takes a good part of a write's time, most of it in system calls. So each request that
+begins allows a few refusals, or clients that try again at once would leave no time to serve. A
+refusal that has to wait must cost no more than another. Otherwise less would begin, fewer refusals
+would be allowed, and they would never catch up.
 
 Invariants: a request that is refused was not begun; requests begin in their queue's order; no
 overload begins while fewer than `WAITING_MIN` wait, however slow the machine; time counts in ticks
@@ -36,6 +38,7 @@ WAIT_TICKS: Final = 20  # A queue is overloaded if it holds more than it has beg
 SECOND_TICKS: Final = 10
 REFUSALS_PER_TICK_MIN: Final = 100
 REFUSALS_PER_BEGUN: Final = 5  # so they leave about half of the time
+REFUSALS_KEPT_PER_TICK: Final = 0.75  # of those allowed and not used, to outlast a short stall
 TAKEN_BACK_PER_TICK: Final = 500  # more, for the requests that waited when an overload began
 
 # Unchecked, and not always the table that the request is for: it only chooses the queue.
@@ -91,14 +94,14 @@ class Admission:
     def __init__(self) -> None:
         self.waiting = 0
         self.shed = 0
-        self.is_refusing = False  # since the last turn, so `refuses_now` is worth asking
+        self.is_refusing = False  # since the last turn, so `full_queue` is worth asking
         self._waiting_bytes = 0
         self._under_way: UnderWay = set()  # begun without waiting
         self._begun = 0
         self._queues: dict[tuple[str, bytes], Queue] = {}
         self._timer: asyncio.TimerHandle | None = None  # None: there are no queues
         self._stalled_ticks = 0  # since one of `_under_way` was answered
-        self._refusals: deque[Refuse] = deque()  # that wait for a later tick
+        self._refusals: deque[Refuse] = deque()  # that are not allowed yet
         self._refusals_allowed = float(REFUSALS_PER_TICK_MIN)
         self._begun_in_tick = 0
         self._taken_back = 0  # of `_refusals`
@@ -120,7 +123,8 @@ class Admission:
         if self._timer is None:
             loop = asyncio.get_running_loop()
             self._timer = loop.call_later(TICK_SECONDS, self._tick, len(self._under_way))
-            self._stalled_ticks = 0
+            self._stalled_ticks = self._begun_in_tick = 0
+            self._refusals_allowed = REFUSALS_PER_TICK_MIN
             loop.call_soon(self._turn)
         key = _queue_key(operation, body)
         queue = self._queues.get(key)
@@ -131,11 +135,8 @@ class Admission:
         if own >= queue.waiting_max or (is_full and own * len(self._queues) >= self.waiting):
             if queue.rate is not None:
                 self._overload(queue, queue.rate)
-            self.shed += 1
-            queue.refused += 1
             self.is_refusing = True
-            self._refusals.append(refuse)
-            self._refuse_some()
+            self.turn_away(queue, refuse)
             return
         if is_heavy and own:  # Few and large: rather than hold more, the oldest goes ahead.
             self._begin(queue)
@@ -143,17 +144,22 @@ class Admission:
         self.waiting += 1
         self._waiting_bytes += len(body)
 
-    def refuses_now(self, operation: str, body: bytes) -> bool:
-        """Count a refusal that the caller sends at once. False: the request needs `enqueue`."""
+    def full_queue(self, operation: str, body: bytes) -> Queue | None:
+        """Return the request's queue if that is sure to refuse it. None: it needs `enqueue`."""
         queue = self._queues.get(_queue_key(operation, body))
         if queue is None or len(queue.waiting) < queue.waiting_max or queue.rate is not None:
-            return False
-        if self._refusals_allowed < 1:  # It is so, too, whenever earlier refusals wait.
-            return False
-        self._refusals_allowed -= 1
+            return None
+        return queue
+
+    def turn_away(self, queue: Queue, refuse: Refuse) -> None:
+        """Have `refuse` called: at once, or when the next refusal is allowed."""
         self.shed += 1
         queue.refused += 1
-        return True
+        if self._refusals_allowed >= 1:  # Then no earlier one waits.
+            self._refusals_allowed -= 1
+            refuse()
+        else:
+            self._refusals.append(refuse)
 
     def _overload(self, queue: Queue, rate: float) -> None:
         """Those who have waited longest are refused: they are the likeliest to have given up."""
@@ -162,6 +168,7 @@ class Admission:
             self._refusals.append(self._take(queue)[1])
             self.shed += 1
             self._taken_back += 1
+        self._refuse_some()
 
     def _refuse_some(self) -> None:
         while self._refusals and self._refusals_allowed >= 1:
@@ -213,6 +220,8 @@ class Admission:
         queue.begun += 1
         queue.stalled_ticks = 0
         begin(queue.under_way)
+        self._refusals_allowed += REFUSALS_PER_BEGUN
+        self._refuse_some()
 
     def _tick(self, were_under_way: int) -> None:
         """The queues' requests may stand behind those that began without waiting."""
@@ -230,7 +239,8 @@ class Admission:
         earned, self._begun_in_tick = self._begun_in_tick * REFUSALS_PER_BEGUN, 0
         taken_back = min(self._taken_back, TAKEN_BACK_PER_TICK)
         self._taken_back -= taken_back
-        self._refusals_allowed = max(REFUSALS_PER_TICK_MIN, earned) + taken_back
+        self._refusals_allowed *= REFUSALS_KEPT_PER_TICK
+        self._refusals_allowed += max(0, REFUSALS_PER_TICK_MIN - earned) + taken_back
         self._refuse_some()
 
 

@@ -17,7 +17,7 @@ from functools import partial
 from typing import Protocol, cast
 
 from stator_core.errors import DynamoDBError, InternalServerError, ServiceUnavailable
-from stator_node.api.http.admission import Admission, UnderWay
+from stator_node.api.http.admission import Admission, Queue, UnderWay
 from stator_node.api.http.codings import accepted_coding, compress
 from stator_node.api.http.cors import REFUSED, Cors
 from stator_node.api.http.limits import (
@@ -53,6 +53,7 @@ from stator_node.pending import Pending
 
 TOO_SLOW = Answer(408, content_type=b"")
 NO_ROOM = Answer(503, error_body(ServiceUnavailable()))
+SKIMMED_HEADERS: Headers = {b"content-type": JSON_TYPE}
 
 log = logging.getLogger(__name__)
 
@@ -155,8 +156,9 @@ class HttpConnection(asyncio.Protocol):
         server = self._server
         if len(data) > PARSE_SLICE_BYTES or self._paused or self._unparsed:
             self._parse_slices(self._unparsed + data)
-        elif server.admission.is_refusing and self._is_shed(parser, data):
-            self._write_overloaded(JSON_TYPE)
+        elif server.admission.is_refusing and (queue := self._full_queue(parser, data)):
+            self._busy, self._headers = True, SKIMMED_HEADERS
+            server.admission.turn_away(queue, self._not_admitted)
         elif (batch := server.batch.received) is not None:
             self._unparsed = data
             batch.append(self)
@@ -191,16 +193,16 @@ class HttpConnection(asyncio.Protocol):
             if self._parser is not None and not self._closing:
                 self._parse(self._parser, data)
 
-    def _is_shed(self, parser: RequestParser, data: bytes) -> bool:
-        """Return whether `data` is the next request to be answered, and is refused unparsed."""
+    def _full_queue(self, parser: RequestParser, data: bytes) -> Queue | None:
+        """Return the queue that refuses `data` unparsed, if that is the next request to answer."""
         if self._busy or self._queue or self._write_paused or parser.received_bytes:
-            return False
+            return None
         server = self._server
         if (skimmed := server.skimmer.skim(data)) is None:
-            return False
+            return None
         target, body = skimmed
         operation = server.reader.operation_in({b"x-amz-target": target})
-        return server.admission.refuses_now(operation, body)
+        return server.admission.full_queue(operation, body)
 
     def _parse(self, parser: RequestParser, data: bytes | memoryview) -> None:
         """Parse one slice; its complete requests are answered or queued on the way."""
@@ -308,14 +310,10 @@ class HttpConnection(asyncio.Protocol):
         self._busy = False
         if self._closing or b"origin" in self._headers:
             self._answer(OVERLOADED)
-        else:
-            self._write_overloaded(self._headers.get(b"content-type"))
-        self._work_soon()
-
-    def _write_overloaded(self, asked_in: bytes | None) -> None:
-        if self._transport is not None:
-            self._since = self._server.tick
+        elif self._transport is not None:
+            self._since, asked_in = self._server.tick, self._headers.get(b"content-type")
             self._transport.write(self._server.answers.overloaded(asked_in))
+        self._work_soon()
 
     def _admitted(self, method: bytes, url: bytes, body: Body, under_way: UnderWay) -> None:
         self._busy = False

@@ -28,12 +28,13 @@ class Pool:
         request = table, next(self._numbers)
         begin = partial(self._begin, request, self.loop.time())
         body = body or orjson.dumps({"TableName": table})
-        if self.admission.is_refusing and self.admission.refuses_now("PutItem", body):
-            self.refused.append(request)
+        refuse = partial(self.refused.append, request)
+        if self.admission.is_refusing and (queue := self.admission.full_queue("PutItem", body)):
+            self.admission.turn_away(queue, refuse)
         elif (under_way := self.admission.room()) is not None:
             begin(under_way)
         else:
-            self.admission.enqueue("PutItem", body, begin, partial(self.refused.append, request))
+            self.admission.enqueue("PutItem", body, begin, refuse)
         self.waiting_most = max(self.waiting_most, self.admission.waiting)
 
     async def offer(self, rate, seconds, table="Flood", step=0.1):
@@ -41,6 +42,9 @@ class Pool:
             for _ in range(int(rate * step)):
                 self.send(table)
             await asyncio.sleep(step)
+
+    def stall(self, seconds):
+        self._free_at += seconds
 
     async def until_idle(self):
         while self.admission.room() is None or self.under_way:  # noqa: ASYNC110  # virtual time
@@ -111,6 +115,15 @@ async def test_refusals_are_paced_by_what_is_begun_and_none_is_left_out(pool):
     assert pool.admission.shed > len(pool.refused)
     await pool.until_idle()
     assert len(pool.begun) + len(pool.refused) == 16_000
+
+
+@on_pool(rate=2_000)
+async def test_a_short_stall_of_the_pool_delays_no_refusal(pool):
+    await pool.offer(4_000, 7, step=0.02)
+    pool.stall(0.25)
+    for _ in range(20):
+        await pool.offer(4_000, 0.02, step=0.02)
+        assert pool.admission.shed == len(pool.refused)
 
 
 @on_pool(rate=100)
@@ -247,6 +260,12 @@ def test_a_request_is_refused_unparsed_unless_it_stands_behind_or_within_another
             probe = http_wire.request(body=b"", method="GET", without=("x-amz-target",))
             assert receive(idle, probe) == (True, [b"200"])
             assert served.endpoint.admission.shed == 3
+
+            for _ in range(admission.REFUSALS_PER_TICK_MIN - 3):
+                assert receive(idle, flood) == (False, [b"400"])
+            assert receive(idle, flood) == (False, [])  # A refusal that must wait is as cheap.
+            assert receive(idle, probe) == (True, [])
+            await http_wire.until(lambda: idle.statuses == [b"400", b"200"])
             for each in all_three:
                 each.connection.connection_lost(None)
 
