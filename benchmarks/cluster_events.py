@@ -21,12 +21,12 @@ import time
 from collections import Counter
 from collections.abc import Callable
 from dataclasses import dataclass, field
+from functools import partial
 from pathlib import Path
 from typing import Any
 
 from clusters import ZONES, node_folder, stator_zones, storage_pid
 from load import Connections, ask
-from performance_page import Section
 from servers import SIGNER, Server
 from stator_node.cli import cluster as cluster_command
 from stator_node.cli import commands
@@ -124,11 +124,10 @@ def are_whole(partitions: list[dict[str, Any]]) -> bool:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description="A killed leader, a split and a moving replica")
-    parser.add_argument("--quick", action="store_true", help="three kills, printed only")
+    parser.add_argument("--quick", action="store_true", help="three kills")
     parser.add_argument("--folder", type=Path, help="where data folders are made")
     options = parser.parse_args()
     kills, seconds = (3, 8.0) if options.quick else (20, 12.0)
-    section = Section("Failover, splits and moves", "make bench-cluster")
     with tempfile.TemporaryDirectory(prefix="stator-bench-", dir=options.folder) as parent:
         took = measure_recovery(Path(parent), kills)
         changes = measure_changes(Path(parent), seconds)
@@ -140,8 +139,6 @@ def main() -> None:
         *(f"- {change.line()}" for change in changes),
     ]
     print("\n".join(lines))
-    if not options.quick:
-        section.write(lines)
 
 
 def started(parent: Path) -> Server:
@@ -165,13 +162,24 @@ def measure_recovery(parent: Path, kills: int) -> list[float]:
         for number in range(kills):
             zones.wait("three replicas", zones.is_whole)
             leader = zones.wait("a leader", zones.leader_zone)
-            os.kill(storage_pid(zones.data, leader), signal.SIGKILL)
+            term, pid = zones.partitions()[0]["term"], storage_pid(zones.data, leader)
+            os.kill(pid, signal.SIGKILL)
             seconds = first_write(server.port, number)
+            zones.wait("a new process and term", partial(has_recovered, zones, leader, pid, term))
             recoveries.append(seconds)
             print(f"kill {number + 1} of {kills}, {leader}: {seconds:.2f} s", flush=True)
     finally:
         server.stop()
     return recoveries
+
+
+def has_recovered(zones: Zones, zone: str, killed: int, term: int) -> bool:
+    """For a while after a kill, the status still shows the old leader with all its replicas."""
+    is_restarted = (node_folder(zones.data, zone) / "LOCK").read_text().strip() not in (
+        "",
+        str(killed),
+    )
+    return is_restarted and any(each["term"] > term for each in zones.partitions())
 
 
 def first_write(port: int, number: int) -> float:
