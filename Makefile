@@ -157,17 +157,23 @@ mutate: .venv/installed-mutate ## do the quick tests notice planted mistakes? (A
 	PYTHONPATH=tests $(BIN)/python -m mutation.mutate $(if $(AREA),--area $(AREA)) \
 		$(addprefix --sample=,$(SAMPLE)) $(addprefix --seed=,$(SEED)) $(if $(ONLY),--only $(ONLY))
 
-# One after the other, also under `make -j`. Each replaces its sections of docs/performance.md.
-BENCHMARKS := headline overload disk large-pool peers cluster transactions feeds backups bulk-put large-restore moves triggers search vectors cache console fixture start migrate regions capacity metrics encryption access kubernetes
+# Only `bench` and `bench-pages` change the manual. Every other benchmark prints.
+BENCHMARKS := smoke pages headline overload disk large-pool peers cluster transactions feeds backups bulk-put large-restore moves triggers search vectors cache console fixture start migrate regions capacity metrics encryption access kubernetes
 .PHONY: $(addprefix bench-,$(BENCHMARKS))
 
-bench: ## run every benchmark, and write docs/performance.md; the last one needs root
-	@for name in $(BENCHMARKS); do $(MAKE) --no-print-directory bench-$$name || exit; done
+bench: setup $(DYNOXIDE) etcd ## write docs/performance.md and the figures of the README and the sizing page, in 25 minutes; resumes (OPTIONS="--again overload")
+	$(BIN)/python benchmarks/page_run.py $(OPTIONS)
+
+bench-smoke: setup $(DYNOXIDE) etcd ## the same with tiny durations, written into .bench/
+	$(BIN)/python benchmarks/page_run.py --smoke $(OPTIONS)
+
+bench-pages: setup ## write those pages again from docs/performance.json, without measuring
+	$(BIN)/python benchmarks/write_pages.py
 
 bench-headline: setup $(DYNOXIDE) etcd ## many partitions, every feature on, peers and YCSB
 	$(BIN)/python benchmarks/headline.py
 
-bench-headline-quick: setup $(DYNOXIDE) etcd ## the same, shorter and printed only
+bench-headline-quick: setup $(DYNOXIDE) etcd ## the same, shorter
 	$(BIN)/python benchmarks/headline.py --quick
 
 bench-overload: setup ## answers and refusals at twice the greatest rate, in two minutes
@@ -176,10 +182,10 @@ bench-overload: setup ## answers and refusals at twice the greatest rate, in two
 bench-disk: setup ## data larger than memory, and background work: hours, 40 GB of disk, a C compiler (ITEMS=4000000; OPTIONS="--large --page")
 	$(BIN)/python benchmarks/disk.py $(if $(ITEMS),--items $(ITEMS)) $(OPTIONS)
 
-bench-disk-quick: setup ## the same in under half an hour, printed only (OPTIONS="--cases gets --zones 1")
+bench-disk-quick: setup ## the same in under half an hour (OPTIONS="--cases gets --zones 1")
 	$(BIN)/python benchmarks/disk.py --quick $(if $(ITEMS),--items $(ITEMS)) $(OPTIONS)
 
-bench-against: setup ## a request's processor time over that in COMMIT=..., in four minutes, printed only
+bench-against: setup ## a request's processor time over that in COMMIT=..., in four minutes
 	$(BIN)/python benchmarks/against.py $(or $(COMMIT),$(error say what to compare with: COMMIT=...)) $(OPTIONS)
 
 bench-large-pool: setup ## 100 storage pods with 20,000 partitions, by simulation: 10 minutes and 10 GB
@@ -188,7 +194,7 @@ bench-large-pool: setup ## 100 storage pods with 20,000 partitions, by simulatio
 bench-peers: setup peers ## one process beside Dynoxide and dynalite
 	$(BIN)/python benchmarks/run.py
 
-bench-quick: setup peers ## the same in two minutes, printed only
+bench-quick: setup peers ## the same in two minutes
 	$(BIN)/python benchmarks/run.py --quick
 
 bench-cluster: setup ## a killed leader, a split and a moving replica
@@ -249,7 +255,7 @@ bench-metrics: setup ## metrics on beside off
 	$(BIN)/python benchmarks/metrics.py
 
 bench-encryption: setup ## encryption at rest beside none
-	$(BIN)/python benchmarks/encryption.py
+	$(BIN)/python benchmarks/headline.py --case encryption-1 --case encryption-3
 
 bench-access: setup ## a user with a policy beside an administrator
 	$(BIN)/python benchmarks/access.py
@@ -293,7 +299,7 @@ version: ## copy the version of pyproject.toml into the chart
 	@rm charts/stator/Chart.yaml.old
 
 clean: ## remove what was built here (not the data)
-	rm -rf .venv .mypy_cache .ruff_cache .pytest_cache .hypothesis .import_linter_cache .mutation
+	rm -rf .venv .mypy_cache .ruff_cache .pytest_cache .hypothesis .import_linter_cache .mutation .bench
 
 .venv/bin/pip:
 	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || \

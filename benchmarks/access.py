@@ -2,8 +2,7 @@
 
     python benchmarks/access.py [--quick]
 
-One server is asked in turns by an administrator and by users with policies. Unless --quick, writes
-docs/performance.md.
+One server is asked in turns by an administrator and by users with policies.
 """
 
 from __future__ import annotations
@@ -19,7 +18,6 @@ from typing import Any
 import boto3
 
 from load import Connections, Signer
-from performance_page import Section, first_columns
 from processor_time import given_nanoseconds
 from servers import ACCESS_KEY, SECRET, SIGNER, Server, servers
 from workloads import item, prepare, requests
@@ -34,11 +32,11 @@ CONDITIONS: dict[str, dict[str, Any]] = {"tables": {}, "keys": KEYS, "attributes
 
 def main() -> None:
     parser = argparse.ArgumentParser(description="Users with policies beside an administrator")
-    parser.add_argument("--quick", action="store_true", help="three rounds, printed only")
+    parser.add_argument("--quick", action="store_true", help="three rounds")
     parser.add_argument("--rounds", type=int, default=15)
     options = parser.parse_args()
     rounds, server = 3 if options.quick else options.rounds, servers()[0]
-    section, lines = Section("Policies", "make bench-access"), foreword(rounds)
+    lines = foreword(rounds)
     with contextlib.ExitStack() as stack:
         parent = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="stator-bench-")))
         stack.callback(server.stop)
@@ -49,8 +47,6 @@ def main() -> None:
         for workload in WORKLOADS:
             lines += compare(workload, server, signers, rounds)
     print("\n".join(lines))
-    if not options.quick:
-        section.write(first_columns(lines, 5))
 
 
 def user(server: Server, name: str) -> Signer:

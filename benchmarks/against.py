@@ -7,7 +7,7 @@ The cost is the processor time of all of a server's processes. The two servers t
 hundred requests, on the same core, so that whatever else the machine does falls on both. The ratio
 is the median over the pairs of turns, with its 95 % interval. A median hides work that is rare, or
 that is done after the answer, so the last column compares all the time that the servers used.
-Two starts of the same code differ too: `against.py HEAD` shows by how much. Printed only.
+Two starts of the same code differ too: `against.py HEAD` shows by how much.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ import os
 import statistics
 import sys
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing, suppress
 from dataclasses import replace
 from functools import partial
@@ -29,8 +29,8 @@ import access
 import backups
 from cluster_events import TABLE, Zones
 from clusters import NO_HOT_SPLITS, stator_single, stator_zones
-from commits import tree_of
-from comparison import Run, on_generator_core, processes_of
+from commits import RELEASE, tree_of
+from comparison import Line, Run, of_pairs, on_generator_core, processes_of
 from headline_cases import PRODUCTION_FLAGS
 from load import Connections, Signer
 from partitions import split_evenly
@@ -85,7 +85,19 @@ def main() -> None:
             started = [start(run, tree, python, *CASES[case]) for tree, python in trees]
             for name in options.request or REQUESTS:
                 sides = [Side(server, REQUESTS[name](signer)) for server, signer in started]
-                print(row(case, name, *compare(sides, options.seconds)), flush=True)
+                print(row(case, name, *cells(*compare(sides, options.seconds))), flush=True)
+
+
+def put_beside_release(run: Run) -> Iterator[Line]:
+    os.environ["PYTHONHASHSEED"] = "0"
+    trees = tree_of(None), tree_of(RELEASE)
+    started = [start(run, tree, sys.executable, *CASES["100-partitions"]) for tree in trees]
+    sides = [Side(server, changing_puts(TABLE, signer)) for server, signer in started]
+    pairs, _ = compare(sides, 4 * run.rounds * run.seconds)
+    case = (
+        "three zones on one core, processor time of a put over 100 partitions, beside the release"
+    )
+    yield of_pairs(f"{case} `{RELEASE}`", "at most 0.65", pairs, "{:,.0f} µs")
 
 
 def start(
@@ -135,8 +147,8 @@ class Side:
         return (self.used() - before) / len(sent) / 1000
 
 
-def compare(sides: Sequence[Side], seconds: float) -> list[str]:
-    """The cells of a row, from the ratio on."""
+def compare(sides: Sequence[Side], seconds: float) -> tuple[list[tuple[float, float]], float]:
+    """The costs in each pair of turns, and the ratio of all time."""
     own, other = sides
     pairs = []
     with closing(own.connections), closing(other.connections), on_generator_core():
@@ -145,7 +157,11 @@ def compare(sides: Sequence[Side], seconds: float) -> list[str]:
         before, deadline = (own.used(), other.used()), time.monotonic() + seconds
         while time.monotonic() < deadline:
             pairs.append((own.turn(), other.turn()))
-    in_all = (own.used() - before[0]) / (other.used() - before[1])
+    return pairs, (own.used() - before[0]) / (other.used() - before[1])
+
+
+def cells(pairs: list[tuple[float, float]], in_all: float) -> list[str]:
+    """Those of a row, from the ratio on."""
     low, middle, high = median_with_interval([after / earlier for after, earlier in pairs])
     costs = (f"{statistics.median(each):.0f}" for each in zip(*pairs, strict=True))
     return [f"{middle:.3f}", f"{low:.3f} to {high:.3f}", str(len(pairs)), *costs, f"{in_all:.3f}"]

@@ -1,9 +1,9 @@
 """`make bench-backups`: counts the archive's requests at a real S3 server, the one of the tests.
 
-    PYTHONPATH=tests:tests/kubernetes python benchmarks/archive_requests.py [--seconds S] [--quick]
+    PYTHONPATH=tests:tests/kubernetes python benchmarks/archive_requests.py [--seconds S]
 
 A turn of 15 minutes has one compaction, as a day has one in each. What is rarer is in the
-formula's figure beside the count. Unless --quick, it writes docs/performance.md.
+formula's figure beside the count.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from backups import call, catch_up, latest, switch_on
 from cluster_events import TABLE, Zones
 from clusters import ZONES, stator_zones
 from partitions import by_partition, check_count, split_evenly
-from performance_page import Section, table
+from performance_page import table
 from servers import SIGNER, Server
 from stator_core.features.backups.archive.schedule import (
     COMPACTION_SECONDS,
@@ -43,12 +43,8 @@ def main() -> None:
     parser = argparse.ArgumentParser(description="Requests to the object store")
     parser.add_argument("--partitions", type=int, default=100)
     parser.add_argument("--seconds", type=int, default=round(COMPACTION_SECONDS), help="of a load")
-    parser.add_argument("--quick", action="store_true", help="printed only")
     options = parser.parse_args()
     count, seconds = options.partitions, options.seconds
-    command = "PYTHONPATH=tests:tests/kubernetes python benchmarks/archive_requests.py"
-    command += f" --partitions {count} --seconds {seconds}"
-    section = Section("Requests to the object store", command)
     with (
         tempfile.TemporaryDirectory(prefix="stator-bench-") as parent,
         contextlib.ExitStack() as on,
@@ -72,8 +68,6 @@ def main() -> None:
         *table(COLUMNS, rows),
     ]
     print("\n".join(lines))
-    if not options.quick:
-        section.write(lines)
 
 
 def start(parent: Path, stack: contextlib.ExitStack) -> tuple[Server, list[Any]]:

@@ -3,8 +3,7 @@
     python benchmarks/backups.py [--zones 3] [--items N] [--item-bytes N] [--quick]
                                  [--moves-only] [--program STATOR]...
 
-The store is the folder that `stator local` has by default. Prints as it goes. A whole run of this
-program alone writes docs/performance.md.
+The store is the folder that `stator local` has by default. Prints as it goes.
 """
 
 from __future__ import annotations
@@ -26,7 +25,6 @@ import orjson
 
 from clusters import ZONES, stator_single, stator_zones, storage_pid
 from load import Connections, Outcome, ask
-from performance_page import Section
 from run import ROUNDS
 from servers import SIGNER, STATOR, Server
 from workloads import ITEMS, PAYLOAD_BYTES, batches, changing_puts, create_table, key_of
@@ -49,7 +47,7 @@ def main() -> None:
     parser.add_argument("--zones", type=int, choices=(1, ZONES), default=1)
     parser.add_argument("--items", type=int, default=500_000, help="of the table that is moved")
     parser.add_argument("--item-bytes", type=int, default=1000, help="as DynamoDB JSON, about")
-    parser.add_argument("--quick", action="store_true", help="small and short, printed only")
+    parser.add_argument("--quick", action="store_true", help="small and short")
     parser.add_argument("--moves-only", action="store_true", help="not the cost of recovery")
     parser.add_argument("--program", action="append", help="another `stator`; each is measured")
     parser.add_argument("--folder", type=Path, help="where data folders are made")
@@ -59,12 +57,6 @@ def main() -> None:
         lambda server: cost_and_lag(server, seconds),
         lambda server: moving(server, items, options.item_bytes, options.zones),
     ]
-    section = Section(
-        f"Backups in {'one process' if options.zones == 1 else 'three zones'}",
-        f"python benchmarks/backups.py --zones {options.zones} --items {items} "
-        f"--item-bytes {options.item_bytes}",
-    )
-    lines = ["The archive is compressed, encrypted and on the data's disk."]
     with tempfile.TemporaryDirectory(prefix="stator-bench-", dir=options.folder) as parent:
         for program, part in product(options.program or [STATOR], parts[options.moves_only :]):
             server = stator_single() if options.zones == 1 else stator_zones()
@@ -75,9 +67,6 @@ def main() -> None:
             finally:
                 server.stop()
             print(program, *table, sep="\n", flush=True)
-            lines += table
-    if not (options.quick or options.moves_only or options.program):
-        section.write(lines)
 
 
 class Rewriting:

@@ -1,8 +1,6 @@
 """`make bench-bulk-put`: a bulk put beside BatchWriteItem, and whether it keeps to its rate.
 
-    python benchmarks/bulk_put.py [--quick]
-
-A whole run writes docs/performance.md.
+python benchmarks/bulk_put.py [--quick]
 """
 
 from __future__ import annotations
@@ -16,7 +14,7 @@ import orjson
 
 from backups import BUCKET, Json, bucket_folder, call, send, sized, until
 from clusters import stator_single, stator_zones
-from performance_page import Section, table
+from performance_page import table
 from servers import SIGNER, Server
 from workloads import batches, create_table
 
@@ -29,9 +27,8 @@ IS_NEW = {"ConditionExpression": "attribute_not_exists(id)"}
 
 def main() -> None:
     parser = argparse.ArgumentParser(description="A bulk put beside BatchWriteItem")
-    parser.add_argument("--quick", action="store_true", help="small and short, printed only")
-    is_quick = parser.parse_args().quick
-    section, count = Section("Bulk put", "make bench-bulk-put"), 20_000 if is_quick else 100_000
+    parser.add_argument("--quick", action="store_true", help="small and short")
+    count = 20_000 if parser.parse_args().quick else 100_000
     items = [sized(number, ITEM_BYTES) for number in range(count)]
     rates = []
     with tempfile.TemporaryDirectory(prefix="stator-bench-") as parent:
@@ -55,8 +52,6 @@ def main() -> None:
         *table(("", "one process", "three zones"), rows),
     ]
     print(*lines, sep="\n")
-    if not is_quick:
-        section.write(lines)
 
 
 def measure(server: Server, items: list[Json]) -> dict[str, float]:

@@ -1,8 +1,6 @@
 """`make bench-cache`: what a hit costs, how fresh it is, and what writes lose, on three zones.
 
-    python benchmarks/cache.py [--quick]
-
-Prints and, unless --quick, writes docs/performance.md.
+python benchmarks/cache.py [--quick]
 """
 
 from __future__ import annotations
@@ -26,7 +24,7 @@ from backups import CLIENTS, Rewriting, call, until
 from cache_load import EqualAnswers, dax_get, dax_opening, dax_query, is_listening, valkey_command
 from clusters import stator_zones
 from load import RECEIVE_BYTES, Connections, Outcome, ask
-from performance_page import Section, table
+from performance_page import table
 from processor_time import given_nanoseconds, given_to
 from servers import CACHE, SIGNER, Server, free_port
 from workloads import create_table, event, fill, get_item, item, key_of, query
@@ -56,10 +54,10 @@ Load = Callable[[float], Turn]  # for so many seconds
 
 def main() -> None:
     parser = argparse.ArgumentParser(description="The cache")
-    parser.add_argument("--quick", action="store_true", help="short, and printed only")
-    seconds = 0.3 if (is_quick := parser.parse_args().quick) else 1.5
+    parser.add_argument("--quick", action="store_true", help="short")
+    seconds = 0.3 if parser.parse_args().quick else 1.5
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
-    section, server = Section("The cache", "make bench-cache"), stator_zones()
+    server = stator_zones()
     ports = Ports(free_port(), free_port(), free_port())
     server.words = [*server.words, f"--cache-port={ports.http}", f"--dax-port={ports.dax}"]
     with contextlib.ExitStack() as stack:
@@ -72,8 +70,6 @@ def main() -> None:
         lines += one_read(ports)
         lines += writes(server, ports, 2 * seconds)
     print(*lines, sep="\n")
-    if not is_quick:
-        section.write(lines)
 
 
 @contextlib.contextmanager

@@ -2,8 +2,7 @@
 
     python benchmarks/capacity.py [--quick]
 
-The flood comes from a process of its own. Prints as it goes and, unless --quick, writes
-docs/performance.md.
+The flood comes from a process of its own.
 """
 
 from __future__ import annotations
@@ -22,7 +21,6 @@ from typing import NamedTuple
 from backups import CLIENTS, call, head, send, until
 from clusters import stator_single, stator_zones
 from load import Connections, Outcome
-from performance_page import Section
 from servers import SIGNER, Server
 from workloads import key_of
 
@@ -49,10 +47,10 @@ class Seen(NamedTuple):
 
 def main() -> None:
     parser = argparse.ArgumentParser(description="Throttling and fairness")
-    parser.add_argument("--quick", action="store_true", help="short, printed only")
+    parser.add_argument("--quick", action="store_true", help="short")
     parser.add_argument("--folder", type=Path, help="where data folders are made")
     options = parser.parse_args()
-    section, lines = Section("Throttling and fairness", "make bench-capacity"), foreword()
+    print(*foreword(), sep="\n")
     for title, kind in (("One process", stator_single), ("Three zones", stator_zones)):
         table = head(title, *COLUMNS)
         for state, flags in (("enforced", ["--enforce-capacity"]), ("not enforced", [])):
@@ -64,9 +62,6 @@ def main() -> None:
                 rows = beside_floods(server, other, seconds, is_on=bool(flags))
                 table += [f"| {state} | {row} |" for row in rows]
         print("\n".join(table), flush=True)
-        lines += table
-    if not options.quick:
-        section.write(lines)
 
 
 @contextlib.contextmanager

@@ -12,11 +12,13 @@ import statistics
 import tempfile
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
+from itertools import zip_longest
 from pathlib import Path
 from typing import NamedTuple
 
 from clusters import ETCD_WARM_UP_SECONDS, Etcd
 from load import Connections, Outcome
+from performance_page import as_sum
 from processor_time import children_of, given_to, of_tree
 from servers import GENERATOR_CORE, STATOR, Server
 
@@ -32,16 +34,17 @@ Side = Callable[[int, float], Turn]  # measures with so many clients for so many
 
 
 class Line(NamedTuple):
-    """A row of the page's first table."""
+    """Two figures and their ratio."""
 
     case: str
     ratio: float
     aim: str
     figures: tuple[str, str]  # of what is measured, and of what it stands beside
-    processor: tuple[str, str] = ("", "")
+    processor: tuple[Sequence[float], Sequence[float]] = ((), ())  # as in `Turn`
 
     def cells(self) -> list[str]:
-        return [self.case, f"{self.ratio:.2f}", self.aim, *self.figures, *self.processor]
+        costs = map(as_sum, self.processor)
+        return [self.case, f"{self.ratio:.2f}", self.aim, *self.figures, *costs]
 
 
 class Missing(Exception):
@@ -171,12 +174,16 @@ def _line(
     form: str,
 ) -> Line:
     own, other = ([figure(turn.outcome) for turn in side] for side in (turns, beside))
-    ratio = statistics.median(a / b for a, b in zip(own, other, strict=True))
-    figures = form.format(statistics.median(own)), form.format(statistics.median(other))
-    return Line(case, ratio, aim, figures, (processor_of(turns), processor_of(beside)))
+    line = of_pairs(case, aim, [*zip(own, other, strict=True)], form)
+    return line._replace(processor=(processor_of(turns), processor_of(beside)))
 
 
-def processor_of(turns: Sequence[Turn]) -> str:
-    """The median for each process."""
-    columns = zip(*(turn.microseconds for turn in turns), strict=True)
-    return " + ".join(f"{statistics.median(each):,.0f}" for each in columns)
+def of_pairs(case: str, aim: str, pairs: Sequence[tuple[float, float]], form: str) -> Line:
+    own, other = (form.format(statistics.median(each)) for each in zip(*pairs, strict=True))
+    return Line(case, statistics.median(a / b for a, b in pairs), aim, (own, other))
+
+
+def processor_of(turns: Sequence[Turn]) -> list[float]:
+    """The median for each process. A worker may be there in some turns only."""
+    columns = zip_longest(*(turn.microseconds for turn in turns), fillvalue=0.0)
+    return [statistics.median(each) for each in columns]

@@ -1,8 +1,6 @@
 """`make bench-console`: how soon pages appear in Chromium, and what open ones cost the server.
 
-    python benchmarks/console.py [--quick]
-
-Prints and, unless --quick, writes docs/performance.md.
+python benchmarks/console.py [--quick]
 """
 
 from __future__ import annotations
@@ -22,7 +20,7 @@ from backups import CLIENTS, until
 from cache_load import is_listening
 from clusters import stator_single
 from load import Connections
-from performance_page import Section, table
+from performance_page import table
 from processor_time import given_to
 from servers import ACCESS_KEY, SECRET, SIGNER, Server, free_port
 from triggers import with_stream
@@ -41,9 +39,8 @@ ANSWERED = "performance.getEntriesByType('navigation').map(it => it.responseEnd 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description="The console")
-    parser.add_argument("--quick", action="store_true", help="a fiftieth, and printed only")
+    parser.add_argument("--quick", action="store_true", help="a fiftieth")
     share = 50 if parser.parse_args().quick else 1
-    section = Section("The console", "make bench-console")
     with contextlib.ExitStack() as stack:
         server, url = stack.enter_context(served(ITEMS // share, TABLES // share))
         _, other_url = stack.enter_context(served(1, 1))
@@ -55,8 +52,6 @@ def main() -> None:
         other, own = signed_in(browser, other_url), signed_in(browser, url)
         lines = [*page_times(own, share), *costs(server, own, other, ROUNDS // share or 1)]
     print(*lines, sep="\n")
-    if share == 1:
-        section.write(lines)
 
 
 @contextlib.contextmanager

@@ -1,13 +1,13 @@
 """`make bench-disk`: data larger than memory on a slow volume, and clients beside background work.
 
-    python benchmarks/disk.py [--quick | --large] [--page] [--cases NAME ...] [--zones 1|3]
+    python benchmarks/disk.py [--quick | --large] [--cases NAME ...] [--zones 1|3]
                               [--items N] [--keep FOLDER] [--commit COMMIT | --tree PATH]
                               [--picture FILE]
 
-Prints as it goes. A run of all cases on both kinds of server with this tree's code also writes
-docs/performance.md and its picture, unless it is --quick without --page. With --page, a run of
-some cases or one kind of server writes a section of its own, which is named by its items. --large
-is such a run: the cases that only read, on ten million items, which take 15 GB of disk. A case that
+Items have 1 KB. Warm, a read that misses the block cache goes to the page cache. Cold, table files
+are dropped from that, and a miss takes 1 ms more. Latencies are of an open loop. "Others" are cold
+strong gets at a fixed rate. With --quick, a p99 can differ tenfold from one run to the next.
+--large runs the cases that only read, on ten million items, which take 15 GB of disk. A case that
 fails is reported, the others go on, and the exit code is 1.
 """
 
@@ -15,7 +15,6 @@ from __future__ import annotations
 
 import argparse
 import contextlib
-import shlex
 import sys
 import tempfile
 import time
@@ -31,10 +30,10 @@ from commits import tree_of
 from comparison import Line
 from disk_files import Files
 from disk_picture import picture
-from disk_run import LARGE, OTHERS_RATE, QUICK, WHOLE, DiskRun, Point
+from disk_run import LARGE, QUICK, WHOLE, DiskRun, Point
 from disk_table import PARTITIONS, Table
 from disk_volume import Volume
-from performance_page import PAGE, Section, row, table
+from performance_page import row
 
 # Reads come before writes, which leave items in the write buffers, and the cases after which the
 # server is replaced come last.
@@ -62,28 +61,19 @@ CASES: dict[str, Callable[[DiskRun], Iterator[Line]]] = {
 }
 LARGE_CASES = ("restart", "gets", "bytes")
 QUICK_ITEMS, WHOLE_ITEMS, LARGE_ITEMS = 300_000, 4_000_000, 10_000_000
-QUICK_LIMITS = (
-    "This is the quick run: a p99 of a few seconds can differ tenfold from one run to the next.",
-    "",
-)
-TITLE = "Data larger than memory"
 SERVERS = {ZONES: "three zones", 1: "one process"}
 COLUMNS = ("case", "ratio", "aim", "measured", "beside")
-PICTURE = PAGE.with_name("latency-over-load.svg")
 
 
 @dataclass
 class Found:
     """What one kind of server came to."""
 
-    data: str = ""  # a sentence on what it held
-    rows: list[list[str]] = field(default_factory=list)
     points: list[Point] = field(default_factory=list)
     failed: bool = False
 
     def add(self, *cells: str) -> None:
         print(row(*cells), flush=True)
-        self.rows.append([*cells])
 
     @contextlib.contextmanager
     def attempt(self, name: str, run: DiskRun) -> Iterator[None]:
@@ -105,8 +95,7 @@ def main() -> None:
     if options.large:
         lengths, items = LARGE, LARGE_ITEMS
         options.cases = options.cases or LARGE_CASES
-    items, is_partial = options.items or items, bool(options.cases or options.zones)
-    section = section_of(options, items, is_partial)
+    items = options.items or items
     tree = options.tree.resolve() if options.tree else tree_of(options.commit)
     chosen = options.cases or CASES
     results = {}
@@ -122,35 +111,17 @@ def main() -> None:
                     results[SERVERS[zones]] = measure(run, files, names)
                 finally:
                     run.stop()
-    is_asked_for = options.page or not (is_partial or options.quick)
-    writes = is_asked_for and not (options.commit or options.tree)
     panels = {name: found.points for name, found in results.items() if found.points}
-    target = options.picture or (PICTURE if writes and not is_partial else None)
-    if panels and target:
-        target.write_text(picture(panels), encoding="utf-8")
-    if writes:
-        lines = (
-            part_of_page(results)
-            if is_partial
-            else page(results, target == PICTURE and bool(panels))
-        )
-        section.write([*QUICK_LIMITS, *lines] if options.quick else lines)
+    if panels and options.picture:
+        options.picture.write_text(picture(panels), encoding="utf-8")
     sys.exit(any(found.failed for found in results.values()))
-
-
-def section_of(options: argparse.Namespace, items: int, is_partial: bool) -> Section:
-    if is_partial:
-        return Section(f"{TITLE}: {items:,} items", shlex.join(["python", *sys.argv]))
-    command = "make bench-disk-quick OPTIONS=--page" if options.quick else "make bench-disk"
-    return Section(TITLE, command + (f" ITEMS={options.items}" if options.items else ""))
 
 
 def parse() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description="Data larger than memory, and background work")
     size = parser.add_mutually_exclusive_group()
-    size.add_argument("--quick", action="store_true", help="few items, short, printed only")
+    size.add_argument("--quick", action="store_true", help="few items, short")
     size.add_argument("--large", action="store_true", help=f"{LARGE_ITEMS:,} items, few cases")
-    parser.add_argument("--page", action="store_true", help="write the page after any run")
     parser.add_argument("--cases", nargs="+", choices=CASES, metavar="NAME", help=", ".join(CASES))
     parser.add_argument("--zones", type=int, choices=SERVERS, help="both unless said")
     parser.add_argument("--items", type=int, help=f"{WHOLE_ITEMS:,}, or quick {QUICK_ITEMS:,}")
@@ -175,13 +146,13 @@ def measure(run: DiskRun, files: Files, names: Sequence[str]) -> Found:
     print(f"\n{SERVERS[run.zones]}", flush=True)
     with found.attempt("loading", run):
         run.load(files)
-        found.data = (
+        data = (
             f"{run.table.items:,} items, which are {run.data_over_cache():.1f} times a node's "
             f"block cache. It has {run.stored_bytes / run.zones / 1e6:,.0f} MB of table files."
         )
     if found.failed:
         return found
-    print(found.data, row(*COLUMNS), sep="\n", flush=True)
+    print(data, row(*COLUMNS), sep="\n", flush=True)
     for name in names:
         with found.attempt(name, run):
             for line in CASES[name](run):
@@ -192,33 +163,6 @@ def measure(run: DiskRun, files: Files, names: Sequence[str]) -> Found:
     for is_cold, rate, p50, p99 in run.points:
         print(f"{cases.TEMPERATURES[is_cold]} {rate:6,.0f}/s: p50 {p50:.1f} ms, p99 {p99:.1f} ms")
     return found
-
-
-def page(results: dict[str, Found], has_picture: bool) -> list[str]:
-    lines = [
-        f"Items of 1 KB, in {PARTITIONS} partitions on three zones. *Warm*, a read that misses the",
-        "block cache goes to the page cache, as far as the machine's memory holds the files.",
-        "*Cold*, table files are dropped from it, and a miss takes 1 ms more. Keys are drawn",
-        "evenly, and YCSB's are zipfian. Latencies are of an open loop, and count from when a",
-        f"request was due. *Others* are {OTHERS_RATE} cold strong gets a second.",
-        "",
-        "The items are ingested as table files, in levels as compactions leave them, and some are",
-        "then written again by requests. Whatever its cache, a node has the usual write buffers.",
-        "",
-    ]
-    if has_picture:
-        lines += [f"![Latency over load, warm and cold]({PICTURE.name})", ""]
-    for name, found in results.items():
-        lines += [f"### {name.capitalize()} on a slow volume", "", found.data]
-        lines += table(COLUMNS, found.rows)
-    return lines
-
-
-def part_of_page(results: dict[str, Found]) -> list[str]:
-    lines = ["Items of 1 KB, loaded and measured as [above](#data-larger-than-memory).", ""]
-    for name, found in results.items():
-        lines += [f"{name.capitalize()}: {found.data}", *table(COLUMNS, found.rows)]
-    return lines
 
 
 if __name__ == "__main__":

@@ -5,8 +5,7 @@
 One process of Stator, then three zones: writes to a plain table beside writes to one with a stream
 and an ALL index, turn by turn; how long an answered write needs to be in the index, and in the
 stream, while writes go on; GetRecords from the beginning of a stream; an index added to a table
-with items. Prints as it goes and, for a whole run, writes docs/performance.md. Aims: at least half
-of the plain rate; an index behind by less than a second at p99.
+with items. Aims: at least half of the plain rate; an index behind by less than a second at p99.
 """
 
 from __future__ import annotations
@@ -27,7 +26,6 @@ from botocore.config import Config
 
 from clusters import stator_single, stator_zones
 from load import Outcome
-from performance_page import Section
 from run import measure, middle
 from servers import ACCESS_KEY, SECRET, SIGNER, Server
 from workloads import ITEMS, create_table, fill, item, requests_of
@@ -44,7 +42,6 @@ INDEX = {
 }
 STREAM = {"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"}
 DEFINITIONS = [{"AttributeName": name, "AttributeType": "S"} for name in ("id", "name")]
-AIMS = ("Aims: half of the plain rate, and an index under a second behind at p99.",)
 
 
 def main() -> None:
@@ -57,24 +54,16 @@ def main() -> None:
     options = parser.parse_args()
     if options.quick:
         options.backfill, options.seconds = 20_000, 1.5
-    section = Section("Indexes and streams", "make bench-feeds")
     servers = {"one": stator_single(), "three": stator_zones()}
     parent = Path(tempfile.mkdtemp(prefix="stator-bench-feeds-", dir=options.folder))
-    lines = [*AIMS, ""]
     for name, server in servers.items():
         if options.only in (None, name):
-            lines += measure_server(server, parent, options)
+            measure_server(server, parent, options)
     shutil.rmtree(parent, ignore_errors=True)
-    if not options.quick and options.only is None:
-        section.write(lines)
 
 
-def measure_server(server: Server, parent: Path, options: argparse.Namespace) -> list[str]:
-    """All measurements of one server, as lines of the page."""
-    lines = [f"### {server.name}", ""]
-
+def measure_server(server: Server, parent: Path, options: argparse.Namespace) -> None:
     def say(line: str) -> None:
-        lines.append(f"- {line}")
         print(f"{server.name}: {line}", flush=True)
 
     server.start(parent)
@@ -86,8 +75,6 @@ def measure_server(server: Server, parent: Path, options: argparse.Namespace) ->
         measure_backfill(client, options.backfill, say)
     finally:
         server.stop()
-    lines.append("")
-    return lines
 
 
 class Client:

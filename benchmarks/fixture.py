@@ -1,7 +1,7 @@
 """`make bench-fixture`: what a test waits for the pytest fixture, beside starting a server itself.
 
 `make bench-start` (`--starts`) compares the processor time of a start with that of a release
-instead. Each prints, and writes its section of docs/performance.md.
+instead.
 """
 
 from __future__ import annotations
@@ -17,14 +17,12 @@ from pathlib import Path
 from urllib.parse import urlsplit
 
 from clusters import stator_single
-from commits import tree_of
+from commits import RELEASE, tree_of
 from load import ask
-from performance_page import Section, table
+from performance_page import fixture_table, table
 from processor_time import given_nanoseconds, of_tree
 from servers import SIGNER
 from stator_node.testing.servers import Servers
-
-RELEASE = "a8fa3c1b"
 
 
 def main() -> None:
@@ -33,26 +31,22 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=9, help="of those starts")
     options = parser.parse_args()
     if options.starts:
-        section, lines = Section("A start", "make bench-start"), starts(options.rounds)
-        print(*lines, sep="\n")
-        section.write(lines)
-        return
-    section = Section("The pytest fixture", "make bench-fixture")
+        print(*starts(options.rounds), sep="\n")
+    else:
+        print(fixture_table(figures(5)))
+
+
+def figures(rounds: int) -> dict[str, list[float]]:
+    """The milliseconds of each try, by case."""
     with tempfile.TemporaryDirectory() as made, contextlib.closing(Servers(Path(made))) as servers:
         cases: list[tuple[str, int, Callable[[], None]]] = [
-            ("the fixture, for the session's first test", 1, partial(by_fixture, servers)),
-            ("for each further test", 50, partial(by_fixture, servers)),
-            ("with `--strict`", 20, partial(by_fixture, servers, "--strict")),
-            ("with `--zones 3`", 5, partial(by_fixture, servers, "--zones=3")),
-            ("`stator local` as a new process", 5, partial(by_command, Path(made))),
+            ("the fixture, for the first test", 1, partial(by_fixture, servers)),
+            ("for each further test", 10 * rounds, partial(by_fixture, servers)),
+            ("with `--strict`", 4 * rounds, partial(by_fixture, servers, "--strict")),
+            ("with `--zones 3`", rounds, partial(by_fixture, servers, "--zones=3")),
+            ("`stator local` as a new process", rounds, partial(by_command, Path(made))),
         ]
-        rows = [[name, str(tries), *timed(case, tries)] for name, tries, case in cases]
-    lines = [
-        "Milliseconds to start an empty server, get its first answer, and end it:",
-        *table(("", "tries", "middle", "longest"), rows),
-    ]
-    print(*lines, sep="\n")
-    section.write(lines)
+        return {name: timed(case, tries) for name, tries, case in cases}
 
 
 def starts(rounds: int) -> list[str]:
@@ -90,13 +84,13 @@ def by_command(parent: Path) -> None:
     server.stop()
 
 
-def timed(case: Callable[[], None], tries: int) -> list[str]:
+def timed(case: Callable[[], None], tries: int) -> list[float]:
     times = []
     for _ in range(tries):
         began = time.perf_counter()
         case()
         times.append(1000 * (time.perf_counter() - began))
-    return [f"{each(times):,.0f}" for each in (statistics.median, max)]
+    return times
 
 
 if __name__ == "__main__":

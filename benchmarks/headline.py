@@ -1,8 +1,6 @@
 """`make bench-headline`: many partitions, everything switched on, the peers, and YCSB.
 
-    python benchmarks/headline.py [--case NAME ...] [--quick] [--tree PATH] [--items N]
-
-Prints as it goes and, unless --case, --quick or --tree, writes docs/performance.md.
+python benchmarks/headline.py [--case NAME ...] [--quick] [--tree PATH] [--items N]
 """
 
 from __future__ import annotations
@@ -17,7 +15,7 @@ import headline_cases as cases
 import ycsb
 from clusters import stator_single, stator_zones
 from comparison import Line, Missing, Run
-from performance_page import Section, row, table
+from performance_page import row, ycsb_table
 
 CASES: dict[str, Callable[[Run], Iterator[Line]]] = {
     "partitions-100": cases.hundred_partitions,
@@ -26,6 +24,11 @@ CASES: dict[str, Callable[[Run], Iterator[Line]]] = {
     "production-3": partial(cases.production, kind=stator_zones, where="three zones"),
     "peers": cases.peers,
     "transaction": cases.transaction,
+    "encryption-1": partial(cases.encryption, kind=stator_single, where="one process"),
+    "encryption-3": partial(cases.encryption, kind=stator_zones, where="three zones"),
+    "trigger-1": partial(cases.trigger, kind=stator_single, where="one process"),
+    "trigger-3": partial(cases.trigger, kind=stator_zones, where="three zones"),
+    "cache": cases.cache,
     "global": cases.global_table,
     "neighbour-1": partial(cases.neighbour, kind=stator_single, where="one process"),
     "neighbour-3": partial(cases.neighbour, kind=stator_zones, where="three zones"),
@@ -53,52 +56,19 @@ def main() -> None:
     run = Run(
         options.clients, rounds, seconds, options.items or items, options.tree, options.folder
     )
-    section, chosen = (
-        Section("Headline cases", "make bench-headline"),
-        options.case or [*CASES, YCSB],
-    )
     print(row(*COLUMNS))
-    ratios = []
-    for name in (each for each in chosen if each != YCSB):
-        ratios += measure(name, run, (line.cells() for line in CASES[name](run)))
-    if YCSB in chosen:
-        print(row(*ycsb.COLUMNS))
-        workloads = measure(YCSB, run, ycsb.workloads(run))
-        if not (options.case or options.quick or options.tree):
-            section.write(page(run, ratios, workloads))
-
-
-def measure(name: str, run: Run, rows: Iterator[list[str]]) -> list[list[str]]:
-    """Print the rows of a case as they come, and end its servers."""
-    found, began = [], time.monotonic()
-    with run.stack:
-        try:
-            for cells in rows:
-                print(row(*cells), flush=True)
-                found.append(cells)
-        except Missing as missing:
-            print(f"the rest of {name} is left out: {missing}")
-    print(f"{name} took {time.monotonic() - began:.0f} s", flush=True)
-    return found
-
-
-def page(run: Run, ratios: list[list[str]], workloads: list[list[str]]) -> list[str]:
-    return [
-        f"Items of 1 KB and {run.clients} clients unless said. The two sides of a line take turns,",
-        f"and each figure is the median of {run.rounds} rounds, the ratio too.",
-        "Processor time is for one request: first of the gateway or the only process, then of each",
-        "storage process or other Region. etcd has three members, and is asked at its leader by",
-        "its own Go client. *Production* is a user whose policy has a condition on keys,",
-        "encryption at rest, point-in-time recovery and enforced units. Beside Dynoxide, which",
-        "verifies no signature, Stator takes any key too.",
-        *table(COLUMNS, ratios),
-        "### YCSB",
-        "",
-        f"Three zones, {run.items:,} items in {ycsb.PARTITIONS} partitions, zipfian keys and",
-        "eventually consistent reads. Latencies are of an open loop, and count from when a request",
-        "was due.",
-        *table(ycsb.COLUMNS, workloads),
-    ]
+    for name in options.case or [*CASES, YCSB]:
+        began = time.monotonic()
+        with run.stack:
+            try:
+                if name == YCSB:
+                    print(ycsb_table(ycsb.figures(run)))
+                else:
+                    for line in CASES[name](run):
+                        print(row(*line.cells()), flush=True)
+            except Missing as missing:
+                print(f"the rest of {name} is left out: {missing}")
+        print(f"{name} took {time.monotonic() - began:.0f} s", flush=True)
 
 
 if __name__ == "__main__":

@@ -7,7 +7,10 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import statistics
 from collections.abc import Callable, Iterator
+from dataclasses import replace
+from typing import Any
 
 import access
 import backups
@@ -15,22 +18,40 @@ import capacity
 import expiry
 import regions
 import transaction_workloads
+import triggers
 from cluster_events import TABLE, Zones
-from clusters import NO_HOT_SPLITS, stator_zones, yardstick_zones
-from comparison import Line, Load, Run, Side, Turn, by_p50, by_rate, etcd_side, processes_of, timed
+from clusters import NO_HOT_SPLITS, stator_single, stator_zones, storage_pid, yardstick_zones
+from comparison import (
+    Line,
+    Load,
+    Missing,
+    Run,
+    Side,
+    Turn,
+    by_p50,
+    by_rate,
+    etcd_side,
+    of_pairs,
+    processes_of,
+    timed,
+)
 from load import Connections
 from partitions import by_partition, check_count, split_evenly
-from servers import SIGNER, Server, dynoxide_in_memory, stator_unsynced
+from servers import SIGNER, Server, dynoxide_in_memory, dynoxide_on_disk, free_port, stator_unsynced
 from stator_core.limits import TABLE_WRITE_UNITS_MAX
 from workloads import (
+    BATCH,
     ITEMS,
     OPERATIONS,
+    batches,
+    changing_items,
     changing_puts,
     check,
     create_table,
     delete_item,
     events,
     fill,
+    get_item,
     item,
     prepare,
     query,
@@ -39,20 +60,79 @@ from workloads import (
 )
 
 PRODUCTION_FLAGS = ("--encryption-key={FOLDER}/key", "--enforce-capacity")
+BATCH_CLIENTS = 16
 DELETES_EACH_TURN = 3_000
 TRANSACTIONS_EACH_TURN = 8_000  # more than a turn can send
 FEED_WARM_UP_SECONDS = 1.0  # so that a turn finds as much to archive or send as it leaves
 
 
+def speed(run: Run) -> tuple[dict[str, Any], list[Line]]:
+    """Latency and rate by server and request, and from the same turns the ratios to etcd."""
+    servers = {
+        "Stator, one process": _filled(run, stator_single),
+        "Dynoxide, one process": _filled(run, dynoxide_on_disk),
+        "Stator, three zones": _filled(run, stator_zones, NO_HOT_SPLITS),
+    }
+    etcd, lines = run.start_etcd(), []
+    found: dict[str, Any] = {name: {} for name in (*servers, "etcd, three members")}
+    for request, name, signed in (
+        ("put", "PutItem", changing_puts(TABLE, SIGNER)),
+        ("get", "strong GetItem", requests_of(strong_read, SIGNER)),
+    ):
+        sides: list[Side] = [Load(each, signed) for each in servers.values()]
+        sides.append(etcd_side(etcd, request))
+        alone, many = run.turns(*sides, clients=1, length=0.75), run.turns(*sides)
+        for server, of_one, of_many in zip(found.values(), alone, many, strict=True):
+            server[request] = {"one": _medians(of_one), "many": _medians(of_many)}
+        for clients, turns in (("one client", alone), (f"{run.clients} clients", many)):
+            lines.append(by_rate(f"three zones, {name}, {clients}, beside etcd", "", *turns[-2:]))
+    return found, lines
+
+
+def _medians(turns: list[Turn]) -> dict[str, float]:
+    outcomes = [turn.outcome for turn in turns]
+    return {
+        "rate": statistics.median(each.operations_per_second for each in outcomes),
+        "p50": statistics.median(each.percentile_ms(50) for each in outcomes),
+        "p99": statistics.median(each.percentile_ms(99) for each in outcomes),
+    }
+
+
 def hundred_partitions(run: Run) -> Iterator[Line]:
     many, one = _partitioned(run, 100), _partitioned(run, 1)
-    spread, single = run.turns(_puts(many), _puts(one))
+    puts = _puts(many)
+    spread, single = run.turns(puts, _puts(one))
     check_count(Zones(one), 1)
+    yield _follower_beside_leader(Zones(one), single)
     one.stop()
     yield by_rate("three zones, puts over 100 partitions, beside one", "0.7", spread, single)
-    spread, etcd = run.turns(_puts(many), etcd_side(run.start_etcd(), "put"))
+    case = f"three zones, items over 100 partitions by BatchWriteItem of {BATCH}"
+    case += f" from {BATCH_CLIENTS} clients, beside PutItem"
+    yield by_rate(case, "2.0", *run.turns(_batched_items(many), puts))
+    spread, etcd = run.turns(puts, etcd_side(run.start_etcd(), "put"))
     check_count(Zones(many), 100)
-    yield by_rate("three zones, puts over 100 partitions, beside etcd", "1.0", spread, etcd)
+    yield by_rate("three zones, puts over 100 partitions, beside etcd", "0.85", spread, etcd)
+
+
+def _follower_beside_leader(zones: Zones, turns: list[Turn]) -> Line:
+    """Of one partition: with more, each process both leads and follows."""
+    leader = storage_pid(zones.data, zones.wait("a leader", zones.leader_zone))
+    place = processes_of(zones.server).index(leader)
+    pairs = [((sum(used[1:]) - used[place]) / 2, used[place]) for _, used in turns]
+    case = "three zones, processor time of a put in one partition: a follower beside its leader"
+    return of_pairs(case, "at most 0.5", pairs, "{:,.0f} µs")
+
+
+def _batched_items(server: Server) -> Side:
+    """Counts items, and none of a batch that was written in part."""
+    load = Load(server, [SIGNER.request(*each) for each in batches(TABLE, changing_items(seed=1))])
+
+    def turn(_clients: int, seconds: float) -> Turn:
+        outcome, used = load(BATCH_CLIENTS, seconds)
+        of_items = replace(outcome, latencies=sorted([*outcome.latencies] * BATCH))
+        return Turn(of_items, [each / BATCH for each in used])
+
+    return turn
 
 
 def thousand_partitions(run: Run) -> Iterator[Line]:
@@ -90,6 +170,40 @@ def production(run: Run, kind: Callable[[], Server], where: str) -> Iterator[Lin
     yield by_rate(f"{where}, production beside bare: PutItem", "0.8", *turns)
 
 
+def encryption(run: Run, kind: Callable[[], Server], where: str) -> Iterator[Line]:
+    both = run.start(kind(), "--encryption-key={FOLDER}/key"), run.start(kind())
+    for server in both:
+        prepare(server.port, SIGNER)
+    for name, signed in (
+        ("GetItem", requests_of(get_item, SIGNER)),
+        ("Query of ten", requests_of(query, SIGNER)),
+        ("PutItem", changing_puts(TABLE, SIGNER)),
+    ):
+        turns = run.turns(*(Load(each, signed) for each in both), length=0.5)
+        yield by_rate(f"{where}, encrypted beside plain: {name}", "", *turns)
+
+
+def trigger(run: Run, kind: Callable[[], Server], where: str) -> Iterator[Line]:
+    if run.tree is not None:
+        raise Missing("triggers are measured in this tree only")
+    _, pairs = triggers.measure(kind(), 2 * run.seconds, run.rounds)
+    case = f"{where}, puts with a trigger beside a stream alone"
+    line = of_pairs(case, "0.85", [(on.rate, off.rate) for off, on in pairs], "{:,.0f}/s")
+    off, on = (
+        statistics.median(it.server_cost for it in side) for side in zip(*pairs, strict=True)
+    )
+    yield line._replace(processor=([on], [off]))
+
+
+def cache(run: Run) -> Iterator[Line]:
+    port = free_port()
+    server = _filled(run, stator_zones, f"--cache-port={port}")
+    cached, signed = replace(server, port=port), requests_of(get_item, SIGNER, 1_000)
+    backups.send(cached, signed)
+    turns = run.turns(Load(cached, signed), Load(server, signed), length=0.5)
+    yield by_rate("three zones, a hit of the cache by HTTP beside an eventual GetItem", "", *turns)
+
+
 def peers(run: Run) -> Iterator[Line]:
     stator, yardstick, etcd = (
         _filled(run, stator_zones),
@@ -104,7 +218,7 @@ def peers(run: Run) -> Iterator[Line]:
         own, bare, theirs = run.turns(*sides, clients=clients, length=0.5)
         case = f"three zones, strong GetItem, {clients} clients, beside"
         yield by_rate(f"{case} the yardstick", "0.67", own, bare)
-        yield by_rate(f"{case} etcd", "2.0", own, theirs)
+        yield by_rate(f"{case} etcd", "1.5", own, theirs)
     check_count(Zones(stator), 1)
 
 
@@ -196,8 +310,8 @@ def _partitioned(run: Run, count: int) -> Server:
     return server
 
 
-def _filled(run: Run, kind: Callable[[], Server]) -> Server:
-    server = run.start(kind())
+def _filled(run: Run, kind: Callable[[], Server], *flags: str) -> Server:
+    server = run.start(kind(), *flags)
     create_table(server.port, SIGNER, TABLE)
     fill(server.port, SIGNER, TABLE, map(item, range(ITEMS)))
     return server

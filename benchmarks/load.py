@@ -42,7 +42,7 @@ class Outcome:
     latencies: Sequence[int]
     errors: int
     first_error: bytes | None
-    cancelled: int = 0  # transactions; they are no errors and have no latency
+    cancelled: int = 0  # transactions, and batches written in part: no errors, and no latencies
 
     @property
     def operations_per_second(self) -> float:
@@ -175,6 +175,9 @@ class Connections:
                     else:
                         errors += 1
                         first_error = first_error or data
+                elif data.find(b'"UnprocessedItems":{"', 0, 512) >= 0:
+                    cancelled += 1
+                    latencies.pop()
                 if now >= deadline or (limit is not None and cursor >= limit):
                     del sent_at[descriptor]
                     continue

@@ -3,7 +3,7 @@
     python benchmarks/metrics.py [--zones 3] [--quick]
 
 Two servers take turns under the same load, and one of them is watched. Both count requests, so the
-counting is timed by itself. Unless --quick, writes docs/performance.md.
+counting is timed by itself.
 """
 
 from __future__ import annotations
@@ -25,7 +25,6 @@ from typing import Any, cast
 
 from clusters import ZONES, stator_zones
 from load import Connections
-from performance_page import Section
 from processor_time import given_nanoseconds
 from servers import GENERATOR_CORE, SIGNER, Server, free_port, servers
 from stator_core.model.tables.table import Table
@@ -78,11 +77,11 @@ class Watcher:
 def main() -> None:
     parser = argparse.ArgumentParser(description="Metrics on beside off")
     parser.add_argument("--zones", type=int, choices=(1, ZONES), default=1)
-    parser.add_argument("--quick", action="store_true", help="three rounds, printed only")
+    parser.add_argument("--quick", action="store_true", help="three rounds")
     parser.add_argument("--rounds", type=int, default=11)
     options = parser.parse_args()
     rounds, watcher = 3 if options.quick else options.rounds, Watcher()
-    section, lines = Section("Metrics", "make bench-metrics"), foreword(options.zones, rounds)
+    lines = foreword(options.zones, rounds)
     off = servers()[0] if options.zones == 1 else stator_zones()
     off.words = ["env", "PYTHONHASHSEED=0", *off.words]  # so that their dictionaries are alike
     on = watcher.watching(off)
@@ -108,12 +107,10 @@ def main() -> None:
     lines += [f"Without load they take {watching:.1%} of a core."]
     lines += [f"Both servers count requests. That takes {counting():.2f} µs of a GetItem."]
     print("\n".join(lines))
-    if not options.quick and options.zones == 1:
-        section.write(lines)
 
 
 def compare(workload: str, off: Server, on: Server, rounds: int) -> str:
-    """One row of the page."""
+    """One row of the table."""
     signed = requests(workload, SIGNER)
 
     def one_round() -> list[tuple[float, float]]:

@@ -1,8 +1,6 @@
 """`make bench-migrate`: the copy of `stator migrate` beside BatchWriteItem alone, and its memory.
 
-    python benchmarks/migrate.py [--quick]
-
-Prints and, unless --quick, writes docs/performance.md.
+python benchmarks/migrate.py [--quick]
 """
 
 from __future__ import annotations
@@ -18,7 +16,7 @@ from typing import NamedTuple
 
 from clusters import stator_single
 from load import Connections
-from performance_page import Section, table
+from performance_page import table
 from servers import ACCESS_KEY, SECRET, SIGNER, STATOR, Server
 from triggers import with_stream
 from workloads import batches, create_table, fill, item
@@ -41,10 +39,9 @@ class Migrated(NamedTuple):
 
 def main() -> None:
     parser = argparse.ArgumentParser(description="stator migrate")
-    parser.add_argument("--quick", action="store_true", help="a fifth, and printed only")
+    parser.add_argument("--quick", action="store_true", help="a fifth")
     share = 5 if parser.parse_args().quick else 1
-    section, source, target = (
-        Section("Migration", "make bench-migrate"),
+    source, target = (
         stator_single(),
         stator_single(),
     )
@@ -62,8 +59,6 @@ def main() -> None:
         *table(columns, rows),
     ]
     print("\n".join(lines))
-    if share == 1:
-        section.write(lines)
 
 
 def measure(source: Server, target: Server, size: int, items: int) -> list[str]:

@@ -27,7 +27,7 @@ from botocore.exceptions import ClientError
 from cluster_events import TABLE, Zones
 from clusters import stator_single, stator_zones, storage_pid
 from load import NANOSECONDS, RECEIVE_BYTES, Connections, Outcome, is_complete
-from performance_page import Section, table
+from performance_page import overload_table
 from processor_time import children_of
 from servers import ACCESS_KEY, SECRET, SIGNER, Server
 from stator_node import open_files
@@ -35,17 +35,12 @@ from workloads import create_table, put_item, requests_of
 
 CLIENTS = 512  # with 64 the groups of writes are small, and the rate a third lower
 CONNECTIONS = 9_900  # a gateway takes 10,000
-FILL_SECONDS, SECONDS = 8.0, 10.0
+FREEZE_SECONDS = 8.0
 BOTO3_THREADS = 4
 TURN_SECONDS = 0.002  # the generator sends and receives in turns: it shares the processors
 MEGABYTE = 1_000_000
 # Write buffers so small that they are full before memory is measured.
 MEMORY_OF_ONE, MEMORY_OF_ZONES = "256Mi", "768Mi"
-COLUMNS = (
-    *("", "greatest rate", "sent, of twice that", "served, of that rate"),
-    *("answers: p50, p99 ms", "refusals: p50, p99 ms", "memory MB: early, at the end"),
-    "boto3: calls, failed, p50 ms",
-)
 
 
 @dataclass
@@ -107,8 +102,8 @@ class Overload(Connections):
                 period.errors += 1
 
 
-def main() -> None:
-    section, rows = Section("Overload", "make bench-overload"), []
+def figures(seconds: float = 10.0) -> dict[str, dict[str, float]]:
+    found = {}
     for shown, server, memory, loses_zone in (
         ("one process", stator_single(), MEMORY_OF_ONE, False),
         ("three zones", stator_zones(), MEMORY_OF_ZONES, False),
@@ -121,28 +116,19 @@ def main() -> None:
             create_table(server.port, SIGNER, TABLE)
             if loses_zone:
                 stack.callback(os.kill, freeze_a_follower(Zones(server)), signal.SIGCONT)
-            rows.append([shown, *measure(server)])
-        print(*rows[-1], sep=" | ", flush=True)
-    section.write(
-        [
-            "Puts of 1 KB are due at twice the greatest rate, from clients that wait for no answer",
-            "and share the servers' cores. Latencies count from when a request was due. No other",
-            f"error occurs, and no election. {BOTO3_THREADS} threads of boto3 put to the same",
-            "table, with their usual retries.",
-            *table(COLUMNS, rows),
-        ]
-    )
+            found[shown] = measure(server, seconds)
+    return found
 
 
 def freeze_a_follower(zones: Zones) -> int:
     """Returns its process. One that is killed would be started again."""
     zone = "zone-2" if zones.leader_zone() == "zone-1" else "zone-1"
     os.kill(pid := storage_pid(zones.data, zone), signal.SIGSTOP)
-    time.sleep(FILL_SECONDS)
+    time.sleep(FREEZE_SECONDS)
     return pid
 
 
-def measure(server: Server) -> list[str]:
+def measure(server: Server, seconds: float) -> dict[str, float]:
     puts = requests_of(put_item, SIGNER)
     rates = closed_loop_rates(server, puts)
     rate = 2 * statistics.median(rates)
@@ -150,23 +136,28 @@ def measure(server: Server) -> list[str]:
         other.submit(boto3_puts, server.port, 0).result()  # before there are sockets to inherit
         with contextlib.closing(Overload(server.port)) as load:
             terms = terms_of(server)
-            filling = load.period(puts, FILL_SECONDS, rate)
-            early, retried = megabytes_of(server), other.submit(boto3_puts, server.port, SECONDS)
-            full = load.period(puts, SECONDS, rate)
+            filling = load.period(puts, 0.8 * seconds, rate)
+            early, retried = megabytes_of(server), other.submit(boto3_puts, server.port, seconds)
+            full = load.period(puts, seconds, rate)
             late = megabytes_of(server)
-            assert filling.errors + full.errors + load.finish() == 0
+            errors = filling.errors + full.errors + load.finish()
         calls, failed = retried.result()
-    assert terms_of(server) == terms
-    served = Outcome(SECONDS, sorted(full.served), 0, None)
+    served = Outcome(seconds, sorted(full.served), 0, None)
     refused = replace(served, latencies=sorted(full.refused))
-    return [
-        f"{rate / 2:,.0f}/s",
-        f"{full.sent / SECONDS / rate:.2f}",
-        f"{2 * served.operations_per_second / rate:.2f}",
-        *(f"{it.percentile_ms(50):,.0f}, {it.percentile_ms(99):,.0f}" for it in (served, refused)),
-        f"{early:,.0f}, {late:,.0f}",
-        f"{len(calls)}, {failed}, {1_000 * statistics.median(calls):,.0f}",
-    ]
+    return {
+        "greatest_rate": rate / 2,
+        "sent": full.sent / seconds,
+        "served": served.operations_per_second,
+        **{f"answer_p{each}": served.percentile_ms(each) for each in (50, 99)},
+        **{f"refusal_p{each}": refused.percentile_ms(each) for each in (50, 99)},
+        "early_megabytes": early,
+        "late_megabytes": late,
+        "boto3_calls": len(calls),
+        "boto3_failed": failed,
+        "boto3_p50": 1_000 * statistics.median(calls),
+        "errors": errors,
+        "elections": sum(term - terms.get(it, term) for it, term in terms_of(server).items()),
+    }
 
 
 def boto3_puts(port: int, seconds: float) -> tuple[list[float], int]:
@@ -214,4 +205,4 @@ def megabytes_of(server: Server) -> float:
 
 
 if __name__ == "__main__":
-    main()
+    print(overload_table(figures()))

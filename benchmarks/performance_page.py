@@ -1,60 +1,160 @@
-"""Writes docs/performance.md, in which each benchmark replaces its own section."""
+"""The text of docs/performance.md from a run's figures, and the tables that benchmarks print."""
 
 from __future__ import annotations
 
-import os
-import platform
-import re
+import math
+import statistics
 from collections.abc import Collection, Iterable
-from datetime import UTC, datetime
 from pathlib import Path
+from string import Template
+from typing import Any
 
-PAGE = Path(__file__).resolve().parents[1] / "docs" / "performance.md"
-QUIET = 0.5  # a load average up to which the figures are the servers' own
+Figures = dict[str, Any]
+
+RATIOS = {  # the parts of the run whose lines each table has
+    "replication": ("speed", "partitions-100", "release", "transaction"),
+    "features": (
+        "production-1",
+        "production-3",
+        "encryption-1",
+        "trigger-1",
+        "trigger-3",
+        "global",
+        "cache",
+    ),
+    "unsynced": ("no-sync",),
+}
+REQUESTS = {"put": "synced write", "get": "strong read"}
+RESTORES = {
+    "one": "a restore in one process",
+    "zones": "a restore on three zones",
+    "encrypted": "the same with encryption",
+    "import": "an import of unsorted DynamoDB JSON in gzip",
+    "index": "a new global index of all attributes",
+    "region": "a new replica in another Region",
+}
+OVERLOAD = {
+    "greatest rate, a second": ("greatest_rate",),
+    "sent a second": ("sent",),
+    "served a second": ("served",),
+    "answers: p50; p99 ms": ("answer_p50", "answer_p99"),
+    "refusals: p50; p99 ms": ("refusal_p50", "refusal_p99"),
+    "memory at the start; at the end, MB": ("early_megabytes", "late_megabytes"),
+    "boto3's calls; failed after all retries": ("boto3_calls", "boto3_failed"),
+    "boto3's p50 ms": ("boto3_p50",),
+    "other errors; elections": ("errors", "elections"),
+}
 
 
-class Section:
-    """One benchmark's part of the page. Make it before the run: it notes the machine's load."""
-
-    def __init__(self, title: str, command: str, load: float | None = None) -> None:
-        load = os.getloadavg()[0] if load is None else load
-        self.title = title
-        self.origin = (
-            f"`{command}`, {datetime.now(UTC):%Y-%m-%d}: {processor()}, {os.cpu_count()} cores, "
-            f"Python {platform.python_version()}, load {load:.2f}"
-            f"{' (busy)' if load > QUIET else ''}."
-        )
-
-    def write(self, lines: Iterable[str], page: Path = PAGE) -> None:
-        """Replace this section of the page, or add it at the end. The rest stays as it is."""
-        body = "\n".join(lines).strip()
-        if re.search(r"^##? ", body, re.MULTILINE):
-            raise ValueError("a heading within a section begins with ###")
-        head = f"## {self.title}\n"
-        parts = re.split(r"^(?=## )", page.read_text(encoding="utf-8"), flags=re.MULTILINE)
-        place = next((n for n, part in enumerate(parts) if part.startswith(head)), len(parts))
-        parts[place : place + 1] = [f"{head}\n{self.origin}\n\n{body}"]
-        page.write_text("\n\n".join(part.rstrip() for part in parts) + "\n", encoding="utf-8")
+def page(figures: Figures) -> str:
+    template = Path(__file__).with_name("performance.template").read_text(encoding="utf-8")
+    origin, failovers = figures["origin"], figures["failover"]
+    return Template(template).substitute(
+        origin,
+        **{name: ratio_table(figures, parts) for name, parts in RATIOS.items()},
+        items=whole(origin["items"]),
+        speed=speed_table(figures["speed"]["servers"], origin["clients"]),
+        ycsb=ycsb_table(figures["ycsb"]),
+        overload=overload_table(figures["overload"]),
+        kills=len(failovers),
+        failover=f"{statistics.median(failovers):.1f}",
+        longest_failover=f"{max(failovers):.1f}",
+        copies=copies_table(figures),
+        fixture=fixture_table(figures["fixture"]),
+    )
 
 
-def processor() -> str:
-    cpuinfo = Path("/proc/cpuinfo")
-    found = re.search(r"model name\s*: (.*)", cpuinfo.read_text()) if cpuinfo.exists() else None
-    return found[1].strip() if found else platform.machine()
+def speed_table(servers: Figures, clients: int) -> str:
+    rows = []
+    for request, shown in REQUESTS.items():
+        for name, server in servers.items():
+            one, many = server[request]["one"], server[request]["many"]
+            rows.append([shown, name, *latencies(one), whole(many["rate"]), *latencies(many)])
+    loaded = f"{clients} clients: a second", "p50 ms", "p99 ms"
+    return text_table(("request", "server", "one client: p50 ms", "p99 ms", *loaded), rows)
+
+
+def ratio_table(figures: Figures, parts: Iterable[str]) -> str:
+    rows = [
+        [
+            case,
+            f"{line['ratio']:.2f}",
+            *line["figures"],
+            *(whole(sum(each)) if each else "" for each in line["processor"]),
+        ]
+        for part in parts
+        for case, line in figures[part]["lines"].items()
+    ]
+    return text_table(("case", "ratio", "measured", "beside", "processor µs", "beside"), rows)
+
+
+def ycsb_table(workloads: Figures) -> str:
+    rows = [
+        [
+            f"{name}, {it['updates']:.0%} updates",
+            whole(it["rate"]),
+            whole(sum(it["processor"])),
+            *latencies(it),
+        ]
+        for name, it in workloads.items()
+    ]
+    columns = "workload", "a second", "processor µs", "at half that rate: p50 ms", "p99 ms"
+    return text_table(columns, rows)
+
+
+def overload_table(servers: Figures) -> str:
+    rows = [
+        [name, *("; ".join(whole(each[key]) for key in keys) for each in servers.values())]
+        for name, keys in OVERLOAD.items()
+    ]
+    shares = (f"{each['served'] / each['greatest_rate']:.2f}" for each in servers.values())
+    rows.insert(3, ["served, of the greatest rate", *shares])
+    return text_table(("", *servers), rows)
+
+
+def copies_table(figures: Figures) -> str:
+    cases = {shown: figures["restores"][name] for name, shown in RESTORES.items()}
+    cases |= {f"a lost volume, {name}": each for name, each in figures["lost-volume"].items()}
+    rows = [
+        [
+            name,
+            f"{it['seconds']:.1f}",
+            f"{it['megabytes_per_processor_second']:.1f}",
+            whole(it["memory_megabytes"]),
+        ]
+        for name, it in cases.items()
+    ]
+    return text_table(("", "seconds", "MB for a second of processor", "memory MB"), rows)
+
+
+def fixture_table(cases: Figures) -> str:
+    rows = [[name, whole(statistics.median(it)), whole(max(it))] for name, it in cases.items()]
+    return text_table(("", "median ms", "longest"), rows)
+
+
+def latencies(found: Figures) -> list[str]:
+    return [milliseconds(found["p50"]), milliseconds(found["p99"])]
+
+
+def milliseconds(value: float) -> str:
+    return f"{value:,.{2 if value < 1 else 1}f}"
+
+
+def whole(value: float | None) -> str:
+    return "none" if value is None or math.isnan(value) else f"{value:,.0f}"
+
+
+def as_sum(values: Iterable[float]) -> str:
+    return " + ".join(map(whole, values))
 
 
 def row(*cells: str) -> str:
-    return f"| {' | '.join(cells)} |".replace("|  |", "| |")
+    return "|" + "".join(f" {cell} |" if cell else " |" for cell in cells)
 
 
 def table(columns: Collection[str], rows: Iterable[Iterable[str]]) -> list[str]:
     return ["", row(*columns), row(*["---"] * len(columns)), *(row(*each) for each in rows), ""]
 
 
-def cells_of(line: str) -> list[str]:
-    return [cell.strip() for cell in line.split("|")[1:-1]]
-
-
-def first_columns(lines: Iterable[str], count: int) -> list[str]:
-    """The lines with their tables cut to so many columns: a run prints more than the page has."""
-    return [row(*cells_of(line)[:count]) if line.startswith("|") else line for line in lines]
+def text_table(columns: Collection[str], rows: Iterable[Iterable[str]]) -> str:
+    return "\n".join(table(columns, rows)).strip()

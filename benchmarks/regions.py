@@ -2,8 +2,7 @@
 
     python benchmarks/regions.py [--quick]
 
-Each Region is a `stator local` process. Prints as it goes and, unless --quick, writes
-docs/performance.md.
+Each Region is a `stator local` process. They share cores and disk, and link without TLS.
 """
 
 from __future__ import annotations
@@ -23,7 +22,6 @@ from pathlib import Path
 from backups import CLIENTS, Rewriting, call, head, send, until
 from clusters import stator_single
 from load import Signer, ask
-from performance_page import Section
 from servers import ACCESS_KEY, SECRET, SIGNER, Server, free_port
 from workloads import create_table
 
@@ -40,24 +38,16 @@ SAMPLE = {"TableName": GLOBAL, "Segment": 7, "TotalSegments": 32, "ConsistentRea
 
 def main() -> None:
     parser = argparse.ArgumentParser(description="Global tables")
-    parser.add_argument("--quick", action="store_true", help="small and short, printed only")
+    parser.add_argument("--quick", action="store_true", help="small and short")
     parser.add_argument("--folder", type=Path, help="where data folders are made")
     options = parser.parse_args()
     seconds, backlog = (0.3, BACKLOG // 30) if options.quick else (1.5, BACKLOG)
-    section = Section("Global tables", "make bench-regions")
-    lines = ["Each Region is one process. They share cores and disk, and link without TLS."]
     with regions(options.folder, SIGNER.region, FAR_SIGNER.region) as servers:
         pair = Pair(*servers)
         for part, size in ((lag, 4 * seconds), (catching_up, backlog)):
-            table = part(pair, size)
-            print("\n".join(table), flush=True)
-            lines += table
+            print(*part(pair, size), sep="\n", flush=True)
     with regions(options.folder, SIGNER.region, FAR_SIGNER.region, THIRD_REGION) as servers:
-        table = strong(servers, seconds)
-    print("\n".join(table))
-    lines += table
-    if not options.quick:
-        section.write(lines)
+        print(*strong(servers, seconds), sep="\n")
 
 
 def linked(*names: str) -> list[Server]:

@@ -1,10 +1,10 @@
-"""`make bench`: one load generator against Stator, its peers and a bare yardstick, side by side.
+"""`make bench-peers`: one load generator against one process, its peers and a bare yardstick.
 
     python benchmarks/run.py [--quick] [--only NAME ...] [--seconds 3] [--no-sizes]
 
 All servers run at once and idle; each cell of the matrix is measured on one after the other, in
 three rounds of which the middle one counts, so that what else the machine does falls on all of them
-or on none. Prints as it goes and, unless --quick or --only, writes docs/performance.md.
+or on none.
 """
 
 from __future__ import annotations
@@ -17,11 +17,8 @@ import sys
 import tempfile
 from pathlib import Path
 
-import report
 import stalls
 from load import Connections, Outcome
-from performance_page import QUIET, Section
-from report import Cell, Results
 from servers import GENERATOR_CORE, SIGNER, Server, servers
 from workloads import WORKLOADS, check, create_table, fill, get_item, item, prepare, requests
 
@@ -41,31 +38,21 @@ def main() -> None:
     for server in missing:
         print(f"{server.name}: not here ({server.needs}); `make peers` builds the peers")
     chosen = [server for server in chosen if server not in missing]
-    results = Results(load_before=os.getloadavg()[0])
-    if results.load_before > QUIET:
-        print(f"load average {results.load_before:.2f}: others use this machine; figures will lie")
     parent = Path(tempfile.mkdtemp(prefix="stator-bench-", dir=options.folder))
     try:
         for server in chosen:
-            measure_start(server, parent, results)
+            measure_start(server, parent)
         # Only now: a process started later would inherit it.
         with contextlib.suppress(OSError, AttributeError):
             os.sched_setaffinity(0, {GENERATOR_CORE})
-        measure_matrix(chosen, options, results)
+        measure_matrix(chosen, options)
         if options.sizes and (stator := next((s for s in chosen if s.name == "Stator"), None)):
-            measure_stalls(stator, results)
-            measure_sizes(stator, options.seconds, results)
+            measure_stalls(stator)
+            measure_sizes(stator, options.seconds)
     finally:
         for server in chosen:
             server.stop()
         shutil.rmtree(parent, ignore_errors=True)
-    notes = [(server.name, server.note) for server in chosen]
-    print("\n" + report.markdown(results, notes))
-    if options.write:
-        section = Section("One process", "python benchmarks/run.py", results.load_before)
-        section.write(report.summary(results, notes))
-    if any(cell.outcome.errors for cell in results.cells):
-        sys.exit("some answers were errors: the figures above are not to be trusted")
 
 
 def parse() -> argparse.Namespace:
@@ -78,23 +65,22 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--folder", type=Path, help="where data folders are made")
     options = parser.parse_args()
     options.connections = (16,) if options.quick else CONNECTIONS
-    options.write = not (options.quick or options.only or options.workload)
     if options.quick:
         options.seconds = 1.0
         options.sizes = False
     return options
 
 
-def measure_start(server: Server, parent: Path, results: Results) -> None:
+def measure_start(server: Server, parent: Path) -> None:
     seconds = server.start(parent)
     memory = server.memory_bytes()
-    results.starts[server.name] = (seconds, memory)
-    print(f"{server.name}: first answer after {seconds:.2f} s, {memory / 2**20:.0f} MiB idle")
+    print(f"{server.name} ({server.note})")
+    print(f"  first answer after {seconds:.2f} s, {memory / 2**20:.0f} MiB idle")
     prepare(server.port, SIGNER)
     check(server.port, SIGNER)
 
 
-def measure_matrix(chosen: list[Server], options: argparse.Namespace, results: Results) -> None:
+def measure_matrix(chosen: list[Server], options: argparse.Namespace) -> None:
     for workload in WORKLOADS:
         if options.workload and workload not in options.workload:
             continue
@@ -107,9 +93,15 @@ def measure_matrix(chosen: list[Server], options: argparse.Namespace, results: R
                     outcome = measure(server.port, signed, connections, seconds)
                     rounds[server.name].append(outcome)
             for name, outcomes in rounds.items():
-                cell = Cell(workload, connections, name, middle(outcomes))
-                results.cells.append(cell)
-                print(cell.line(), flush=True)
+                show(f"{workload:<20}{connections:>3}  {name:<20}", middle(outcomes))
+
+
+def show(case: str, outcome: Outcome) -> None:
+    """Ends the run at an error."""
+    if outcome.errors:
+        sys.exit(f"{case}: {outcome.errors} errors: {outcome.first_error!r}")
+    latencies = (f"p{each} {outcome.percentile_ms(each):7.2f} ms" for each in (50, 99))
+    print(f"{case}{outcome.operations_per_second:>9,.0f}/s", *latencies, sep="  ", flush=True)
 
 
 def middle(outcomes: list[Outcome]) -> Outcome:
@@ -130,13 +122,12 @@ def measure(port: int, signed: list[bytes], connections: int, seconds: float) ->
         opened.close()
 
 
-def measure_stalls(server: Server, results: Results) -> None:
-    results.stalls = stalls.measure(server.port, SIGNER)
-    for name, stall in results.stalls.items():
+def measure_stalls(server: Server) -> None:
+    for name, stall in stalls.measure(server.port, SIGNER).items():
         print(f"{server.name}, {name}: {stall.status}, others wait {stall.milliseconds:.0f} ms")
 
 
-def measure_sizes(server: Server, seconds: float, results: Results) -> None:
+def measure_sizes(server: Server, seconds: float) -> None:
     """GetItem as the table grows: it should not notice."""
     create_table(server.port, SIGNER, SIZE_TABLE)
     present = 0
@@ -152,8 +143,7 @@ def measure_sizes(server: Server, seconds: float, results: Results) -> None:
             key = {"id": {"S": f"customer#{number * 7919 % size:08d}"}}
             signed.append(SIGNER.request(operation, body | {"TableName": SIZE_TABLE, "Key": key}))
         outcome = measure(server.port, signed, SIZE_CONNECTIONS, seconds)
-        results.sizes[size] = outcome
-        print(f"{server.name}, {size:,} items: GetItem p99 {outcome.percentile_ms(99):.2f} ms")
+        show(f"{server.name}, GetItem of {size:,} items", outcome)
 
 
 if __name__ == "__main__":

@@ -3,7 +3,7 @@
     python benchmarks/search.py [--quick]
 
 Existing items go into a real OpenSearch. The other figures are Stator's own, so their target
-answers at once. Prints as it goes and, unless --quick, writes docs/performance.md.
+answers at once.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ import orjson
 import triggers
 from backups import CLIENTS, WAIT_SECONDS_MAX, call
 from clusters import stator_single, stator_zones
-from performance_page import Section, table
+from performance_page import table
 from servers import ACCESS_KEY, SECRET, SIGNER, Server
 from stator_core.features.triggers.opensearch import MAPPINGS, SETTINGS
 from stator_core.features.triggers.search_documents import document_of
@@ -63,16 +63,17 @@ class AtOnce(http.server.BaseHTTPRequestHandler):
 
 def main() -> None:
     parser = argparse.ArgumentParser(description="A search index")
-    parser.add_argument("--quick", action="store_true", help="a fifth, and printed only")
+    parser.add_argument("--quick", action="store_true", help="a fifth")
     share = 5 if parser.parse_args().quick else 1
-    section, changes = Section("Search indexes", "make bench-search"), []
+    changes = []
     with ExitStack() as stack:
         parent = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="stator-bench-")))
         at_once = stack.enter_context(answering_at_once(calls := parent / "calls"))
         for name, server in {"one process": stator_single(), "three zones": stator_zones()}.items():
             calls.write_text("")
             with running(server, parent, counting=at_once):
-                latencies, rates, costs = triggers.measure(server, calls, 2.0 / share)
+                found = triggers.under_load(server, calls, 2.0 / share)
+            latencies, rates, costs = triggers.rows_of(*found)
             changes.append([name, *latencies, *rates[:3], costs[2]])
             print(*changes[-1], flush=True)
         memory = [memory_row(parent, at_once, calls, each // share) for each in MEMORY_ITEMS]
@@ -92,8 +93,6 @@ def main() -> None:
         *table(("items", "opensearch-py's bulk helper", "Stator", "ratio"), [existing]),
     ]
     print(*lines, sep="\n")
-    if share == 1:
-        section.write(lines)
 
 
 @contextmanager

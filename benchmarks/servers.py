@@ -160,6 +160,11 @@ def dynoxide_in_memory() -> Server:
     return Server("Dynoxide in memory", "nothing kept", words, DYNOXIDE)
 
 
+def dynoxide_on_disk() -> Server:
+    words = [*dynoxide_in_memory().words, "--db-path", "{FOLDER}/data/items.sqlite"]
+    return Server("Dynoxide on disk", "every write synced", words, DYNOXIDE)
+
+
 def stator_unsynced() -> Server:
     """As tests run it, and like Dynoxide: it takes any key, and verifies no signature."""
     words = [str(STATOR), "local", "--no-sync", "--folder", "{FOLDER}/data", "--port", "{PORT}"]
@@ -175,10 +180,9 @@ def servers() -> list[Server]:
     # No waiting for states to change: that is a setting of dynalite's for tests of clients.
     dynalite = ["node", str(DYNALITE), "--host", "127.0.0.1", "--port", "{PORT}"]
     dynalite += ["--createTableMs", "0", "--deleteTableMs", "0", "--updateTableMs", "0"]
-    disk = [*dynoxide_in_memory().words, "--db-path", "{FOLDER}/data/items.sqlite"]
     return [
         Server("Stator", "every write synced, signatures verified", stator, STATOR),
-        Server("Dynoxide on disk", "every write synced", disk, DYNOXIDE),
+        dynoxide_on_disk(),
         Server("dynalite on disk", "not synced", [*dynalite, "--path", "{FOLDER}/data"], DYNALITE),
         Server("dynalite in memory", "nothing kept", dynalite, DYNALITE),
         Server("yardstick", "synced, verified, no features", yardstick, Path(sys.executable)),

@@ -3,8 +3,7 @@
     python benchmarks/transactions.py [--zones 3] [--quick]
 
 One process stands beside Dynoxide. The rows of a table take turns, in
-five rounds of which the middle one counts. Prints as it goes and, unless --quick, writes
-docs/performance.md.
+five rounds of which the middle one counts.
 """
 
 from __future__ import annotations
@@ -24,7 +23,6 @@ from cluster_events import TABLE, Zones
 from clusters import ZONES, stator_zones
 from load import Connections, Outcome, ask
 from partitions import split_evenly
-from performance_page import Section, cells_of, table
 from processor_time import given_nanoseconds
 from run import CONNECTIONS
 from servers import GENERATOR_CORE, SIGNER, Server, servers
@@ -32,7 +30,6 @@ from workloads import ITEMS, create_table, fill, get_item, item, put_item, selec
 
 ROUNDS = 5
 WARM_UP_REQUESTS = 256
-AIMS = ("Aims: transactions ahead of Dynoxide; a statement at most 1.3 of its GetItem's time.",)
 
 
 class Turn(NamedTuple):
@@ -47,15 +44,10 @@ Tables = dict[str, dict[str, Row]]  # by title and name; rows are compared with 
 def main() -> None:
     parser = argparse.ArgumentParser(description="Transactions and statements beside their peers")
     parser.add_argument("--zones", type=int, choices=(1, ZONES), default=1)
-    parser.add_argument("--quick", action="store_true", help="16 clients alone, printed only")
+    parser.add_argument("--quick", action="store_true", help="16 clients alone")
     parser.add_argument("--seconds", type=float, default=0.5, help="length of one turn, at most")
     parser.add_argument("--folder", type=Path, help="where data folders are made")
     options = parser.parse_args()
-    section = Section(
-        f"Transactions in {'one process' if options.zones == 1 else 'three zones'}",
-        f"python benchmarks/transactions.py --zones {options.zones}",
-    )
-    lines: list[str] = []
     with contextlib.ExitStack() as stack:
         folder = tempfile.TemporaryDirectory(prefix="stator-bench-", dir=options.folder)
         parent = Path(stack.enter_context(folder))
@@ -65,9 +57,6 @@ def main() -> None:
         for title, rows in tables.items():
             found = measure(title, rows, (16,) if options.quick else CONNECTIONS, options.seconds)
             print("\n".join(found), flush=True)
-            lines += found
-    if not options.quick:
-        section.write(summary(lines, options.zones))
 
 
 def one_process(parent: Path, stack: contextlib.ExitStack) -> Tables:
@@ -184,22 +173,6 @@ def figures(turn: Turn, first: Turn | None) -> str:
         cell(",.0f", lambda each: each.microseconds),
     )
     return " | ".join(cells)
-
-
-def summary(printed: list[str], zones: int) -> list[str]:
-    """The page's one table: of each printed table, the rows with the most clients."""
-    rows, title = [], ""
-    for line in printed:
-        if line.startswith("### "):
-            title = line.removeprefix("### ")
-        elif line.startswith(f"| {CONNECTIONS[-1]} |"):
-            rows.append([title, *cells_of(line)[1:4]])
-            title = ""
-    return [
-        f"{CONNECTIONS[-1]} clients. `x` compares with a workload's first row.",
-        *(AIMS if zones == 1 else ()),
-        *table(("workload", "", "per second", "p50 ms"), rows),
-    ]
 
 
 if __name__ == "__main__":

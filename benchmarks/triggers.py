@@ -3,8 +3,7 @@
     python benchmarks/triggers.py [--quick]
 
 The function is `HANDLER`, in child processes of the server. They compete for the cores with the
-server and the clients, so the processor time of each is given beside the rates. Prints as it goes
-and, unless --quick, writes docs/performance.md.
+server and the clients, so the processor time of each is given beside the rates.
 """
 
 from __future__ import annotations
@@ -22,7 +21,7 @@ import boto3
 
 from backups import CLIENTS, Rewriting, call, until
 from clusters import stator_single, stator_zones
-from performance_page import Section, table
+from performance_page import table
 from processor_time import children_of, given_to
 from run import ROUNDS
 from servers import ACCESS_KEY, SECRET, Server
@@ -52,23 +51,16 @@ class Turn(NamedTuple):
     seconds_behind: float
 
 
+Pairs = list[tuple[Turn, Turn]]  # with a stream alone, and with a trigger
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description="Triggers")
-    parser.add_argument("--quick", action="store_true", help="short, and printed only")
-    seconds = 1.0 if (is_quick := parser.parse_args().quick) else 5.0
-    section, rows = Section("Triggers", "make bench-triggers"), []
+    parser.add_argument("--quick", action="store_true", help="short")
+    seconds = 1.0 if parser.parse_args().quick else 5.0
+    rows = []
     for name, server in {"one process": stator_single(), "three zones": stator_zones()}.items():
-        with tempfile.TemporaryDirectory(prefix="stator-bench-") as parent:
-            calls = Path(parent, "calls")
-            calls.touch()
-            Path(parent, "counting.py").write_text(HANDLER)
-            os.environ.update({CALLS: str(calls), "PYTHONPATH": parent})
-            server.words = [*server.words, "--function=counting=counting.handler"]
-            try:
-                server.start(Path(parent))
-                rows.append([[name, *each] for each in measure(server, calls, seconds)])
-            finally:
-                server.stop()
+        rows.append([[name, *each] for each in rows_of(*measure(server, seconds, ROUNDS))])
         print(f"{name} is measured", flush=True)
     latencies, rates, costs = zip(*rows, strict=True)
     lines = [
@@ -85,12 +77,26 @@ def main() -> None:
         *table(COST_COLUMNS, costs),
     ]
     print(*lines, sep="\n")
-    if not is_quick:
-        section.write(lines)
 
 
-def measure(server: Server, calls: Path, seconds: float) -> list[list[str]]:
-    """A row of each table."""
+def measure(server: Server, seconds: float, rounds: int) -> tuple[list[float], Pairs]:
+    """The percentiles of the latency, and the turns."""
+    with tempfile.TemporaryDirectory(prefix="stator-bench-") as parent:
+        calls = Path(parent, "calls")
+        calls.touch()
+        Path(parent, "counting.py").write_text(HANDLER)
+        os.environ.update({CALLS: str(calls), "PYTHONPATH": parent})
+        server.words = [*server.words, "--function=counting=counting.handler"]
+        try:
+            server.start(Path(parent))
+            return under_load(server, calls, seconds, rounds)
+        finally:
+            server.stop()
+
+
+def under_load(
+    server: Server, calls: Path, seconds: float, rounds: int = ROUNDS
+) -> tuple[list[float], Pairs]:
     streamed, triggered = (Rewriting(server, name) for name in ("streamed", "triggered"))
     *_, arn = (with_stream(server, name) for name in ("streamed", "triggered"))
     keys = {"aws_access_key_id": ACCESS_KEY, "aws_secret_access_key": SECRET}
@@ -101,9 +107,14 @@ def measure(server: Server, calls: Path, seconds: float) -> list[list[str]]:
     latencies = latencies_of(server, calls, round(2 * seconds * WRITES_A_SECOND))
     pairs = [
         (turn(server, streamed, calls, seconds), turn(server, triggered, calls, seconds))
-        for _ in range(ROUNDS)
+        for _ in range(rounds)
     ]
     assert len(arrivals(calls)) >= 0.99 * triggered.written, "the handler lacks changes"
+    return latencies, pairs
+
+
+def rows_of(latencies: list[float], pairs: Pairs) -> list[list[str]]:
+    """A row of each table."""
     behind = max(each.seconds_behind for _, each in pairs)
     off, on = sorted(pairs, key=lambda it: it[1].rate / it[0].rate)[ROUNDS // 2]
     rates = [f"{off.rate:,.0f}", f"{on.rate:,.0f}", f"{on.rate / off.rate:.2f}", f"{behind:.2f}"]

@@ -2,7 +2,7 @@
 
     python benchmarks/vectors.py [--quick] [--zones 1|3] [--file EMBEDDINGS.npy]
 
-Prints and, with none of these, writes docs/performance.md. A file's last rows are the queries.
+A file's last rows are the queries.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from numpy.typing import NDArray
 
 from clusters import stator_single, stator_zones
 from load import Connections, ask
-from performance_page import Section, table
+from performance_page import table
 from servers import SIGNER, Server, free_port
 from stator_node.features.vectors.arrays.graph import BUILD_BREADTH
 from stator_node.features.vectors.arrays.links import WIDTH
@@ -50,7 +50,6 @@ def main() -> None:
     parser.add_argument("--zones", type=int, choices=(1, 3))
     parser.add_argument("--file", type=Path, help="vectors of a model, as NumPy saves them")
     given = parser.parse_args()
-    section = Section("Vectors", "make bench-vectors")
     count = VECTORS // 5 if given.quick else VECTORS
     made = clustered(count + QUERIES) if given.file is None else np.load(given.file)
     library = Library(made[:-QUERIES][:count], made[-QUERIES:])
@@ -73,8 +72,6 @@ def main() -> None:
         *table(("", *results), rows),
     ]
     print(*lines, sep="\n")
-    if not (given.quick or given.zones or given.file):
-        section.write(lines)
 
 
 def clustered(count: int) -> Vectors:

@@ -165,12 +165,15 @@ def requests(name: str, signer: Signer, count: int = REQUESTS) -> list[bytes]:
     return [signer.request(*workload(number)) for number in numbers]
 
 
-def changing_puts(table: str, signer: Signer) -> list[bytes]:
+def changing_items(seed: int = SEED) -> Iterator[dict[str, Any]]:
     """Each item twice, with random payloads: a put that changes nothing is not in the feed."""
-    chance = random.Random(SEED)
+    chance = random.Random(seed)
     payloads = (chance.randbytes(PAYLOAD_BYTES // 2).hex() for _ in range(2 * ITEMS))
-    items = (item(n % ITEMS) | {"payload": {"S": each}} for n, each in enumerate(payloads))
-    return [signer.request("PutItem", {"TableName": table, "Item": each}) for each in items]
+    return (item(n % ITEMS) | {"payload": {"S": each}} for n, each in enumerate(payloads))
+
+
+def changing_puts(table: str, signer: Signer) -> list[bytes]:
+    return [signer.request("PutItem", {"TableName": table, "Item": it}) for it in changing_items()]
 
 
 def requests_of(

@@ -12,18 +12,17 @@ import itertools
 import random
 import statistics
 from array import array
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from typing import Any
 
 from cluster_events import TABLE, Zones
-from clusters import stator_zones
+from clusters import NO_HOT_SPLITS, stator_zones
 from comparison import Load, Run, on_generator_core, processor_of
 from load import Connections
 from partitions import by_partition, check_count, split_evenly
 from servers import SIGNER
 from workloads import SEED, Request, create_table, fill, key_of
 
-COLUMNS = ("workload", "greatest rate", "processor µs", "p50 ms at half of it", "p99 ms")
 PARTITIONS = 100
 UPDATES = {"A": 0.5, "B": 0.05, "C": 0.0}
 FIELDS, FIELD_CHARACTERS = 10, 100
@@ -35,14 +34,14 @@ _PARTS = [
 ]
 
 
-def workloads(run: Run) -> Iterator[list[str]]:
-    server, chance = run.start(stator_zones()), random.Random(SEED)
+def figures(run: Run) -> dict[str, dict[str, Any]]:
+    server, chance = run.start(stator_zones(), NO_HOT_SPLITS), random.Random(SEED)
     create_table(server.port, SIGNER, TABLE)
     split_evenly(Zones(server), PARTITIONS)
     # Partition by partition, so that a batch is one entry of one log.
     numbers = itertools.chain.from_iterable(by_partition(run.items, PARTITIONS))
     fill(server.port, SIGNER, TABLE, (record(number, chance) for number in numbers))
-    draw = zipfian(run.items)
+    draw, found = zipfian(run.items), {}
     for name, updates in UPDATES.items():
         keys = [{"id": key_of(draw(chance))} for _ in range(REQUESTS)]
         load = Load(server, [SIGNER.request(*request(key, updates, chance)) for key in keys])
@@ -55,9 +54,10 @@ def workloads(run: Run) -> Iterator[list[str]]:
             half = opened.run_at(load.requests, run.rounds * run.seconds, rate / 2)
         if half.errors:
             raise SystemExit(f"{half.errors} errors: {half.first_error!r}")
-        latencies = (f"{half.percentile_ms(percent):.1f}" for percent in (50, 99))
-        yield [f"{name}, {updates:.0%} updates", f"{rate:,.0f}/s", processor_of(turns), *latencies]
+        found[name] = {"updates": updates, "rate": rate, "processor": processor_of(turns)}
+        found[name] |= {f"p{each}": half.percentile_ms(each) for each in (50, 99)}
     check_count(Zones(server), PARTITIONS)
+    return found
 
 
 def zipfian(items: int) -> Callable[[random.Random], int]:

@@ -7,10 +7,9 @@ install` to the first item; writes and strong reads a second, and the oldest thi
 read saw, before and while every storage pod is replaced by a rolling change of the pool; with many
 tables in the pool how long until all of them are Ready, what a look at a Table takes, how much the
 operator writes when nothing changes, and its memory; the same again when each table has been cut
-into several partitions, with what supervisor and storage pods take of a processor then. Prints as
-it goes and, for a whole run, writes docs/performance.md. Aims: no second below half of
-the middle one; no strong read that is older than an answered write of the same client; an operator
-under 150 MB.
+into several partitions, with what supervisor and storage pods take of a processor then.
+Aims: no second below half of the middle one; no strong read that is older than an answered write
+of the same client; an operator under 150 MB.
 """
 
 from __future__ import annotations
@@ -30,7 +29,6 @@ from pathlib import Path
 from typing import Any
 
 from gateways import TABLE, Gateway, create_table
-from performance_page import Section
 from pools import Pool
 from support.blackbox import wait_for
 from support.history_clients import Boto3ApiClient, Response
@@ -40,7 +38,6 @@ from testbed.images import STATOR
 from testbed.kubectl import Kubectl
 from testbed.programs import program
 
-SETTING = "Three nodes, the control plane, all pods and the clients share one machine."
 NAMESPACE = "measured"
 OWN = f"--namespace={NAMESPACE}"
 POOL = "default"
@@ -151,11 +148,9 @@ class Measured:
         self.kubectl: Kubectl = cluster.kubectl
         self.helm = Helm(program("helm"), home, cluster.kubeconfig)
         self.pool = Pool(cluster, NAMESPACE, POOL)
-        self.lines: list[str] = []
 
     def say(self, line: str) -> None:
         print(line, flush=True)
-        self.lines.append(f"- {line}")
 
     def install(self) -> float:
         """Helm's part; seconds."""
@@ -348,14 +343,13 @@ def table(number: int) -> dict[str, Any]:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description="The operator and a pool in a real cluster")
-    parser.add_argument("--quick", action="store_true", help="few tables, printed only")
+    parser.add_argument("--quick", action="store_true", help="few tables")
     parser.add_argument("--tables", type=int, default=200)
     parser.add_argument("--partitions", type=int, default=10, help="of each table")
     parser.add_argument("--seconds", type=float, default=20.0, help="of load at rest")
     options = parser.parse_args()
     if options.quick:
         options.tables, options.partitions, options.seconds = 10, 3, 8.0
-    section = Section("Kubernetes", "make bench-kubernetes")
     with tempfile.TemporaryDirectory(prefix="stator-bench-kubernetes-") as name:
         folder = Path(name)
         cluster = Cluster(folder / "cluster")
@@ -370,8 +364,6 @@ def main() -> None:
                 measured.many_partitions(options.tables, options.partitions)
         finally:
             cluster.end()
-    if not options.quick:
-        section.write([SETTING, "", *measured.lines])
 
 
 if __name__ == "__main__":

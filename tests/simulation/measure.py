@@ -12,7 +12,7 @@ import logging
 from concurrent.futures import ProcessPoolExecutor
 from pathlib import Path
 
-from performance_page import Section, table
+from performance_page import table
 from simulation import refill
 from simulation.large_pool import LargePool, Size
 
@@ -70,7 +70,7 @@ def measure_refill(pods: int) -> dict[str, str]:
     }
 
 
-def report(section: Section, said: list[str], runs: list[tuple], *, is_written: bool) -> None:
+def report(said: list[str], runs: list[tuple]) -> None:
     """A column for each run: a function and its arguments."""
     found = []
     for run in runs:
@@ -79,18 +79,16 @@ def report(section: Section, said: list[str], runs: list[tuple], *, is_written: 
     first, *rows = ([name, *(each[name] for each in found)] for name in found[0])
     lines = [*said, *table(first, rows)]
     print("\n".join(lines))
-    if is_written:
-        section.write(lines)
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description="A large pool, by simulation")
-    parser.add_argument("--pods", type=int, action="append", help="printed only; may be repeated")
+    parser.add_argument("--pods", type=int, action="append", help="may be repeated")
     parser.add_argument("--gateways", type=int, help="0.3 for each pod")
     parser.add_argument("--seconds", type=float, default=REST_SECONDS, help="of rest")
     parser.add_argument("--refill", action="store_true", help="only how lost copies are made anew")
     options = parser.parse_args()
-    counts, is_written = options.pods or PODS, not (options.pods or options.gateways)
+    counts = options.pods or PODS
     if not options.refill:
         sizes = [Size(pods, options.gateways or round(0.3 * pods), 25 * pods) for pods in counts]
         said = [
@@ -99,15 +97,14 @@ def main() -> None:
             "start.",
         ]
         runs = [(measure, size, options.seconds) for size in sizes]
-        report(Section("A large pool", "make bench-large-pool"), said, runs, is_written=is_written)
-    command = "PYTHONPATH=tests:benchmarks python -m simulation.measure --refill"
+        report(said, runs)
     said = [
         "The real planner over a model: a copy takes 100 s, a plan is made every 5 s, and each",
         "lost pod is replaced by an empty one. There are 200 partitions for each pod, and 20 where",
         "a zone's refill is timed. Four moves are taken to follow each other without a pause.",
     ]
     runs = [(measure_refill, pods) for pods in counts]
-    report(Section("Repairs in a large pool", command), said, runs, is_written=is_written)
+    report(said, runs)
 
 
 if __name__ == "__main__":

@@ -1,0 +1,148 @@
+"""`make bench`: measures all that docs/performance.md shows, and then writes the pages.
+
+    python benchmarks/page_run.py [--smoke] [--again PART ...]
+
+Each part runs in a process of its own, and saves its figures in a folder below .bench/ that is
+named by the commit and the machine. A part that has its file there is not measured again. After
+a part fails the others go on, and no page is written.
+"""
+
+from __future__ import annotations
+
+import argparse
+import json
+import multiprocessing
+import os
+import platform
+import re
+import signal
+import sys
+import time
+import zlib
+from collections.abc import Callable, Iterable
+from datetime import UTC, datetime
+from functools import partial
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any
+
+import against
+import cluster_events
+import fixture
+import headline
+import headline_cases
+import large_restore
+import moves
+import overload
+import write_pages
+import ycsb
+from clusters import Etcd
+from commits import PACKAGES, git
+from comparison import Line, Run
+from performance_page import RATIOS
+from servers import ROOT
+
+WHOLE = {"clients": 64, "rounds": 5, "seconds": 1, "items": 300_000, "megabytes": 500}
+SMOKE = {"clients": 64, "rounds": 1, "seconds": 0.1, "items": 2_000, "megabytes": 20}
+PART_SECONDS_MAX = 900
+
+Part = Callable[[Run], object]
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description="Measure, and write the pages")
+    parser.add_argument("--smoke", action="store_true", help="tiny, and written into .bench/")
+    parser.add_argument("--again", nargs="+", default=[], choices=parts_of(0), help="measure anew")
+    options = parser.parse_args()
+    if why := Etcd.missing():
+        sys.exit(why)
+    sizes: dict[str, Any] = SMOKE if options.smoke else WHOLE
+    origin = origin_now(options.smoke) | sizes
+    folder = ROOT / ".bench" / f"{origin['commit']}-{zlib.crc32(repr(origin).encode()):08x}"
+    folder.mkdir(parents=True, exist_ok=True)
+    parts = parts_of(sizes["megabytes"])
+    files = {name: folder / f"{name}.json" for name in parts}
+    for name in options.again:
+        files[name].unlink(missing_ok=True)
+    for name in [name for name in parts if not files[name].exists()]:
+        began, arguments = time.monotonic(), (parts[name], sizes, files[name])
+        process = multiprocessing.get_context("fork").Process(target=measure, args=arguments)
+        process.start()
+        process.join()
+        if origin_now(options.smoke) | sizes != origin:
+            files[name].unlink(missing_ok=True)
+            sys.exit("the commit has changed during the run")
+        verb = "failed after" if process.exitcode else "took"
+        print(f"{name} {verb} {time.monotonic() - began:.0f} s", flush=True)
+    if failed := [name for name in parts if not files[name].exists()]:
+        sys.exit(f"No page is written. Run this again to measure only: {', '.join(failed)}")
+    ended = datetime.fromtimestamp(max(each.stat().st_mtime for each in files.values()), UTC)
+    figures = {"origin": origin | {"date": f"{ended:%Y-%m-%d}"}}
+    figures |= {name: rounded(each.read_text()) for name, each in files.items()}
+    write_pages.write(figures, folder / "pages" if options.smoke else ROOT)
+
+
+def origin_now(is_smoke: bool) -> dict[str, Any]:
+    if not is_smoke and git("status", "--porcelain", *PACKAGES):
+        sys.exit("the page names a commit, so commit the changes to core/ and node/ first")
+    model = re.search(r"model name\s*: (.*)", Path("/proc/cpuinfo").read_text())
+    return {
+        "commit": git("rev-parse", "--short=8", "HEAD").decode().strip(),
+        "processor": model[1].strip() if model else platform.machine(),
+        "cores": len(os.sched_getaffinity(0)),
+        "python": platform.python_version(),
+        "smoke": is_smoke,
+    }
+
+
+def parts_of(megabytes: int) -> dict[str, Part]:
+    cases = headline.CASES | {"release": against.put_beside_release}
+    shown = [name for names in RATIOS.values() for name in names if name != "speed"]
+    return {
+        "speed": speed,
+        **{name: partial(ratios, cases[name]) for name in shown},
+        "ycsb": ycsb.figures,
+        "overload": lambda run: overload.figures(10 * run.seconds),
+        "failover": failover,
+        "fixture": lambda run: fixture.figures(run.rounds),
+        "lost-volume": lambda _: moves.figures(megabytes),
+        "restores": lambda _: large_restore.figures(megabytes),
+    }
+
+
+def measure(part: Part, sizes: dict[str, Any], file: Path) -> None:
+    signal.signal(signal.SIGALRM, lambda *_: sys.exit(f"not done in {PART_SECONDS_MAX} s"))
+    signal.alarm(PART_SECONDS_MAX)
+    run = Run(sizes["clients"], sizes["rounds"], sizes["seconds"], sizes["items"], None, None)
+    with run.stack:
+        file.with_suffix(".new").write_text(json.dumps(part(run)))
+    file.with_suffix(".new").rename(file)
+
+
+def speed(run: Run) -> dict[str, Any]:
+    servers, lines = headline_cases.speed(run)
+    return {"servers": servers} | ratios(lambda _: lines, run)
+
+
+def ratios(case: Callable[[Run], Iterable[Line]], run: Run) -> dict[str, Any]:
+    lines = {
+        line.case: {"ratio": line.ratio, "figures": line.figures, "processor": line.processor}
+        for line in case(run)
+    }
+    return {"lines": lines}
+
+
+def failover(run: Run) -> list[float]:
+    with TemporaryDirectory(prefix="stator-bench-") as parent:
+        return cluster_events.measure_recovery(Path(parent), 2 * run.rounds)
+
+
+def rounded(saved: str) -> Any:
+    """The latency of no requests is NaN, which JSON lacks. It becomes None."""
+    return json.loads(
+        saved, parse_float=lambda it: round(float(it), 3), parse_constant=lambda _: None
+    )
+
+
+if __name__ == "__main__":
+    main()
