@@ -51,6 +51,8 @@ def why_not_calm(cluster: ClusterWorld) -> str:
         reason = _why_not_calm(found.get(partition_id, []))
         if reason:
             return f"partition {partition_id}: {reason}"
+    if left := sorted(found.keys() & cluster.observer.absorbed):
+        return f"partitions {left} were merged away, but a replica of each still runs"
     return ""
 
 

@@ -97,7 +97,7 @@ class Merges:
 
 
 async def clear_empty(catalog: Catalog, view: ClusterView, actions: ClusterActions) -> None:
-    """Destroy replicas that were removed from their group before they ever had a state.
+    """Destroy replicas that never had a state, if their group has removed them or was merged away.
 
     The planner does not see them, because they cannot say which table they belong to.
     """
@@ -109,14 +109,18 @@ async def clear_empty(catalog: Catalog, view: ClusterView, actions: ClusterActio
     if not empty:
         return
     tables = *catalog.tables.values(), *catalog.deleted.values()
-    led = {
-        replica.descriptor.partition_id: replica.descriptor
+    leaders = [
+        replica
         for identifier in (SYSTEM_IDENTIFIER, *(i for each in tables for i in identifiers_of(each)))
         for replica in view.leaders_of(identifier)
-    }
+    ]
+    led = {each.descriptor.partition_id: each.descriptor for each in leaders}
+    absorbed = {partition_id for each in leaders for partition_id in each.said["absorbed"]}
     for node_id, partition_id, replica_id in empty:
-        descriptor = led.get(partition_id)
-        if descriptor is None or descriptor.replica(replica_id) is not None:
-            continue
-        if replica_id < descriptor.next_replica_id:
+        was_removed = (
+            (descriptor := led.get(partition_id)) is not None
+            and descriptor.replica(replica_id) is None
+            and replica_id < descriptor.next_replica_id
+        )
+        if was_removed or partition_id in absorbed:
             await actions.destroy_empty(node_id, partition_id, replica_id)
