@@ -8,6 +8,7 @@ product knows nothing of it. `ClusterObserver` turns that into the events of the
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import lru_cache
 from typing import Any
 from zlib import crc32
 
@@ -30,7 +31,7 @@ from stator_core.model.keys.key_format import hash_of, identifier_of
 from stator_core.raft.log import BOOTSTRAP_INDEX
 from stator_core.raft.messages import EntryKind
 from stator_node.engine.replicas.hosted_replica import HostedReplica
-from stator_node.engine.storage.log_store import read_replica, stored_partitions
+from stator_node.engine.storage.log_store import ReplicaRecord, decode_replica, stored_partitions
 from stator_node.interfaces import Cursor, Family, Operation, StorageFailed
 
 CUTS = (ChangeKind.DESCRIBE, ChangeKind.ROLL, ChangeKind.SPLIT)
@@ -38,6 +39,9 @@ LETTER = slice(8, 9)  # of a key in the family "log": which record it is
 
 
 CHANGE_THE_RANGE = (ChangeKind.SPLIT, ChangeKind.MERGE)
+
+# One record is read several times for a write, and decoding it took a twentieth of a run.
+_decoded_replica = lru_cache(maxsize=64)(decode_replica)
 
 
 def place(hash_: int) -> str:
@@ -117,7 +121,7 @@ class ObservedDisk:
 
     def _take_up(self) -> None:
         for partition in stored_partitions(self._disk):
-            record = read_replica(self._disk, partition)
+            record = self._record_of(partition)
             if record is None or record.destroyed:
                 continue
             self._replica[partition] = record.replica_id
@@ -166,6 +170,11 @@ class ObservedDisk:
     def close(self) -> None:
         self._disk.close()
 
+    def _record_of(self, partition: int) -> ReplicaRecord | None:
+        key = log_format.record_key(partition, b"R")
+        stored = self._disk.get_from("log", key)
+        return None if stored is None else _decoded_replica(key, stored)
+
     def _durable(self) -> None:
         promised, self._promised = self._promised, []
         for partition, key, stored in promised:
@@ -197,7 +206,7 @@ class ObservedDisk:
                 self._range[partition] = self._stored_range(partition)
 
     def _look_at_replica(self, partition: int) -> None:
-        record = read_replica(self._disk, partition)
+        record = self._record_of(partition)
         assert record is not None
         if record.destroyed:
             replica = self._replica.pop(partition, None)
@@ -262,7 +271,7 @@ class ObservedDisk:
         """It may fit or not: the partition's record says whose ids are in it."""
         _, timestamp = read_header(data)
         right = partition_state.from_json(orjson.loads(change_body(data))["right"].encode())
-        record = read_replica(self._disk, partition)
+        record = self._record_of(partition)
         assert record is not None
         assert record.state is not None
         if right.descriptor.partition_id in record.state.absorbed:
@@ -309,7 +318,7 @@ class ObservedDisk:
 
     def _stored_range(self, partition: int) -> tuple[int, int, int] | None:
         """The table's identifier, and the hashes that the replica holds by its own record."""
-        record = read_replica(self._disk, partition)
+        record = self._record_of(partition)
         if record is None or record.state is None:
             return None
         if record.state.is_of_index:
@@ -318,7 +327,7 @@ class ObservedDisk:
         return descriptor.table_identifier, descriptor.range.start, descriptor.range.end
 
     def _look_at_first(self, partition: int, replica: int) -> None:
-        record = read_replica(self._disk, partition)
+        record = self._record_of(partition)
         assert record is not None
         if record.state is not None:
             self._observer.begun(record.state.descriptor)

@@ -22,6 +22,7 @@ import random
 from collections import Counter
 from contextlib import suppress
 from dataclasses import dataclass
+from functools import lru_cache
 
 import pytest
 
@@ -45,6 +46,8 @@ TAGGED = "tagged"
 ARN = f"arn:aws:dynamodb:us-east-1:{ACCOUNT}:table/{TAGGED}"
 STALE = b"stale"
 USERS = ("one", "two")
+
+_read_head = lru_cache(maxsize=8)(head.read)  # It is read at every step, and changes seldom.
 
 
 @dataclass(frozen=True)
@@ -264,7 +267,7 @@ class Run:
         stored = (
             node.product.host.store.get(head.HEAD_KEY) for node, _ in self.pool.system_replicas()
         )
-        if any(head.read(each).epoch > old.leadership.epoch for each in stored):
+        if any(_read_head(each).epoch > old.leadership.epoch for each in stored):
             old.node.loop.call_soon(write_if_let, old)
 
     def _hunt_leaders(self) -> None:

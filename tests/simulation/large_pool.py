@@ -104,16 +104,16 @@ class MeasuredWorld(World):
         loop.call_later(2 * taken * self.is_timed, future.set_result, result)
         return future
 
-    def _do(self, timer) -> None:
-        if getattr(timer.action, "__func__", None) is not NodeLoop._turn:
-            super()._do(timer)
+    def _do(self, action, args) -> None:
+        if getattr(action, "__func__", None) is not NodeLoop._turn:
+            super()._do(action, args)
             return
-        name = timer.action.__self__.node.name
+        name = action.__self__.node.name
         if self.now < self._busy_until[name]:
-            self.at(self._busy_until[name], timer.action)
+            self.at(self._busy_until[name], action)
             return
         self._busy_until[name], began = self.now, time.thread_time()
-        super()._do(timer)
+        super()._do(action, args)
         taken = time.thread_time() - began
         self.seconds[name] += taken
         self._busy_until[name] += round(taken * NANOSECONDS * self.is_timed)

@@ -9,6 +9,7 @@ failed. Ends early after `--seconds`, and says how many seeds it has run by then
 from __future__ import annotations
 
 import argparse
+import gc
 import logging
 import multiprocessing
 import os
@@ -56,6 +57,7 @@ def outcome(runs: list[str], slow_reads: bool, seed: int) -> tuple[int, str]:
     """The seed, and why it failed, empty if it did not."""
     # Coroutines of nodes that died in the simulation are never awaited, and that is right.
     warnings.simplefilter("ignore", RuntimeWarning)
+    gc.set_threshold(50_000, 10, 10)  # With the default, collecting takes a fifteenth of a run.
     logging.disable(logging.NOTSET)
     if slow_reads:
         cluster_world.SLOW_READS_EVERY = 1

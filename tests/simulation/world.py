@@ -17,10 +17,10 @@ the last events.
 from __future__ import annotations
 
 import hashlib
-import heapq
 import random
 from collections import deque
 from collections.abc import Callable
+from heapq import heappop, heappush
 from typing import Any
 
 from simulation.clocks import NANOSECONDS, NodeClock
@@ -38,20 +38,6 @@ Boot = Callable[["Node"], Any]
 
 class SimulationFailed(AssertionError):
     """Something that must not happen has happened in the simulated world."""
-
-
-class Timer:
-    """Something that will happen, unless it is cancelled."""
-
-    __slots__ = ("action", "args", "cancelled")
-
-    def __init__(self, action: Callable[..., Any], args: tuple[Any, ...]) -> None:
-        self.action = action
-        self.args = args
-        self.cancelled = False
-
-    def cancel(self) -> None:
-        self.cancelled = True
 
 
 class World:
@@ -72,7 +58,7 @@ class World:
         self.nodes: dict[str, Node] = {}
         self.trace: deque[str] = deque(maxlen=None if keep_trace else TRACE_LINES)
         self.network = Network(self, links)
-        self._heap: list[tuple[int, int, Timer]] = []
+        self._heap: list[tuple[int, int, Callable[..., Any], tuple[Any, ...]]] = []
         self._number = 0
         self._stamp = 0
         self._hash = hashlib.blake2b(digest_size=16)
@@ -99,16 +85,14 @@ class World:
 
     # Time.
 
-    def at(self, when: int, action: Callable[..., Any], *args: Any) -> Timer:
+    def at(self, when: int, action: Callable[..., Any], *args: Any) -> None:
         """Do something at a true time in nanoseconds; at equal times in the order of asking."""
-        timer = Timer(action, args)
         self._number += 1
-        heapq.heappush(self._heap, (when if when > self.now else self.now, self._number, timer))
-        return timer
+        heappush(self._heap, (when if when > self.now else self.now, self._number, action, args))
 
-    def after(self, seconds: float, action: Callable[..., Any], *args: Any) -> Timer:
+    def after(self, seconds: float, action: Callable[..., Any], *args: Any) -> None:
         """Do something in the world (a fault, a check) after so much true time."""
-        return self.at(self.now + round(seconds * NANOSECONDS), action, *args)
+        self.at(self.now + round(seconds * NANOSECONDS), action, *args)
 
     def stamp(self) -> int:
         """True time that no two calls share: the clock of a `HistoryWriter` in the world."""
@@ -133,14 +117,12 @@ class World:
                 return True
             if end is not None and self._heap[0][0] > end:
                 break
-            self.now, _, timer = heapq.heappop(self._heap)
-            if timer.cancelled:
-                continue
+            self.now, _, action, args = heappop(self._heap)
             self.events += 1
             if self.events > last_event:
                 self.fail("world", f"more than {events_max} events", None)
             else:
-                self._do(timer)
+                self._do(action, args)
             if self._failure is not None:
                 raise self._failure
         if end is not None:
@@ -152,9 +134,9 @@ class World:
         for node in self.nodes.values():
             node.loop.die()
 
-    def _do(self, timer: Timer) -> None:
+    def _do(self, action: Callable[..., Any], args: tuple[Any, ...]) -> None:
         try:
-            timer.action(*timer.args)
+            action(*args)
         except SimulationFailed:
             raise
         except Exception as error:  # noqa: BLE001  # Whatever it is, it is the run's end.
