@@ -11,7 +11,7 @@ Fields are big-endian, in the order of the dataclass; flags are one byte. Append
 its entries (index u64 | term u64 | kind u8 | length u32 | data), InstallSnapshot with its position
 as JSON. Bytes that nobody encoded raise MessageGarbled.
 
-A bundle, version 1, holds messages of many partitions. Its frame names the partition BUNDLE, which
+A batch, version 1, holds messages of many partitions. Its frame names the partition BATCH, which
 no partition can be. A new kind of frame would not pass a release that relays it on a detour.
 
     version u8 | count u32 | count partition ids u64 | count lengths u32 | the messages
@@ -47,9 +47,9 @@ from stator_core.raft.messages import (
 )
 
 VERSION: Final = 1
-BUNDLE: Final = PARTITION_MAX + 1
-BUNDLE_VERSION: Final = 1
-_BUNDLE_HEADER = Struct(">BI")
+BATCH: Final = PARTITION_MAX + 1
+BATCH_VERSION: Final = 1
+_BATCH_HEADER = Struct(">BI")
 _HEADER: Final = ">BBIIQ"
 _ENTRY = Struct(">QQBI")
 _APPEND_ENTRIES = Struct(_HEADER + "QQQQI")
@@ -101,26 +101,26 @@ def decode(data: bytes) -> Message:
         raise MessageGarbled(f"no Raft message: {error}") from None
 
 
-def encode_bundle(partition_ids: Sequence[int], messages: Sequence[bytes]) -> bytes:
-    """The bytes of a bundle of encoded messages, each for the partition at the same position."""
+def encode_batch(partition_ids: Sequence[int], messages: Sequence[bytes]) -> bytes:
+    """The bytes of a batch of encoded messages, each for the partition at the same position."""
     count = len(messages)
     table = struct.pack(f">{count}Q{count}I", *partition_ids, *map(len, messages))
-    return b"".join((_BUNDLE_HEADER.pack(BUNDLE_VERSION, count), table, *messages))
+    return b"".join((_BATCH_HEADER.pack(BATCH_VERSION, count), table, *messages))
 
 
-def decode_bundle(data: bytes) -> Iterable[tuple[int, bytes]]:
-    """The partition ids and encoded messages in a bundle. Raises MessageGarbled."""
+def decode_batch(data: bytes) -> Iterable[tuple[int, bytes]]:
+    """The partition ids and encoded messages in a batch. Raises MessageGarbled."""
     try:
-        version, count = _BUNDLE_HEADER.unpack_from(data)
-        if version != BUNDLE_VERSION:
-            raise MessageGarbled(f"bundle version {version}, this code reads {BUNDLE_VERSION}")
+        version, count = _BATCH_HEADER.unpack_from(data)
+        if version != BATCH_VERSION:
+            raise MessageGarbled(f"batch version {version}, this code reads {BATCH_VERSION}")
         layout = f">{count}Q{count}I"
-        table = struct.unpack_from(layout, data, _BUNDLE_HEADER.size)
+        table = struct.unpack_from(layout, data, _BATCH_HEADER.size)
     except struct.error as error:
-        raise MessageGarbled(f"no bundle of Raft messages: {error}") from None
-    bounds = list(accumulate(table[count:], initial=_BUNDLE_HEADER.size + struct.calcsize(layout)))
+        raise MessageGarbled(f"no batch of Raft messages: {error}") from None
+    bounds = list(accumulate(table[count:], initial=_BATCH_HEADER.size + struct.calcsize(layout)))
     if bounds[-1] != len(data):
-        raise MessageGarbled(f"a bundle of {len(data)} bytes, not {bounds[-1]}")
+        raise MessageGarbled(f"a batch of {len(data)} bytes, not {bounds[-1]}")
     messages = map(data.__getitem__, map(slice, bounds, bounds[1:]))
     return zip(table[:count], messages, strict=True)
 

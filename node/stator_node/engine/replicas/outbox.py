@@ -1,6 +1,6 @@
 """Collects a pod's Raft messages during a turn of the event loop, and sends one frame to each peer.
 
-A peer whose HELLO lacks `knows_bundles` gets a frame for each message, as releases expect.
+A peer whose HELLO lacks `knows_batches` gets a frame for each message, as releases expect.
 Invariants: the messages for one node leave in order. `lost` is called for each that cannot be sent.
 """
 
@@ -9,11 +9,11 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable
 
-from stator_core.model.formats.raft_message_format import BUNDLE, encode_bundle
+from stator_core.model.formats.raft_message_format import BATCH, encode_batch
 from stator_node.engine.transport.links import Links
 
 # Larger messages gain nothing from sharing a frame, and together they might not fit into one.
-BUNDLE_BYTES_MAX = 1024 * 1024
+BATCH_BYTES_MAX = 1024 * 1024
 
 Addressed = tuple[int, int, bytes]  # the partition, the receiving replica, and the encoded message
 
@@ -43,9 +43,9 @@ class Outbox:
             return messages
         send = self._links.send_raft
         partition_ids, _, encoded = zip(*messages, strict=True)
-        may_bundle = link.peer is not None and link.peer.knows_bundles and len(messages) > 1
-        if may_bundle and sum(map(len, encoded)) <= BUNDLE_BYTES_MAX:
-            is_sent = send(node_id, BUNDLE, encode_bundle(partition_ids, encoded))
+        may_batch = link.peer is not None and link.peer.knows_batches and len(messages) > 1
+        if may_batch and sum(map(len, encoded)) <= BATCH_BYTES_MAX:
+            is_sent = send(node_id, BATCH, encode_batch(partition_ids, encoded))
             dropped = [] if is_sent else messages
         else:
             dropped = [each for each in messages if not send(node_id, each[0], each[2])]

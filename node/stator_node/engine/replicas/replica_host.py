@@ -21,7 +21,7 @@ from stator_core.engine.partitions.changes import KINDS as OF_THE_PARTITION
 from stator_core.engine.partitions.state import PartitionState
 from stator_core.model.formats import raft_message_format
 from stator_core.model.formats.entry_format import EntryKind, EntryRefused
-from stator_core.model.formats.raft_message_format import MessageGarbled, decode_bundle
+from stator_core.model.formats.raft_message_format import MessageGarbled, decode_batch
 from stator_core.model.tables.table import Table
 from stator_core.problems import forbid_leading
 from stator_core.raft.messages import (
@@ -333,11 +333,11 @@ class ReplicaHost:
     # What arrives.
 
     def raft_received(self, sender: Hello, partition_id: int, message: bytes) -> None:
-        """Deliver a Raft message, or a bundle of them. One that fails costs the others nothing."""
+        """Deliver a Raft message, or a batch of them. One that fails costs the others nothing."""
         node_id, decode = sender.sender_id, raft_message_format.decode
         try:
-            is_bundle = partition_id == raft_message_format.BUNDLE
-            messages = decode_bundle(message) if is_bundle else ((partition_id, message),)
+            is_batch = partition_id == raft_message_format.BATCH
+            messages = decode_batch(message) if is_batch else ((partition_id, message),)
         except MessageGarbled as error:
             logger.error("from %s: %s", node_id, error)
             return

@@ -262,7 +262,7 @@ def _server(
 ) -> FrameServer:
     """The server for other pods. The tasks that watch its connections join `background`."""
     links, loop = host.links, host.loop
-    hello = replace(links.hello, knows_files=True, knows_bundles=True)
+    hello = replace(links.hello, knows_files=True, knows_batches=True)
     server = FrameServer(hello, requests, tls=for_listening(tls), relays_by=links)
     contacts.listen_to(server)
     cuts = LinkCuts(links, host.problems, lambda: contacts.heard)

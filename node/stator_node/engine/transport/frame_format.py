@@ -7,11 +7,11 @@ it).
 
     HELLO     JSON: protocol, cluster_id, sender_id, receiver_id (or null), role, zone, instance,
               a leading supervisor's epoch, and for detours relays, via and origin; knows_files,
-              knows_bundles
+              knows_batches
     REFUSED   JSON: reason
     PING      sender's monotonic milliseconds u64 | ASKS_TIME, if it does
     PONG      the PING's payload | a node's time, if asked (`agreed_clock.py`); a release adds none
-    RAFT      partition_id u64 | message, or a bundle of them (`raft_message_format.py`)
+    RAFT      partition_id u64 | message, or a batch of them (`raft_message_format.py`)
     REQUEST   request_id u64 | partition_id u64 | flags u8 | operation u8 | body
     ANSWER    request_id u64 | status u8 | body
 
@@ -107,7 +107,7 @@ class Hello:
     via: str | None = None
     origin: str | None = None
     knows_files: bool = False  # `replicas/snapshot_parts.py` and `replicas/file_transport.py`
-    knows_bundles: bool = False  # `replicas/outbox.py`
+    knows_batches: bool = False  # `replicas/outbox.py`
 
 
 _HELLO_MEMBERS: Final = frozenset(member.name for member in fields(Hello))
@@ -123,7 +123,7 @@ def frame_header(kind: Kind, payload_bytes: int) -> bytes:
 
 def encode_hello(hello: Hello) -> bytes:
     members = asdict(hello)
-    for name in ("epoch", "relays", "via", "origin", "knows_files", "knows_bundles"):
+    for name in ("epoch", "relays", "via", "origin", "knows_files", "knows_batches"):
         if not members[name]:
             del members[name]
     return orjson.dumps(members)

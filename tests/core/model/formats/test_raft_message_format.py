@@ -9,12 +9,12 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from stator_core.model.formats.raft_message_format import (
-    BUNDLE,
+    BATCH,
     MessageGarbled,
     decode,
-    decode_bundle,
+    decode_batch,
     encode,
-    encode_bundle,
+    encode_batch,
 )
 from stator_core.raft.messages import (
     AppendEntries,
@@ -176,19 +176,19 @@ def test_a_position_that_is_none_is_garbled(position: bytes) -> None:
         decode(head + position)
 
 
-BUNDLED = bytes.fromhex(
+BATCHED = bytes.fromhex(
     "01 00000002 0000000000000007 0000010000000000 00000002 00000003 6162 636465"
 )
 
 
-def test_the_golden_bytes_of_a_bundle() -> None:
-    assert BUNDLE == 2**64 - 1
-    assert encode_bundle((7, 2**40), (b"ab", b"cde")) == BUNDLED
-    assert list(decode_bundle(BUNDLED)) == [(7, b"ab"), (2**40, b"cde")]
+def test_the_golden_bytes_of_a_batch() -> None:
+    assert BATCH == 2**64 - 1
+    assert encode_batch((7, 2**40), (b"ab", b"cde")) == BATCHED
+    assert list(decode_batch(BATCHED)) == [(7, b"ab"), (2**40, b"cde")]
 
 
-def test_a_bundle_that_nobody_encoded_is_refused() -> None:
-    cut = [BUNDLED[:length] for length in range(len(BUNDLED))]
-    for data in (*cut, BUNDLED + b"x", b"\2" + BUNDLED[1:], b"\1\xff\xff\xff\xff" + BUNDLED[5:]):
+def test_a_batch_that_nobody_encoded_is_refused() -> None:
+    cut = [BATCHED[:length] for length in range(len(BATCHED))]
+    for data in (*cut, BATCHED + b"x", b"\2" + BATCHED[1:], b"\1\xff\xff\xff\xff" + BATCHED[5:]):
         with pytest.raises(MessageGarbled):
-            decode_bundle(data)
+            decode_batch(data)

@@ -153,19 +153,19 @@ def test_followers_that_are_asked_find_out_that_their_leader_has_stopped():
     virtual_hosts.run(run())
 
 
-def test_a_busy_pod_sends_bundles_and_no_message_for_a_commit(monkeypatch):
+def test_a_busy_pod_sends_batches_and_no_message_for_a_commit(monkeypatch):
     async def run():
         async with SmallCluster(settings=replace(QUIETING, busy_groups=0)) as cluster:
             await with_tables(cluster, 6)
-            sent, bundles, encode = count_messages(monkeypatch), [], outbox.encode_bundle
+            sent, batches, encode = count_messages(monkeypatch), [], outbox.encode_batch
             monkeypatch.setattr(
-                outbox, "encode_bundle", lambda *it: bundles.append(it) or encode(*it)
+                outbox, "encode_batch", lambda *it: batches.append(it) or encode(*it)
             )
             for _ in range(10):
                 await asyncio.gather(*(put(cluster, number) for number in range(6)))
                 await asyncio.sleep(0.02)
             assert sent == {"AppendEntries": 120, "AppendEntriesResponse": 120}
-            assert bundles
+            assert batches
 
             await quiet(cluster)
             assert len({pod.partitions[1].log.applied for pod in cluster.pods}) == 1
@@ -173,7 +173,7 @@ def test_a_busy_pod_sends_bundles_and_no_message_for_a_commit(monkeypatch):
     virtual_hosts.run(run())
 
 
-def test_a_message_that_fails_costs_the_rest_of_its_bundle_nothing(caplog):
+def test_a_message_that_fails_costs_the_rest_of_its_batch_nothing(caplog):
     async def run():
         async with SmallCluster(settings=QUIETING) as cluster:
             await with_tables(cluster, 2)
@@ -181,9 +181,9 @@ def test_a_message_that_fails_costs_the_rest_of_its_bundle_nothing(caplog):
             pod.partitions[1].step, pod.partitions[2].step = lambda _: 1 / 0, stepped.append
             first, second = (Quiesce(9, pod.partitions[it].replica_id, 1, 1) for it in (1, 2))
             encoded = b"garbled", *map(raft_message_format.encode, (first, second))
-            bundle = raft_message_format.encode_bundle((2, 1, 2), encoded)
+            batch = raft_message_format.encode_batch((2, 1, 2), encoded)
 
-            pod.node.host.raft_received(pod.node.links.hello, raft_message_format.BUNDLE, bundle)
+            pod.node.host.raft_received(pod.node.links.hello, raft_message_format.BATCH, batch)
 
             assert stepped == [second]
             assert "a Raft message for partition 1 could not be handled" in caplog.messages

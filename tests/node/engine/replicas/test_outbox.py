@@ -1,16 +1,16 @@
-"""Each peer gets one frame for a turn's Raft messages, if it knows bundles."""
+"""Each peer gets one frame for a turn's Raft messages, if it knows batches."""
 
 from __future__ import annotations
 
 from dataclasses import replace
 from types import SimpleNamespace
 
-from stator_core.model.formats.raft_message_format import BUNDLE, decode_bundle
-from stator_node.engine.replicas.outbox import BUNDLE_BYTES_MAX, Outbox
+from stator_core.model.formats.raft_message_format import BATCH, decode_batch
+from stator_node.engine.replicas.outbox import BATCH_BYTES_MAX, Outbox
 from stator_node.engine.transport.frame_format import Hello
 
 RELEASE = Hello("cluster", "b", "node", "z")
-PRESENT = replace(RELEASE, knows_bundles=True)
+PRESENT = replace(RELEASE, knows_batches=True)
 MESSAGES = [(7, 2, b"first"), (8, 3, b"second"), (7, 2, b"third")]
 
 
@@ -31,11 +31,11 @@ def flush(peer, messages, *, has_room=True):
     return written, lost
 
 
-def test_a_peer_that_knows_bundles_gets_one_frame():
+def test_a_peer_that_knows_batches_gets_one_frame():
     ((partition_id, data),), lost = flush(PRESENT, MESSAGES)
 
-    assert (partition_id, lost) == (BUNDLE, [])
-    assert list(decode_bundle(data)) == [(7, b"first"), (8, b"second"), (7, b"third")]
+    assert (partition_id, lost) == (BATCH, [])
+    assert list(decode_batch(data)) == [(7, b"first"), (8, b"second"), (7, b"third")]
 
 
 def test_a_release_gets_a_frame_for_each_message():
@@ -43,7 +43,7 @@ def test_a_release_gets_a_frame_for_each_message():
 
 
 def test_large_messages_get_frames_of_their_own():
-    written, _ = flush(PRESENT, [*MESSAGES, (9, 1, bytes(BUNDLE_BYTES_MAX))])
+    written, _ = flush(PRESENT, [*MESSAGES, (9, 1, bytes(BATCH_BYTES_MAX))])
 
     assert [partition_id for partition_id, _ in written] == [7, 8, 7, 9]
 
