@@ -77,7 +77,6 @@ def main() -> None:
     parser.add_argument("--python", default=sys.executable, help="of the measured side")
     options = parser.parse_args()
     trees = (tree_of(options.of), options.python), (tree_of(options.commit), sys.executable)
-    os.environ["PYTHONHASHSEED"] = "0"  # The servers' dictionaries then collide alike.
     print(row(*COLUMNS), flush=True)
     for case in options.case or CASES:
         run = Run(CLIENTS, rounds=0, seconds=0, items=ITEMS, tree=None, folder=None)
@@ -89,7 +88,6 @@ def main() -> None:
 
 
 def put_beside_release(run: Run) -> Iterator[Line]:
-    os.environ["PYTHONHASHSEED"] = "0"
     trees = tree_of(None), tree_of(RELEASE)
     started = [start(run, tree, sys.executable, *CASES["100-partitions"]) for tree in trees]
     sides = [Side(server, changing_puts(TABLE, signer)) for server, signer in started]
@@ -104,6 +102,7 @@ def start(
     run: Run, tree: Path, python: str, kind: Callable[[], Server], production: bool, partitions: int
 ) -> tuple[Server, Signer]:
     """A filled server as the headline cases have it, and who asks it."""
+    os.environ["PYTHONHASHSEED"] = "0"  # The servers' dictionaries then collide alike.
     plain = kind()
     flags = [*PRODUCTION_FLAGS] if production else []
     flags += [NO_HOT_SPLITS] if kind is stator_zones else []

@@ -1,6 +1,6 @@
 """`make bench-overload`: what a server does when it is asked twice as much as it can serve.
 
-Puts of 1 KB. The greatest rate is that of many clients in a closed loop, before and after. Between,
+Puts of 1 KB. The greatest rate is that of many clients in a closed loop. After it,
 requests are due at twice that rate whatever the server does, over as many connections as it takes,
 up to nearly all that a gateway allows.
 Meanwhile boto3 puts to the same table, with its usual retries. The figures are of the time after
@@ -142,6 +142,9 @@ def measure(server: Server, seconds: float) -> dict[str, float]:
             late = megabytes_of(server)
             errors = filling.errors + full.errors + load.finish()
         calls, failed = retried.result()
+    elections = sum(term - terms.get(it, term) for it, term in terms_of(server).items())
+    if errors or elections:
+        raise SystemExit(f"the overload caused {errors} errors and {elections} elections")
     served = Outcome(seconds, sorted(full.served), 0, None)
     refused = replace(served, latencies=sorted(full.refused))
     return {
@@ -156,7 +159,7 @@ def measure(server: Server, seconds: float) -> dict[str, float]:
         "boto3_failed": failed,
         "boto3_p50": 1_000 * statistics.median(calls),
         "errors": errors,
-        "elections": sum(term - terms.get(it, term) for it, term in terms_of(server).items()),
+        "elections": elections,
     }
 
 

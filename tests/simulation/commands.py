@@ -321,16 +321,10 @@ class Commands:
             for replica in self._led()
         }
         for node in self.cluster.console.view.fresh():
-            for partition_id, heard in tuple(node.replicas.items()):
+            held = [(it, heard.said["replica_id"]) for it, heard in node.replicas.items()]
+            held += [(it["partition_id"], it["replica_id"]) for it in node.report.get("empty", ())]
+            for partition_id, replica_id in held:
                 descriptor = led.get(partition_id)
-                replica_id = heard.said["replica_id"]
-                if descriptor is None or descriptor.replica(replica_id) is not None:
-                    continue
-                if replica_id < descriptor.next_replica_id:
-                    await self._destroy(node.node_id, descriptor.partition_id, replica_id)
-            for empty in node.report.get("empty", ()):
-                descriptor = led.get(empty["partition_id"])
-                replica_id = empty["replica_id"]
                 if descriptor is None or descriptor.replica(replica_id) is not None:
                     continue
                 if replica_id < descriptor.next_replica_id:
