@@ -51,6 +51,7 @@ ENTRANCES: dict[str, str] = {
     "stator_node.testing.forking": "the fixture starts it as a process",
     "stator_core.raft.memory_storage": "the log's in-memory twin, likewise",
     "stator_node.memory": "the interfaces' twins in memory: tests, and whoever needs no disk",
+    "stator_operator.caches.feature": "operator_process.py imports it by its name",
     "stator_operator.install.write_crds": "`make crds`",
     "stator_operator.apply_crds": "the chart's Job, before an install or an upgrade",
     "stator_operator.__main__": "the `stator-operator` command",

@@ -15,7 +15,6 @@ from typing import Final
 GROUP_LABEL: Final = "stator.dev"
 POOL_LABEL: Final = f"{GROUP_LABEL}/pool"
 ZONE_LABEL: Final = f"{GROUP_LABEL}/zone"
-CACHE_LABEL: Final = f"{GROUP_LABEL}/cache"
 CERTIFIED_LABEL: Final = (
     f"{GROUP_LABEL}/certified"  # of a Service that the pool's certificate names
 )
@@ -72,11 +71,6 @@ def storage_service_name(pool: str) -> str:
 def gateway_name(pool: str) -> str:
     """The Deployment of the gateways, and the Service that clients speak to."""
     return f"{pool}-{GATEWAY}"
-
-
-def cache_name(cache: str) -> str:
-    """The Deployment of a Cache's nodes, and their Service."""
-    return f"{cache}-{CACHE}"
 
 
 def region_service_name(pool: str) -> str:

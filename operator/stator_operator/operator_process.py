@@ -17,14 +17,14 @@ import signal
 import time
 from collections.abc import Iterable
 from datetime import UTC, datetime
+from importlib import import_module
 from typing import Any, Final
 
 from stator_operator.access.account_sync import ACCESS_KINDS, AccountSync
 from stator_operator.backups.reconcile import BACKUP_KINDS, BackupReconcile, concerned
-from stator_operator.caches.cluster_sync import ClusterSync
-from stator_operator.caches.reconcile import CacheReconcile, its_cache
 from stator_operator.certificates.access_key_propagation import AccessKeyPropagator
 from stator_operator.each_pool import EachPool
+from stator_operator.feature import Feature
 from stator_operator.global_tables.reconcile import GlobalTableReconcile
 from stator_operator.health_server import HealthServer
 from stator_operator.kubernetes.api import KubernetesApi
@@ -47,6 +47,7 @@ from stator_operator.pools.observe import CHILD_KINDS, Observer
 from stator_operator.pools.planning.demand import SAMPLE_SECONDS
 from stator_operator.pools.reconcile import PoolReconcile
 from stator_operator.pools.supervisor_client import SupervisorClient
+from stator_operator.resources.custom_resources import FEATURES
 from stator_operator.resync import Resync
 from stator_operator.tables.adoption import TableAdoption
 from stator_operator.tables.change_handler import ChangeHandler
@@ -68,19 +69,19 @@ def run(settings: OperatorSettings) -> int:
     return asyncio.run(_run(settings))
 
 
-def _watches(access: AccountSync, caches: CacheReconcile) -> tuple[Watch, ...]:
+def _watches(access: AccountSync, features: list[Feature]) -> tuple[Watch, ...]:
     def of_pool(body: Object) -> Iterable[Key]:
-        return *itself("StoragePool")(body), *caches.of_pool(body)
+        return *itself("StoragePool")(body), *(key for it in features for key in it.of_pool(body))
 
     def of_child(body: Object) -> Iterable[Key]:
-        return *its_pool(body), *its_cache(body)
+        return *its_pool(body), *(key for it in features for key in it.of_child(body))
 
     return (
         Watch("StoragePool", of_pool),
         Watch("Table", itself("Table")),
         Watch("GlobalTable", itself("GlobalTable")),
         Watch("Trigger", itself("Trigger")),
-        Watch("Cache", itself("Cache")),
+        *(Watch(each.kind, itself(each.kind)) for each in features),
         *(Watch(kind, concerned) for kind in BACKUP_KINDS),
         *(Watch(kind, access.concerned) for kind in ACCESS_KINDS),
         *(Watch(kind, of_child, OWN_OBJECTS) for kind in CHILD_KINDS),
@@ -107,11 +108,13 @@ class _Parts:
         access = AccountSync(self.observer, status_writer, _wall)
         self.triggers = TriggerReconcile(self.table_observer, status_writer, _wall)
         self.writer = Writer(self.api, Applied(), self.metrics, self.supervisors)
-        clusters = ClusterSync(self.api, self.observer, self.metrics)
-        self.caches = CacheReconcile(
-            self.observer, self.writer, status_writer, clusters, settings.pods, _wall
+        self.pools = PoolReconcile(
+            self.observer, self.writer, status_writer, settings.pods, time.monotonic, _wall
         )
-        self.watches = _watches(access, self.caches)
+        self.features: list[Feature] = [
+            import_module(f"stator_operator.{name}.feature").attach(self.pools) for name in FEATURES
+        ]
+        self.watches = _watches(access, self.features)
         kinds = [each.kind for each in self.watches]
         self.freshness = WatchFreshness(kinds, time.monotonic, self.metrics)
         self.health_server = HealthServer(self.freshness, self.metrics)
@@ -132,7 +135,7 @@ class _Parts:
             self.supervisors.follow_problems,
             self._sample_load,
             self.triggers.remove_orphans,
-            clusters.once,
+            *(each.for_each_pool for each in self.features),
         )
         self.each_pool = EachPool(self.api, settings.namespaces, (*doings, *further))
         self.resync = Resync(
@@ -156,18 +159,17 @@ class _Parts:
 
     def _reconciles(self, status_writer: StatusWriter) -> dict[str, Reconcile]:
         """By kind. Each has its watches in `_watches`."""
-        writer = self.writer
-        self.pools = PoolReconcile(
-            self.observer, writer, status_writer, self.settings.pods, time.monotonic, _wall
-        )
         return {
             "StoragePool": self.pools,
             "Table": TableReconcile(
-                self.table_observer, TableWriter(writer, self.supervisors), status_writer, _wall
+                self.table_observer,
+                TableWriter(self.writer, self.supervisors),
+                status_writer,
+                _wall,
             ),
             "GlobalTable": GlobalTableReconcile(self.table_observer, status_writer, _wall),
             "Trigger": self.triggers,
-            "Cache": self.caches,
+            **{each.kind: each.reconcile for each in self.features},
             **dict.fromkeys(
                 BACKUP_KINDS, BackupReconcile(self.table_observer, status_writer, _wall)
             ),
@@ -282,7 +284,8 @@ async def _do_without_what_is_not_installed(parts: _Parts) -> None:
 
     The resync finds such objects once it can. Raises ApiError.
     """
-    for kind in (*BACKUP_KINDS, "GlobalTable", "Trigger", "Cache", *ACCESS_KINDS):
+    of_features = (each.kind for each in parts.features)
+    for kind in (*BACKUP_KINDS, "GlobalTable", "Trigger", *of_features, *ACCESS_KINDS):
         try:
             for namespace in parts.settings.namespaces or (None,):
                 await parts.api.items(kind, namespace, OWN_OBJECTS)

@@ -1,9 +1,9 @@
 """A Cache, as the API server fills it in."""
 
 from resource_changes import an_object
-from stator_operator.resources.cache_resource import CACHE
+from stator_operator.caches.resource import RESOURCE
 
-_FIELDS = CACHE.spec.openapi()["properties"]
+_FIELDS = RESOURCE.spec.openapi()["properties"]
 DEFAULTS = {name: each["default"] for name, each in _FIELDS.items() if "default" in each}
 
 

@@ -14,8 +14,8 @@ from http import HTTPStatus
 from typing import Final
 
 from stator_core.features.cache.clusters.objects import Change
-from stator_operator import naming
 from stator_operator.caches import clusters
+from stator_operator.caches.object import CACHE_LABEL
 from stator_operator.kubernetes.api import KubernetesApi
 from stator_operator.kubernetes.errors import (
     Conflict,
@@ -128,7 +128,7 @@ class ClusterSync:
         """A Deployment that shrinks gives up its cheapest pods first, and replaces deleted ones."""
         if not (change.rebooting or change.removing):
             return
-        for pod in await self.api.items("Pod", namespace, f"{naming.CACHE_LABEL}={change.name}"):
+        for pod in await self.api.items("Pod", namespace, f"{CACHE_LABEL}={change.name}"):
             name, uid = pod["metadata"]["name"], pod["metadata"]["uid"]
             if name in change.rebooting:
                 self.metrics.wrote("Pod")

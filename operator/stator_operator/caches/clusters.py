@@ -14,9 +14,9 @@ from stator_core.features.cache.clusters.objects import Change, Report
 from stator_core.features.cache.clusters.records import Node
 from stator_operator import naming
 from stator_operator.backups.outcome import condition_of
+from stator_operator.caches.object import cache_of
 from stator_operator.kubernetes.event_reasons import EVENTS
 from stator_operator.kubernetes.kinds import Object
-from stator_operator.resources.cache import cache_of
 from stator_operator.resources.custom_resource import API_VERSION
 from stator_operator.resources.quantity import bytes_text
 

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from stator_operator import naming
+from stator_operator.caches.object import Cache
 from stator_operator.kubernetes.api import KubernetesApi
 from stator_operator.kubernetes.kinds import Object
-from stator_operator.resources.cache import Cache
 
 
 async def pods_of(api: KubernetesApi, cache: Cache) -> list[Object]:

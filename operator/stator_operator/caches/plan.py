@@ -12,6 +12,8 @@ from dataclasses import replace
 from stator_core.features.cache.rules import HTTP_PORT
 from stator_operator import naming
 from stator_operator.backups.outcome import HELD_SECONDS, Blocked, Outcome, condition_of
+from stator_operator.caches.object import Cache
+from stator_operator.caches.resource import PODS_SHOWN_MAX
 from stator_operator.certificates.x509 import Unreadable, names_of
 from stator_operator.kubernetes.conditions import Condition, with_cause
 from stator_operator.kubernetes.kinds import Object
@@ -19,8 +21,6 @@ from stator_operator.pools.observe import Children
 from stator_operator.pools.planning.ownership import is_foreign
 from stator_operator.pools.pod_reading import obstacle_of, refusal_of
 from stator_operator.pools.reading import is_current
-from stator_operator.resources.cache import Cache
-from stator_operator.resources.cache_resource import PODS_SHOWN_MAX
 from stator_operator.resources.storage_pool import PodSettings, Pool, pool_of
 from stator_operator.resources.storage_pool_resource import ZONE_KEY_DEFAULT
 

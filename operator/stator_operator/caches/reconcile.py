@@ -10,20 +10,19 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import datetime
 
-from stator_operator import naming
 from stator_operator.backups.outcome import Blocked, status_of
 from stator_operator.caches import plan
+from stator_operator.caches.children import cache_deployment, other_children
 from stator_operator.caches.cluster_sync import ClusterSync
+from stator_operator.caches.object import CACHE_LABEL, Cache, cache_of
 from stator_operator.caches.observe import pods_of
 from stator_operator.kubernetes.kinds import Object
 from stator_operator.kubernetes.status_writing import StatusWriter
 from stator_operator.kubernetes.work_queue import Key
-from stator_operator.objects.cache_children import cache_deployment, other_children
 from stator_operator.pools.apply import Writer
 from stator_operator.pools.observe import Children, Observer
 from stator_operator.pools.planning.actions import Apply
 from stator_operator.pools.supervisor_client import SupervisorAway, SupervisorRefused
-from stator_operator.resources.cache import Cache, cache_of
 from stator_operator.resources.storage_pool import PodSettings, Pool
 
 
@@ -91,5 +90,5 @@ class CacheReconcile:
 
 def its_cache(child: Object) -> Iterator[Key]:
     """A change of a cache's child, or of a pod, concerns it."""
-    if name := child["metadata"].get("labels", {}).get(naming.CACHE_LABEL):
+    if name := child["metadata"].get("labels", {}).get(CACHE_LABEL):
         yield Key("Cache", child["metadata"]["namespace"], name)

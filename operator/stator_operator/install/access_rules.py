@@ -16,6 +16,7 @@ from typing import Any, Final
 from stator_operator.resources.access_resources import ACCESS_RESOURCES
 from stator_operator.resources.backup_resources import BACKUP_RESOURCES
 from stator_operator.resources.custom_resource import GROUP
+from stator_operator.resources.custom_resources import FEATURE_VERBS
 
 READ: Final = ("get", "list", "watch")
 # Server-side apply is a patch; where the object is not there yet, a create too.
@@ -61,10 +62,7 @@ SERVED: Final = (
     AccessRule(GROUP, ("globaltables/status",), ("patch",)),
     AccessRule(GROUP, ("triggers",), READ),
     AccessRule(GROUP, ("triggers/status",), ("patch",)),
-    # What clients ask of `aws dax` is written into these.
-    AccessRule(GROUP, ("caches",), (*READ, "create", "patch", "delete")),
-    AccessRule(GROUP, ("caches/status",), ("patch",)),
-    AccessRule(GROUP, ("caches/finalizers",), ("update",)),
+    *(AccessRule(GROUP, (path,), verbs) for path, verbs in FEATURE_VERBS.items()),
     AccessRule(GROUP, tuple(each.plural for each in ACCESS_RESOURCES), READ),
     AccessRule(GROUP, tuple(f"{each.plural}/status" for each in ACCESS_RESOURCES), ("patch",)),
     AccessRule("apps", ("deployments",), APPLY),

@@ -1,6 +1,6 @@
 """Which kinds of objects the operator knows, and under which paths the API has them.
 
-Read by `api.py` and by `watches.py`. A kind that a further reconcile needs is a line in
+Read by `api.py` and by `watches.py`. A built-in kind that a further reconcile needs is a line in
 `KINDS`, and a rule in `access_rules.py`.
 """
 
@@ -12,6 +12,7 @@ from urllib.parse import quote
 
 from stator_operator.kubernetes.errors import NotFound
 from stator_operator.resources.custom_resource import API_VERSION
+from stator_operator.resources.custom_resources import RESOURCES
 
 Object = dict[str, Any]
 
@@ -53,22 +54,7 @@ def _segment(name: str) -> str:
 KINDS: Final = {
     kind.name: kind
     for kind in (
-        Kind("StoragePool", API_VERSION, "storagepools"),
-        Kind("Table", API_VERSION, "tables"),
-        Kind("Partition", API_VERSION, "partitions"),
-        Kind("Backup", API_VERSION, "backups"),
-        Kind("ScheduledBackup", API_VERSION, "scheduledbackups"),
-        Kind("ScheduledExport", API_VERSION, "scheduledexports"),
-        Kind("Restore", API_VERSION, "restores"),
-        Kind("Rehearsal", API_VERSION, "rehearsals"),
-        Kind("GlobalTable", API_VERSION, "globaltables"),
-        Kind("Trigger", API_VERSION, "triggers"),
-        Kind("Cache", API_VERSION, "caches"),
-        Kind("AccessPolicy", API_VERSION, "accesspolicies"),
-        Kind("AccessUser", API_VERSION, "accessusers"),
-        Kind("AccessGroup", API_VERSION, "accessgroups"),
-        Kind("AccessRole", API_VERSION, "accessroles"),
-        Kind("AccessKey", API_VERSION, "accesskeys"),
+        *(Kind(each.kind, API_VERSION, each.plural) for each in RESOURCES),
         Kind("StatefulSet", "apps/v1", "statefulsets"),
         Kind("Deployment", "apps/v1", "deployments"),
         Kind("HorizontalPodAutoscaler", "autoscaling/v2", "horizontalpodautoscalers"),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import os
 import shutil
 import subprocess
@@ -9,12 +10,16 @@ import sys
 
 import pytest
 
+from fake_api import FakeApi
+from fake_cluster import pool_body
+from running_operator import address, process
 from support.blackbox import ROOT, Stator, boto3_client, surely, wait_until_active
 from support.control_plane import table_body
 
 pytestmark = [pytest.mark.long, pytest.mark.thorough]
 
-PACKAGES = {"core": "stator_core", "node": "stator_node"}
+PACKAGES = {"core": "stator_core", "node": "stator_node", "operator": "stator_operator"}
+IN_OPERATOR = {"cache": "caches"}  # a feature's folder there, if it has one
 IMPORT_ALL = """
 import importlib, pkgutil, sys
 for name in sys.argv[1:]:
@@ -31,10 +36,17 @@ def copy_without(feature, folder):
     """The bytecode is copied too, which saves compiling it."""
     for top, package in PACKAGES.items():
         shutil.copytree(ROOT / top / package, folder / package)
-        shutil.rmtree(folder / package / "features" / feature)
-    listing = folder / "stator_node" / "features" / "__init__.py"
+    shutil.rmtree(folder / "stator_core/features" / feature)
+    shutil.rmtree(folder / "stator_node/features" / feature)
+    remove_line(folder / "stator_node/features/__init__.py", feature)
+    if name := IN_OPERATOR.get(feature):
+        shutil.rmtree(folder / "stator_operator" / name)
+        remove_line(folder / "stator_operator/resources/custom_resources.py", name)
+
+
+def remove_line(listing, name):
     lines = listing.read_text().splitlines(keepends=True)
-    (own,) = [line for line in lines if f'"{feature}"' in line]
+    (own,) = [line for line in lines if f'"{name}"' in line]
     listing.write_text("".join(line for line in lines if line != own))
 
 
@@ -66,3 +78,18 @@ def test_the_rest_works_without_its_folders_and_its_line(feature, tmp_path):
     # With --preload the deferred parts are attached too, and their late imports run.
     assert put_and_get(tmp_path / "one", environment, "--preload") == ITEM
     assert put_and_get(tmp_path / "three", environment, "--zones=3") == ITEM
+
+
+def test_the_operator_makes_a_pool_without_the_cache(tmp_path, monkeypatch):
+    copy_without("cache", tmp_path / "source")
+    monkeypatch.setenv("PYTHONPATH", str(tmp_path / "source"))
+
+    async def scene():
+        async with FakeApi() as server:
+            server.put(pool_body())
+            async with process(tmp_path, address(server)) as running:
+                await running.until_it_says("StoragePool music/default")
+            assert len(server.of("StatefulSet")) == 3
+            return {each.plural for each in server.asked}
+
+    assert asyncio.run(scene()) & {"triggers", "caches"} == {"triggers"}

@@ -5,10 +5,10 @@ from sample_pool import a_pool
 from stator_core.features.cache.rules import CacheRules
 from stator_node.cli.commands import parse
 from stator_node.features.cache.flags import CacheSettings
-from stator_operator.objects.cache_children import cache_deployment, other_children
+from stator_operator.caches.children import cache_deployment, other_children
+from stator_operator.caches.object import cache_of
 from stator_operator.objects.gateway_deployment import gateway_deployment
 from stator_operator.pools.planning.plan import common_children
-from stator_operator.resources.cache import cache_of
 
 
 def container_of(pool=None, **spec):

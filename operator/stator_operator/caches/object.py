@@ -10,6 +10,8 @@ from stator_core.features.cache.rules import DAX_PORT, DAX_TLS_PORT
 from stator_operator import naming
 from stator_operator.resources.quantity import amount
 
+CACHE_LABEL = f"{naming.GROUP_LABEL}/cache"
+
 
 @dataclass(frozen=True, slots=True)
 class Cache:
@@ -26,7 +28,8 @@ class Cache:
 
     @property
     def service(self) -> str:
-        return naming.cache_name(self.name)
+        """The name of its nodes' Service and Deployment."""
+        return f"{self.name}-{naming.CACHE}"
 
     @property
     def host(self) -> str:
@@ -49,7 +52,7 @@ class Cache:
 
     @property
     def selector(self) -> dict[str, str]:
-        return naming.selector(self.pool, naming.CACHE) | {naming.CACHE_LABEL: self.name}
+        return naming.selector(self.pool, naming.CACHE) | {CACHE_LABEL: self.name}
 
 
 def cache_of(body: dict[str, Any]) -> Cache:

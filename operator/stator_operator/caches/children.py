@@ -12,12 +12,12 @@ from typing import Any
 
 from stator_core.features.cache.rules import HTTP_PORT
 from stator_operator import naming
+from stator_operator.caches.object import Cache
 from stator_operator.objects.gateway_deployment import serving_deployment
 from stator_operator.objects.network_policies import policy, tcp_port
 from stator_operator.objects.pod_disruption_budgets import gateway_budget
 from stator_operator.objects.services import clients_service
 from stator_operator.objects.stateful_set import FRAMES_PORT
-from stator_operator.resources.cache import Cache
 from stator_operator.resources.custom_resource import API_VERSION
 from stator_operator.resources.quantity import amount, bytes_text
 from stator_operator.resources.storage_pool import Pool

@@ -98,7 +98,7 @@ _POD = Structure(
     required=("name",),
 )
 
-CACHE = Resource(
+RESOURCE = Resource(
     kind="Cache",
     plural="caches",
     short_name="dax",
@@ -134,3 +134,11 @@ CACHE = Resource(
         ),
     ),
 )
+
+
+# What the operator's role allows. What clients ask of `aws dax` is written into the objects.
+VERBS: Final = {
+    "caches": ("get", "list", "watch", "create", "patch", "delete"),
+    "caches/status": ("patch",),
+    "caches/finalizers": ("update",),
+}
