@@ -98,7 +98,7 @@ class _Parts:
         self.lease = LeaseHolder(
             self.lease_api, settings.own_namespace, settings.lease_name, settings.identity, _wall
         )
-        self.api = KubernetesApi(Connection(), self.lease.may_work)
+        self.api = KubernetesApi(Connection(), self.lease.may_work, self.metrics.wrote)
         self.supervisor_client = SupervisorClient(self.lease.may_work)
         self.supervisors = Leaders(self.supervisor_client, self._wake_pool)
         self.observer = Observer(self.api, self.supervisors)
@@ -107,7 +107,7 @@ class _Parts:
         status_writer = StatusWriter(self.api, poster, self.metrics)
         access = AccountSync(self.observer, status_writer, _wall)
         self.triggers = TriggerReconcile(self.table_observer, status_writer, _wall)
-        self.writer = Writer(self.api, Applied(), self.metrics, self.supervisors)
+        self.writer = Writer(self.api, Applied(), self.supervisors)
         self.pools = PoolReconcile(
             self.observer, self.writer, status_writer, settings.pods, time.monotonic, _wall
         )
@@ -120,14 +120,10 @@ class _Parts:
         self.health_server = HealthServer(self.freshness, self.metrics)
         reconciles = self._reconciles(status_writer) | dict.fromkeys(ACCESS_KINDS, access.reconcile)
         self.queue = WorkQueue(reconciles, settings.workers, self.metrics)
-        taker = ChangeHandler(
-            self.api, self.supervisors, self.table_observer, self.metrics, self.queue.wake
-        )
-        publisher = PartitionPublisher(
-            self.api, self.supervisors, self.observer, self.metrics, _wall
-        )
-        adoption = TableAdoption(self.api, self.supervisors, self.table_observer, self.metrics)
-        spreader = AccessKeyPropagator(self.api, self.metrics)
+        taker = ChangeHandler(self.api, self.supervisors, self.table_observer, self.queue.wake)
+        publisher = PartitionPublisher(self.api, self.supervisors, self.observer, _wall)
+        adoption = TableAdoption(self.api, self.supervisors, self.table_observer)
+        spreader = AccessKeyPropagator(self.api)
         doings = (ChangeListener(taker).once, adoption.once, publisher.once, spreader.once)
         further = (
             access.once,

@@ -99,8 +99,8 @@ class FakeApi:
     def connection(self) -> Connection:
         return Connection(lambda: configured(f"http://127.0.0.1:{self.port}"))
 
-    def client(self) -> KubernetesApi:
-        return KubernetesApi(DirectConnection(self._serve))
+    def client(self, count_write: Callable[[str], None] = lambda _: None) -> KubernetesApi:
+        return KubernetesApi(DirectConnection(self._serve), count_write=count_write)
 
     @property
     def writes(self) -> list[Asked]:
@@ -297,7 +297,7 @@ class DirectConnection(Connection):
         self._client.rest_client = copy.copy(self._client.rest_client)
         self._client.rest_client.pool_manager = self
 
-    async def client(self):
+    async def client(self, count_write: Callable[[str], None] = lambda _: None):
         return self._client
 
     async def request(self, method, url, headers, data=None, **_):

@@ -193,7 +193,7 @@ class Operators:
         poster = EventPoster(api, f"operator-{self.begun}", lambda: NOON)
         self.reconcile = PoolReconcile(
             Observer(api, Leaders(self.supervisor)),
-            Writer(api, Applied(), metrics, self.supervisor),
+            Writer(api, Applied(), self.supervisor),
             StatusWriter(api, poster, metrics),
             SETTINGS,
             clock=lambda: self.now,

@@ -171,13 +171,13 @@ class Kept:
             Observer(self.api, Leaders(self.supervisor)),
             remembered_seconds=0.0,
         )
-        writer = TableWriter(Writer(self.api, Applied(), metrics, self.supervisor), self.supervisor)
+        writer = TableWriter(Writer(self.api, Applied(), self.supervisor), self.supervisor)
         status_writer = StatusWriter(self.api, poster, metrics)
         self.reconcile = TableReconcile(observer, writer, status_writer, lambda: NOON)
         self.backups = BackupReconcile(observer, status_writer, lambda: self.now)
         self.global_tables = GlobalTableReconcile(observer, status_writer, lambda: self.now)
         self.triggers = TriggerReconcile(observer, status_writer, lambda: self.now)
-        self.taker = ChangeHandler(self.api, self.supervisor, observer, metrics, self.woken.append)
+        self.taker = ChangeHandler(self.api, self.supervisor, observer, self.woken.append)
         self.listener = ChangeListener(self.taker)
 
     async def close(self) -> None:

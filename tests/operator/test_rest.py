@@ -8,7 +8,6 @@ import pytest
 
 from real_supervisor import NAMESPACE, NOON, POOL, Kept, play
 from stator_operator.kubernetes.work_queue import Key
-from stator_operator.metrics import Metrics
 from stator_operator.partitions.objects import WRITES_MAX
 from stator_operator.partitions.publishing import PartitionPublisher
 from stator_operator.tables.adoption import TableAdoption
@@ -19,7 +18,7 @@ NAMES = [f"table-{number}" for number in range(WRITES_MAX + 2)]
 
 def publisher_of(kept: Kept) -> PartitionPublisher:
     observer = kept.taker.observer.observer
-    return PartitionPublisher(kept.api, kept.supervisor, observer, Metrics(), lambda: NOON)
+    return PartitionPublisher(kept.api, kept.supervisor, observer, lambda: NOON)
 
 
 async def writes_of_a_round(kept: Kept, publisher: PartitionPublisher) -> int:
@@ -28,7 +27,7 @@ async def writes_of_a_round(kept: Kept, publisher: PartitionPublisher) -> int:
     for name in NAMES:
         await kept.reconcile(Key("Table", NAMESPACE, name))
     await publisher.once(NAMESPACE, POOL)
-    adoption = TableAdoption(kept.api, kept.supervisor, kept.taker.observer, Metrics())
+    adoption = TableAdoption(kept.api, kept.supervisor, kept.taker.observer)
     await adoption.once(NAMESPACE, POOL)
     await asyncio.sleep(2)
     return len(kept.server.writes)

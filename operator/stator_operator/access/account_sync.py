@@ -87,7 +87,7 @@ class AccountSync:
         """Look, and wait until there is cause to look again. Raises ApiError."""
         task = asyncio.current_task()
         assert task is not None
-        secrets = KeySecrets(self._api, self._status_writer.metrics, task.get_loop().time)
+        secrets = KeySecrets(self._api, task.get_loop().time)
         pool = self._pools.setdefault(task, _Pool(namespace, secrets))
         pool.woken.clear()
         left = await self._look(pool, name)

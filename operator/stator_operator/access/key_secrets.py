@@ -22,7 +22,6 @@ from stator_core.features.access.manifests.manifest import (
 from stator_operator.kubernetes.api import KubernetesApi
 from stator_operator.kubernetes.errors import Conflict, Refused, WebhookFails
 from stator_operator.kubernetes.kinds import Object
-from stator_operator.metrics import Metrics
 from stator_operator.objects.secrets import key_secret
 from stator_operator.pools.apply import write_refused
 from stator_operator.pools.secrets import new_access_key
@@ -42,8 +41,8 @@ class _Read:
 
 
 class KeySecrets:
-    def __init__(self, api: KubernetesApi, metrics: Metrics, clock: Callable[[], float]) -> None:
-        self._api, self._metrics, self._clock = api, metrics, clock
+    def __init__(self, api: KubernetesApi, clock: Callable[[], float]) -> None:
+        self._api, self._clock = api, clock
         self._read: dict[str, _Read] = {}  # by the AccessKey's uid
 
     def __len__(self) -> int:
@@ -94,7 +93,6 @@ class KeySecrets:
         if found := await self._api.get("Secret", namespace, name):
             return found
         key_id, secret = new_access_key().split()
-        self._metrics.wrote("Secret")
         try:
             return await self._api.create(
                 key_secret(key, name, {KEY_ID: key_id, SECRET_KEY: secret})

@@ -14,7 +14,6 @@ from stator_operator.kubernetes.api import KubernetesApi
 from stator_operator.kubernetes.conditions import with_cause
 from stator_operator.kubernetes.errors import Conflict
 from stator_operator.kubernetes.kinds import Object
-from stator_operator.metrics import Metrics
 from stator_operator.pools.supervisor_client import SupervisorAway, SupervisorRefused, path_of
 from stator_operator.tables.adoption import TableAdoption
 from stator_operator.tables.object import table_object
@@ -37,7 +36,6 @@ PASSING_ERRORS = frozenset(
 @dataclass(frozen=True, slots=True)
 class ReconcileContext:
     observer: TableObserver
-    metrics: Metrics
     namespace: str
 
     @property
@@ -93,7 +91,7 @@ class ReconcileContext:
     async def adopt(self, pool: str, table_name: str) -> list[Object]:
         """Give a table its object, unless it has one. The objects of that table name."""
         entry = await self.ask(pool, "GET", path_of("tables", table_name), None)
-        adoption = TableAdoption(self._api, self.observer.supervisors, self.observer, self.metrics)
+        adoption = TableAdoption(self._api, self.observer.supervisors, self.observer)
         await adoption.adopt(self.namespace, pool, entry)
         return await self.tables(table_name)
 
@@ -121,18 +119,15 @@ class ReconcileContext:
 
     async def make(self, body: Object) -> None:
         """It may be there already."""
-        self.metrics.wrote(body["kind"])
         with contextlib.suppress(Conflict):
             await self._api.create(body)
 
     async def delete(self, body: Object) -> None:
         metadata = body["metadata"]
-        self.metrics.wrote(body["kind"])
         await self._api.delete(body["kind"], self.namespace, metadata["name"], metadata["uid"])
 
     async def set_finalizers(self, body: Object, finalizers: list[str]) -> None:
         metadata = body["metadata"]
         if finalizers != metadata.get("finalizers", []):
             own = {"finalizers": finalizers, "resourceVersion": metadata["resourceVersion"]}
-            self.metrics.wrote(body["kind"])
             await self._api.merge(body["kind"], self.namespace, metadata["name"], {"metadata": own})

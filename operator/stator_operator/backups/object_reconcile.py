@@ -29,10 +29,10 @@ class ObjectReconcile(ABC):
 
     async def __call__(self, key: Key) -> float | None:
         """Look at the object once. Raises ApiError."""
-        context = ReconcileContext(self.observer, self.status_writer.metrics, key.namespace)
+        context = ReconcileContext(self.observer, key.namespace)
         body = await context.get(key.kind, key.name)
         if body is None:
-            context.metrics.said(key.kind, key.namespace, key.name, [])
+            self.status_writer.metrics.said(key.kind, key.namespace, key.name, [])
             self.observer.sole.forget(key)
             return None
         try:

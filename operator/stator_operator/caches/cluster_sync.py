@@ -25,7 +25,6 @@ from stator_operator.kubernetes.errors import (
     WebhookFails,
 )
 from stator_operator.kubernetes.kinds import Object
-from stator_operator.metrics import Metrics
 from stator_operator.pools.apply import write_refused
 from stator_operator.pools.leaders import LeaderChanged
 from stator_operator.pools.observe import Observer
@@ -49,7 +48,6 @@ class ClusterSync:
 
     api: KubernetesApi
     observer: Observer
-    metrics: Metrics
     _locks: dict[PoolName, asyncio.Lock] = field(default_factory=lambda: defaultdict(asyncio.Lock))
     _refusals: dict[PoolName, dict[str, str]] = field(default_factory=lambda: defaultdict(dict))
     # Pools that had no Cache at the last listing. A Cache's reconcile lists again, by `report`.
@@ -114,7 +112,6 @@ class ClusterSync:
 
     async def _write(self, namespace: str, pool: str, change: Change) -> None:
         """The next report tells of an object that has come, gone or changed meanwhile."""
-        self.metrics.wrote("Cache")
         with suppress(Conflict, NotFound):
             if change.is_deleting:
                 await self.api.delete("Cache", namespace, change.name, change.uid)
@@ -131,10 +128,8 @@ class ClusterSync:
         for pod in await self.api.items("Pod", namespace, f"{CACHE_LABEL}={change.name}"):
             name, uid = pod["metadata"]["name"], pod["metadata"]["uid"]
             if name in change.rebooting:
-                self.metrics.wrote("Pod")
                 await self.api.delete("Pod", namespace, name, uid)
             elif name in change.removing:
-                self.metrics.wrote("Pod")
                 cheap: Object = {"metadata": {"annotations": {DELETION_COST: "-1"}}}
                 with suppress(NotFound):
                     await self.api.merge("Pod", namespace, name, cheap)

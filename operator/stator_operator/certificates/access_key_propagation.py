@@ -22,7 +22,6 @@ from stator_operator import naming
 from stator_operator.kubernetes.api import KubernetesApi
 from stator_operator.kubernetes.errors import ApiError, Conflict, NotFound
 from stator_operator.kubernetes.kinds import Object
-from stator_operator.metrics import Metrics
 
 ROUND_SECONDS = 3.0
 _ENDED: Final = ("Succeeded", "Failed")
@@ -51,7 +50,6 @@ class AccessKeyPropagator:
     """One for the process; `operator_process.py` makes it."""
 
     api: KubernetesApi
-    metrics: Metrics
     # The version that all gateways of a pool were told of. Forgotten with the process: then their
     # annotations are looked at once more.
     _told: dict[PoolName, str] = field(default_factory=dict)
@@ -88,7 +86,6 @@ class AccessKeyPropagator:
         metadata = pod["metadata"]
         annotations = {naming.ACCESS_KEYS_VERSION_ANNOTATION: version}
         patch = {"metadata": {"uid": metadata["uid"], "annotations": annotations}}
-        self.metrics.wrote("Pod")
         try:
             await self.api.merge("Pod", metadata["namespace"], metadata["name"], patch)
         except (NotFound, Conflict):

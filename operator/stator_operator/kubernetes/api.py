@@ -50,14 +50,19 @@ class KubernetesApi:
     """The API of one cluster. Made and closed by `operator_process.py`.
 
     `may_write`: asked before each write. A process that was frozen and wakes is kept by it from
-    doing what it was about to do, while its successor is at work.
+    doing what it was about to do, while its successor is at work. `count_write` is told the kind
+    of each object that is to be written.
     """
 
     def __init__(
-        self, connection: Connection, may_write: Callable[[], bool] = lambda: True
+        self,
+        connection: Connection,
+        may_write: Callable[[], bool] = lambda: True,
+        count_write: Callable[[str], None] = lambda _: None,
     ) -> None:
         self._connection = connection
         self._may_write = may_write
+        self._count_write = count_write
 
     async def open(self) -> None:
         """Find the cluster now, and not at the first request. Raises NoCluster."""
@@ -129,6 +134,7 @@ class KubernetesApi:
         Raises ApiError; where the body says its uid or version, Conflict if it has another.
         """
         query = {"fieldManager": FIELD_MANAGER, "force": "true"}
+        self._count_write(body["kind"])
         return await self._ask("PATCH", _path(body), query, body, APPLY_PATCH)
 
     async def apply_status(self, body: Object) -> Object:
@@ -139,23 +145,28 @@ class KubernetesApi:
         """
         assert "uid" in body["metadata"]
         query = {"fieldManager": STATUS_FIELD_MANAGER, "force": "true"}
+        self._count_write(body["kind"])
         return await self._ask("PATCH", f"{_path(body)}/status", query, body, APPLY_PATCH)
 
     async def merge(self, kind: str, namespace: str, name: str, patch: Object) -> Object:
         """Change these members of an object (RFC 7386). Raises ApiError."""
         query = {"fieldManager": FIELD_MANAGER}
         path = KINDS[kind].path(namespace, name)
+        self._count_write(kind)
         return await self._ask("PATCH", path, query, patch, MERGE_PATCH)
 
     async def create(self, body: Object) -> Object:
         """Make the object. Raises Conflict where there is one of that name, and ApiError."""
         metadata = body["metadata"]
         path = kind_of(body).path(metadata["namespace"])
+        if body["kind"] != "Event":  # An Event only reports a change.
+            self._count_write(body["kind"])
         return await self._ask("POST", path, {"fieldManager": FIELD_MANAGER}, body)
 
     async def replace(self, body: Object) -> Object:
         """Have the object be exactly this. Raises Conflict if it has another version by now."""
         assert "resourceVersion" in body["metadata"]
+        self._count_write(body["kind"])
         return await self._ask("PUT", _path(body), {"fieldManager": FIELD_MANAGER}, body)
 
     async def delete(
@@ -181,6 +192,7 @@ class KubernetesApi:
         }
         if at_once:
             options["gracePeriodSeconds"] = 0
+        self._count_write(kind)
         try:
             await self._ask("DELETE", KINDS[kind].path(namespace, name), {}, options)
         except (NotFound, Conflict):
@@ -197,6 +209,7 @@ class KubernetesApi:
             "metadata": {"name": name, "namespace": namespace},
             "deleteOptions": {"preconditions": {"uid": uid}},
         }
+        self._count_write("Pod")
         try:
             await self._ask("POST", f"{KINDS['Pod'].path(namespace, name)}/eviction", {}, body)
         except (NotFound, Conflict):

@@ -39,7 +39,6 @@ class StatusWriter:
             return
         said = changes(before.get("conditions", ()), status["conditions"])
         await self.poster.post(body, said)
-        self.metrics.wrote(body["kind"])
         metadata = {name: body["metadata"][name] for name in ("name", "namespace", "uid")}
         head = {"apiVersion": body["apiVersion"], "kind": body["kind"]}
         try:

@@ -18,7 +18,6 @@ from stator_operator import naming
 from stator_operator.kubernetes.api import KubernetesApi
 from stator_operator.kubernetes.errors import Conflict, NotFound
 from stator_operator.kubernetes.kinds import Object
-from stator_operator.metrics import Metrics
 from stator_operator.partitions.objects import (
     Action,
     PoolView,
@@ -57,7 +56,6 @@ class PartitionPublisher:
     api: KubernetesApi
     supervisors: Supervisors
     observer: Observer
-    metrics: Metrics
     wall: Callable[[], datetime]
     _known: dict[PoolName, _Known] = field(default_factory=dict)
     _unheard_since: dict[PoolName, datetime] = field(default_factory=dict)
@@ -124,7 +122,6 @@ class PartitionPublisher:
     async def _carry_out(self, view: PoolView, known: _Known, action: Action) -> None:
         match action:
             case RemovePartition(name, uid):
-                self.metrics.wrote("Partition")
                 await self.api.delete("Partition", view.namespace, name, uid)
                 known.objects.pop(name, None)
             case WritePartition():
@@ -133,12 +130,10 @@ class PartitionPublisher:
     async def _write(self, known: _Known, action: WritePartition) -> None:
         name = action.body["metadata"]["name"]
         if action.is_new:
-            self.metrics.wrote("Partition")
             known.objects[name] = _needed(await self.api.apply(action.body))
         metadata = known.objects[name]["metadata"]
         own = {key: metadata[key] for key in ("name", "namespace", "uid")}
         head = {"apiVersion": action.body["apiVersion"], "kind": "Partition", "metadata": own}
-        self.metrics.wrote("Partition")
         try:
             written = await self.api.apply_status({**head, "status": action.status})
             known.objects[name] = _needed(written)

@@ -26,7 +26,6 @@ from stator_operator.kubernetes.errors import (
 )
 from stator_operator.kubernetes.kinds import Object
 from stator_operator.kubernetes.work_queue import Key
-from stator_operator.metrics import Metrics
 from stator_operator.objects.cert_manager import CERTIFICATE_VERSION
 from stator_operator.objects.gateway_autoscaler import AUTOSCALER
 from stator_operator.pools.node_writing import request_node_change
@@ -79,7 +78,6 @@ class Writer:
 
     api: KubernetesApi
     applied: Applied
-    metrics: Metrics
     supervisors: Supervisors
 
     async def carry_out(
@@ -112,7 +110,6 @@ class Writer:
         """Raises ApiError; Conflict where the pool has changed meanwhile."""
         own = pool["metadata"]
         patch = {"metadata": {"resourceVersion": own["resourceVersion"]}, "spec": {"zones": zones}}
-        self.metrics.wrote("StoragePool")
         await self.api.merge("StoragePool", own["namespace"], own["name"], patch)
 
     async def _carry_out(
@@ -135,7 +132,6 @@ class Writer:
                     await self._request_size(key, action)
                 return None
             case OrphanSet(name, uid) | DeleteSet(name, uid):
-                self.metrics.wrote("StatefulSet")
                 orphan = isinstance(action, OrphanSet)
                 await self.api.delete("StatefulSet", key.namespace, name, uid, orphan=orphan)
                 return None
@@ -145,7 +141,6 @@ class Writer:
                 return await self._mark(key, action)
             case DeleteClaim(name, uid) | DeleteAutoscaler(name, uid) | DeletePolicy(name, uid):
                 kind = _DELETED_KINDS[type(action)]
-                self.metrics.wrote(kind)
                 await self.api.delete(kind, key.namespace, name, uid)
                 return None
 
@@ -157,7 +152,6 @@ class Writer:
         before = present.get((kind, name))
         if self.applied.still_holds(key, body, before):
             return None
-        self.metrics.wrote(kind)
         try:
             answer = await self.api.apply(_sent(action, before))
         except Conflict:
@@ -184,14 +178,12 @@ class Writer:
         return None
 
     async def _create(self, body: Object) -> Waiting | None:
-        self.metrics.wrote(body["kind"])
         with contextlib.suppress(Conflict):  # There is one by now: it stays as it is.
             await self.api.create(body)
         return None
 
     async def _request_size(self, key: Key, action: GrowClaim | LowerClaim) -> None:
         patch = {"spec": {"resources": {"requests": {"storage": action.size}}}}
-        self.metrics.wrote("PersistentVolumeClaim")
         await self.api.merge("PersistentVolumeClaim", key.namespace, action.name, patch)
 
     async def _grow(self, key: Key, action: GrowClaim, present: Children) -> Waiting | None:
@@ -213,7 +205,6 @@ class Writer:
             else {naming.POOL_KEY_ANNOTATION: action.secret}
         )
         patch = {"metadata": {"uid": action.uid, "annotations": annotations}}
-        self.metrics.wrote("PersistentVolumeClaim")
         # Of that name and another uid: it is not the one that was meant.
         with contextlib.suppress(NotFound, Conflict):
             await self.api.merge("PersistentVolumeClaim", key.namespace, action.name, patch)
@@ -221,7 +212,6 @@ class Writer:
 
     async def _restart(self, key: Key, action: RestartPod) -> Waiting | None:
         """By eviction, so that it counts with those of others: one pod of the pool at a time."""
-        self.metrics.wrote("Pod")
         if action.at_once:
             await self.api.delete("Pod", key.namespace, action.name, action.uid, at_once=True)
             return None

@@ -14,7 +14,6 @@ from dataclasses import dataclass
 from stator_core.features.operator_api.specs.table_objects import spec_of_body, table_object_names
 from stator_operator.kubernetes.api import KubernetesApi
 from stator_operator.kubernetes.errors import Conflict
-from stator_operator.metrics import Metrics
 from stator_operator.pools.supervisor_client import Members, Supervisors
 from stator_operator.tables.change_plan import table_body
 from stator_operator.tables.object import owning_table
@@ -33,7 +32,6 @@ class TableAdoption:
     api: KubernetesApi
     supervisors: Supervisors
     observer: TableObserver
-    metrics: Metrics
 
     async def once(self, namespace: str, pool: str) -> float:
         """One round for a pool. Raises ApiError, SupervisorAway and SupervisorRefused."""
@@ -57,7 +55,6 @@ class TableAdoption:
             return  # Its own reconcile looks after it.
         spec = {**spec_of_body(entry["table"]), "pool": pool}
         for name in dict.fromkeys(table_object_names(entry["name"])):
-            self.metrics.wrote("Table")
             try:
                 await self.api.create(table_body(name, namespace, spec))
             except Conflict:

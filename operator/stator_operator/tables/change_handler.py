@@ -17,7 +17,6 @@ from stator_operator.kubernetes.api import KubernetesApi
 from stator_operator.kubernetes.errors import Conflict, NotFound, Refused
 from stator_operator.kubernetes.kinds import Object
 from stator_operator.kubernetes.work_queue import Key
-from stator_operator.metrics import Metrics
 from stator_operator.pools.supervisor_client import (
     SupervisorAddress,
     SupervisorRefused,
@@ -58,7 +57,6 @@ class ChangeHandler:
     api: KubernetesApi
     supervisors: Supervisors
     observer: TableObserver
-    metrics: Metrics
     wake: Callable[[Key], None]
 
     async def take_up(self, asker: RequestingPool, ask: ChangeRequest) -> None:
@@ -126,14 +124,12 @@ class ChangeHandler:
         return await self._create(bodies[-1])
 
     async def _create(self, body: Object) -> Object:
-        self.metrics.wrote("Table")
         return await self.api.create(body)
 
     async def _patch(self, body: Object, patch: Object) -> Object:
         """The object with this change. Raises Conflict where it has another version by now."""
         metadata = body["metadata"]
         own = {**patch.get("metadata", {}), "resourceVersion": metadata["resourceVersion"]}
-        self.metrics.wrote("Table")
         return await self.api.merge(
             "Table", metadata["namespace"], metadata["name"], {**patch, "metadata": own}
         )

@@ -83,7 +83,6 @@ class TableWriter:
                     members["ask"] = change_request_id
                 return await self._tell("PUT", members, found, outcome)
             case DeletePool(uid):
-                self.writer.metrics.wrote("StoragePool")
                 pool = found.observed.table.pool
                 await self.writer.api.delete("StoragePool", key.namespace, pool, uid)
                 return outcome
@@ -103,7 +102,6 @@ class TableWriter:
         labels = f"{naming.NAME_LABEL}=stator,{naming.POOL_LABEL}={pool}"
         for claim in await self.writer.api.items("PersistentVolumeClaim", namespace, labels):
             name, uid = claim["metadata"]["name"], claim["metadata"]["uid"]
-            self.writer.metrics.wrote("PersistentVolumeClaim")
             await self.writer.api.delete("PersistentVolumeClaim", namespace, name, uid)
 
     async def _set_finalizers(self, body: Object, finalizers: tuple[str, ...]) -> None:
@@ -114,7 +112,6 @@ class TableWriter:
                 "resourceVersion": metadata["resourceVersion"],
             }
         }
-        self.writer.metrics.wrote("Table")
         await self.writer.api.merge("Table", metadata["namespace"], metadata["name"], patch)
 
     async def _tell(

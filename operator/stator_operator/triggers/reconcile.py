@@ -55,7 +55,7 @@ class TriggerReconcile(ObjectReconcile):
 
     async def remove_orphans(self, namespace: str, pool: str) -> float:
         """The mappings and functions whose objects are gone, or another pool's. Raises ApiError."""
-        context = ReconcileContext(self.observer, self.status_writer.metrics, namespace)
+        context = ReconcileContext(self.observer, namespace)
         with suppress(Blocked):  # The supervisor is away, or of a release without triggers.
             for owner in (await context.ask(pool, "GET", "/v1/triggers", None))["owners"]:
                 its_namespace, _, name = owner.partition("/")

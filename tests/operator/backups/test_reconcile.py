@@ -16,7 +16,6 @@ from stator_node.features.backups.archive.writing.pool_records import ControlRec
 from stator_operator.backups.outcome import condition_of
 from stator_operator.backups.reconcile import concerned
 from stator_operator.kubernetes.work_queue import Key
-from stator_operator.metrics import Metrics
 from stator_operator.tables.adoption import TableAdoption
 from support.archived_pool import ArchivedPool
 from support.memory_store import at_once
@@ -50,7 +49,7 @@ async def delete(kept, kind, name):
 
 
 async def adopt(kept):
-    adoption = TableAdoption(kept.api, kept.supervisor, kept.reconcile.observer, Metrics())
+    adoption = TableAdoption(kept.api, kept.supervisor, kept.reconcile.observer)
     await adoption.once(NAMESPACE, "default")
     return sorted(each["spec"]["tableName"] for each in kept.server.of("Table"))
 

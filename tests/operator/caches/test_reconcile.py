@@ -63,7 +63,7 @@ class Shop:
         self.pools.supervisor.start(self.store)
         self.pools.begin()
         it = self.pools.reconcile
-        self.sync = ClusterSync(self.pools.api, it.observer, it.writer.metrics)
+        self.sync = ClusterSync(self.pools.api, it.observer)
         parts = it.observer, it.writer, it.status_writer, self.sync, SETTINGS
         self.reconcile = CacheReconcile(*parts, lambda: NOON)
 
@@ -252,7 +252,7 @@ async def test_a_restored_cluster_gets_its_object_and_its_nodes_hear_of_changed_
 
     assert await shop.rest() == "AllPodsServe"
     assert shop.pools.supervisor.clusters.offer() == offered
-    await AccessKeyPropagator(shop.pools.api, shop.sync.metrics).once("music", "default")
+    await AccessKeyPropagator(shop.pools.api).once("music", "default")
     assert shop.get("pods", "shop-cache-x0")["metadata"]["annotations"]
 
 

@@ -44,7 +44,8 @@ class World:
 
     def __init__(self, server: FakeApi) -> None:
         self.server = server
-        self.api = server.client()
+        self.metrics = Metrics()
+        self.api = server.client(self.metrics.wrote)
         self.begin()
         self.put_keys("AKIAFIRST first\n")
         for name in GATEWAYS:
@@ -54,8 +55,7 @@ class World:
 
     def begin(self) -> None:
         """An operator begins: it knows nothing."""
-        self.metrics = Metrics()
-        self.spreader = AccessKeyPropagator(self.api, self.metrics)
+        self.spreader = AccessKeyPropagator(self.api)
 
     def put_keys(self, text: str) -> str:
         """The Secret's version with these keys."""

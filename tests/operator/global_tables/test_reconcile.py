@@ -16,7 +16,6 @@ from stator_node.features.global_tables.membership.service import GlobalTables
 from stator_node.features.global_tables.node_requests import ReplicationRequests
 from stator_node.features.global_tables.replication.remote import ClusterReplication
 from stator_operator.backups.outcome import condition_of
-from stator_operator.metrics import Metrics
 from stator_operator.tables.adoption import TableAdoption
 from support import virtual_hosts
 from support.small_cluster import SmallCluster
@@ -239,9 +238,7 @@ def test_a_strong_table_outlives_its_object_and_ends_where_it_is_told_to():
 
     async def scene(regions, eu, us, ap):
         await regions.apply("Active", "Active", "Active", whole=spec)
-        await TableAdoption(ap.api, ap.supervisor, ap.backups.observer, Metrics()).once(
-            NAMESPACE, POOL
-        )
+        await TableAdoption(ap.api, ap.supervisor, ap.backups.observer).once(NAMESPACE, POOL)
         assert not ap.server.of("Table")
         for kept in (eu, ap):
             await delete(kept)

@@ -233,6 +233,25 @@ def test_who_may_be_no_longer_the_one_writes_nothing() -> None:
     asyncio.run(asked())
 
 
+def test_every_write_but_an_event_is_counted_by_its_kind() -> None:
+    counted: list[str] = []
+
+    async def asked() -> None:
+        api = FakeApi().client(counted.append)
+        made = await api.replace(await api.create(service()))
+        await api.apply_status(made | {"status": {}})
+        await api.apply(service())
+        await api.merge("Service", "ours", "one", {})
+        await api.get("Service", "ours", "one")
+        await api.delete("Service", "ours", "one", made["metadata"]["uid"])
+        await api.evict("ours", "one", "uid")
+        await api.create(service() | {"apiVersion": "events.k8s.io/v1", "kind": "Event"})
+        await api.close()
+
+    asyncio.run(asked())
+    assert counted == ["Service"] * 6 + ["Pod"]
+
+
 def test_an_api_server_that_forgot_the_token_is_told_the_newest() -> None:
     tokens = iter(("old", "new"))
 

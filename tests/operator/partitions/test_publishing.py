@@ -13,14 +13,13 @@ import pytest
 
 from real_supervisor import NAMESPACE, NOON, Kept, play
 from stator_operator import naming
-from stator_operator.metrics import Metrics
 from stator_operator.partitions.publishing import PartitionPublisher
 from stator_operator.pools.supervisor_client import SupervisorAway
 
 
 def publisher_of(kept: Kept) -> PartitionPublisher:
     observer = kept.taker.observer.observer
-    return PartitionPublisher(kept.api, kept.supervisor, observer, Metrics(), lambda: NOON)
+    return PartitionPublisher(kept.api, kept.supervisor, observer, lambda: NOON)
 
 
 async def publish(publisher: PartitionPublisher) -> None:

@@ -14,7 +14,6 @@ from sample_pool import a_pool
 from stator_operator.kubernetes.applied import Applied
 from stator_operator.kubernetes.errors import Unavailable
 from stator_operator.kubernetes.work_queue import Key
-from stator_operator.metrics import Metrics
 from stator_operator.objects.cert_manager import CERTIFICATE_VERSION
 from stator_operator.objects.services import gateway_service
 from stator_operator.pools.apply import Outcome, Writer
@@ -63,7 +62,7 @@ def carry_out(
             for body in present:
                 server.put(body)
             api = server.client()
-            writer = Writer(api, Applied(), Metrics(), FakeSupervisor())
+            writer = Writer(api, Applied(), FakeSupervisor())
             known = {(each["kind"], each["metadata"]["name"]): each for each in present}
             try:
                 return await writer.carry_out(KEY, actions, known, None), server

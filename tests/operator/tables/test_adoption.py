@@ -5,14 +5,13 @@ from __future__ import annotations
 from real_supervisor import NAMESPACE, Kept, play
 from stator_core.features.operator_api.specs.desired_table import body_of
 from stator_core.features.operator_api.specs.table_objects import desired_body
-from stator_operator.metrics import Metrics
 from stator_operator.tables.adoption import TableAdoption
 from support.vectors import vector_index
 
 
 async def adopt(kept: Kept) -> None:
     taker = kept.taker
-    adoption = TableAdoption(kept.api, kept.supervisor, taker.observer, Metrics())
+    adoption = TableAdoption(kept.api, kept.supervisor, taker.observer)
     await adoption.once(NAMESPACE, "default")
 
 
