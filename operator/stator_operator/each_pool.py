@@ -16,6 +16,7 @@ from dataclasses import dataclass, field
 
 from stator_operator.kubernetes.api import KubernetesApi
 from stator_operator.kubernetes.errors import ApiError
+from stator_operator.kubernetes.kinds import PoolName
 from stator_operator.pools.supervisor_client import SupervisorAway, SupervisorRefused
 
 logger = logging.getLogger(__name__)
@@ -23,7 +24,6 @@ logger = logging.getLogger(__name__)
 POOLS_SECONDS = 3.0  # how soon a new pool is seen
 FAILED_SECONDS = 1.0
 
-PoolName = tuple[str, str]  # namespace, name
 # What is done for a pool once: the seconds until it is to be done again.
 Doing = Callable[[str, str], Awaitable[float]]
 

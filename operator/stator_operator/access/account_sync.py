@@ -160,7 +160,7 @@ class AccountSync:
         return Cluster(namespace, "", {})
 
     async def _hand_in(self, namespace: str, pool: str, declared: Declared) -> list[Members]:
-        """The supervisor's problems with it. Raises Held."""
+        """The supervisor's problems with it. Raises Blocked."""
         text = f"it does not hold yet: the supervisor of StoragePool {pool}"
         address = await self._observer.supervisor(namespace, pool)
         if address is None:

@@ -36,14 +36,6 @@ def takes_backup_along(body: Object) -> bool:
     return bool(body["spec"]["deletionPolicy"] == "Delete")
 
 
-def finalizers(body: Object) -> list[str]:
-    """Ours is there only while a later deletion has something to do."""
-    present: list[str] = body["metadata"].get("finalizers", [])
-    if takes_backup_along(body) and "deletionTimestamp" not in body["metadata"]:
-        return present if FINALIZER in present else [*present, FINALIZER]
-    return [each for each in present if each != FINALIZER]
-
-
 def request(body: Object) -> Object:
     """The body of StatorCreateBackup. Asked twice, it makes one backup."""
     return {

@@ -1,6 +1,6 @@
 """The context of a reconcile: access to the objects of one namespace and to its supervisors.
 
-Whatever keeps a supervisor from doing what is asked is raised as Held. ApiError goes through.
+Whatever keeps a supervisor from doing what is asked is raised as Blocked. ApiError goes through.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from stator_operator.backups.outcome import Blocked
 from stator_operator.kubernetes.api import KubernetesApi
 from stator_operator.kubernetes.conditions import with_cause
 from stator_operator.kubernetes.errors import Conflict
-from stator_operator.kubernetes.kinds import Object
+from stator_operator.kubernetes.kinds import Object, is_ending
 from stator_operator.pools.supervisor_client import SupervisorAway, SupervisorRefused, path_of
 from stator_operator.tables.adoption import TableAdoption
 from stator_operator.tables.object import table_object
@@ -72,7 +72,7 @@ class ReconcileContext:
 
     async def any_pool(self, name: str) -> Object:
         body = await self.get("StoragePool", name)
-        if body is None or "deletionTimestamp" in body["metadata"]:
+        if body is None or is_ending(body):
             raise Blocked("PoolUnknown", f"namespace {self.namespace} has no StoragePool {name}")
         return body
 
@@ -126,8 +126,9 @@ class ReconcileContext:
         metadata = body["metadata"]
         await self._api.delete(body["kind"], self.namespace, metadata["name"], metadata["uid"])
 
-    async def set_finalizers(self, body: Object, finalizers: list[str]) -> None:
-        metadata = body["metadata"]
-        if finalizers != metadata.get("finalizers", []):
-            own = {"finalizers": finalizers, "resourceVersion": metadata["resourceVersion"]}
-            await self._api.merge(body["kind"], self.namespace, metadata["name"], {"metadata": own})
+    async def set_finalizer(self, body: Object, finalizer: str, *, holds: bool) -> None:
+        """Add or remove one finalizer, and leave those of others as they are."""
+        present = body["metadata"].get("finalizers", [])
+        if (finalizer in present) != holds:
+            wanted = [*present, finalizer] if holds else [it for it in present if it != finalizer]
+            await self._api.merge_if_unchanged(body, {"metadata": {"finalizers": wanted}})

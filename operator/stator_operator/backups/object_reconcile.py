@@ -49,7 +49,7 @@ class ObjectReconcile(ABC):
 
     @abstractmethod
     async def step(self, context: ReconcileContext, body: Object) -> Outcome | None:
-        """None: the object was let go. Raises Held."""
+        """None: the object was let go. Raises Blocked."""
 
     @abstractmethod
     def blocked(self, held: Blocked) -> Outcome: ...

@@ -21,7 +21,7 @@ from stator_operator.backups import (
 from stator_operator.backups.context import ReconcileContext
 from stator_operator.backups.object_reconcile import ObjectReconcile
 from stator_operator.backups.outcome import HELD_SECONDS, Blocked, Outcome, succeeded
-from stator_operator.kubernetes.kinds import Object
+from stator_operator.kubernetes.kinds import Object, is_ending
 from stator_operator.kubernetes.work_queue import Key
 from stator_operator.pools.supervisor_client import path_of
 from stator_operator.resources.storage_pool import audit_sink
@@ -41,7 +41,7 @@ class BackupReconcile(ObjectReconcile):
     ends = True
 
     async def step(self, context: ReconcileContext, body: Object) -> Outcome | None:
-        if "deletionTimestamp" in body["metadata"]:
+        if is_ending(body):
             await _let_go(context, body)
             return None
         return await _STEPS[body["kind"]](context, body, self.wall())
@@ -56,7 +56,9 @@ def _waiting(held: Blocked, outcome: Outcome) -> Outcome:
 
 
 async def _backup(context: ReconcileContext, body: Object, _: datetime) -> Outcome:
-    await context.set_finalizers(body, backup_plan.finalizers(body))
+    # The finalizer is there only while a later deletion has something to do.
+    holds = backup_plan.takes_backup_along(body)
+    await context.set_finalizer(body, backup_plan.FINALIZER, holds=holds)
     arn = backup_plan.arn_of(body)
     if arn is None and succeeded(body) is False:
         return Outcome()
@@ -77,7 +79,7 @@ async def _let_go(context: ReconcileContext, body: Object) -> None:
     if body["kind"] == "Backup":
         if backup_plan.takes_backup_along(body):
             await _delete_from_store(context, body)
-        await context.set_finalizers(body, backup_plan.finalizers(body))
+        await context.set_finalizer(body, backup_plan.FINALIZER, holds=False)
 
 
 async def _delete_from_store(context: ReconcileContext, backup: Object) -> None:

@@ -26,7 +26,7 @@ def request(body: Object) -> Object | None:
 
 
 def outcome(body: Object, answer: Object | None, now: datetime) -> Outcome:
-    """`answer`: to `request`, where there was one. Raises Held."""
+    """`answer`: to `request`, where there was one. Raises Blocked."""
     times = runs(body, now)
     fields: Object = {"nextScheduleTime": times.following}
     if answer is None:

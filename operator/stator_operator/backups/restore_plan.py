@@ -34,7 +34,7 @@ def is_feasible(body: Object) -> bool:
 
 
 def dry_run(body: Object, pool: Object, tables: list[Object], backup: Object | None) -> Object:
-    """The body of StatorRestore. `tables`: those with the new table's name. Raises Held."""
+    """The body of StatorRestore. `tables`: those with the new table's name. Raises Blocked."""
     spec = body["spec"]
     _check_shared(spec, pool)
     if tables:

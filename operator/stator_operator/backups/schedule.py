@@ -29,7 +29,7 @@ class Runs:
 
 
 def runs(body: Object, now: datetime) -> Runs:
-    """Raises Held where the spec is no schedule."""
+    """Raises Blocked where the spec is no schedule."""
     spec = body["spec"]
     newest, following = _around(spec["schedule"], now.astimezone(_zone(spec["timeZone"])))
     if spec["suspend"]:

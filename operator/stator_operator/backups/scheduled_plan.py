@@ -16,7 +16,7 @@ from stator_operator.backups.backup_plan import is_gone
 from stator_operator.backups.outcome import Outcome, condition_of, succeeded
 from stator_operator.backups.schedule import not_running, overdue, running, runs
 from stator_operator.kubernetes.conditions import Condition
-from stator_operator.kubernetes.kinds import Object
+from stator_operator.kubernetes.kinds import Object, is_ending
 from stator_operator.resources.custom_resource import API_VERSION, GROUP
 
 SCHEDULE_LABEL: Final = f"{GROUP}/scheduled-backup"
@@ -31,13 +31,12 @@ class ScheduledPlan:
 
 
 def plan(body: Object, labelled: list[Object], now: datetime) -> ScheduledPlan:
-    """`labelled`: the Backups with its label. Raises Held."""
+    """`labelled`: the Backups with its label. Raises Blocked."""
     spec, times = body["spec"], runs(body, now)
     own = [
         each
         for each in sorted(labelled, key=_name)
-        if each["spec"]["tableName"] == spec["tableName"]
-        and "deletionTimestamp" not in each["metadata"]
+        if each["spec"]["tableName"] == spec["tableName"] and not is_ending(each)
     ]
     ended = [each for each in own if succeeded(each) is not None]
     good = sorted(filter(succeeded, ended), key=_time)

@@ -8,21 +8,19 @@ from __future__ import annotations
 
 from dataclasses import replace
 from math import ceil
-from typing import Any
 
 from stator_core.features.cache.rules import HTTP_PORT
 from stator_operator import naming
 from stator_operator.caches.object import Cache
+from stator_operator.kubernetes.kinds import Object
 from stator_operator.objects.gateway_deployment import serving_deployment
 from stator_operator.objects.network_policies import policy, tcp_port
 from stator_operator.objects.pod_disruption_budgets import gateway_budget
 from stator_operator.objects.services import clients_service
 from stator_operator.objects.stateful_set import FRAMES_PORT
-from stator_operator.resources.custom_resource import API_VERSION
+from stator_operator.resources.custom_resource import controller_reference
 from stator_operator.resources.quantity import amount, bytes_text
 from stator_operator.resources.storage_pool import Pool
-
-Object = dict[str, Any]
 
 
 def cache_deployment(cache: Cache, pool: Pool) -> Object:
@@ -106,10 +104,9 @@ def _with_memory(resources: Object, cache: Cache) -> Object:
 
 
 def _metadata(cache: Cache, name: str) -> Object:
-    owner = {"apiVersion": API_VERSION, "kind": "Cache", "name": cache.name, "uid": cache.uid}
     return {
         "name": name,
         "namespace": cache.namespace,
         "labels": naming.labels(cache.pool, naming.CACHE) | cache.selector,
-        "ownerReferences": [owner | {"controller": True, "blockOwnerDeletion": True}],
+        "ownerReferences": [controller_reference("Cache", cache.name, cache.uid)],
     }

@@ -24,7 +24,7 @@ from stator_operator.kubernetes.errors import (
     RoleLacksRule,
     WebhookFails,
 )
-from stator_operator.kubernetes.kinds import Object
+from stator_operator.kubernetes.kinds import Object, PoolName
 from stator_operator.pools.apply import write_refused
 from stator_operator.pools.leaders import LeaderChanged
 from stator_operator.pools.observe import Observer
@@ -38,8 +38,6 @@ DELETION_COST: Final = "controller.kubernetes.io/pod-deletion-cost"
 NOT_INSTALLED: Final = (
     "The operator cannot list Cache objects: upgrade its chart, or crds/ and roles."
 )
-
-PoolName = tuple[str, str]  # namespace, name
 
 
 @dataclass(slots=True)

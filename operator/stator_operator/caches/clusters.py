@@ -16,7 +16,7 @@ from stator_operator import naming
 from stator_operator.backups.outcome import condition_of
 from stator_operator.caches.object import cache_of
 from stator_operator.kubernetes.event_reasons import EVENTS
-from stator_operator.kubernetes.kinds import Object
+from stator_operator.kubernetes.kinds import Object, is_ending
 from stator_operator.resources.custom_resource import API_VERSION
 from stator_operator.resources.quantity import bytes_text
 
@@ -29,11 +29,7 @@ def report(pool: str, caches: Iterable[Object], refusals: Mapping[str, str]) -> 
     others = {
         name: it["spec"]["pool"] for name, it in by_name.items() if it["spec"]["pool"] != pool
     }
-    own = {
-        name: it
-        for name, it in by_name.items()
-        if name not in others and "deletionTimestamp" not in it["metadata"]
-    }
+    own = {name: it for name, it in by_name.items() if name not in others and not is_ending(it)}
     return {
         "caches": {name: asdict(_report(it)) for name, it in own.items()},
         "problems": {name: _problem(it) for name, it in own.items()} | dict(refusals),

@@ -16,7 +16,7 @@ from stator_operator.caches.object import Cache
 from stator_operator.caches.resource import PODS_SHOWN_MAX
 from stator_operator.certificates.x509 import Unreadable, names_of
 from stator_operator.kubernetes.conditions import Condition, with_cause
-from stator_operator.kubernetes.kinds import Object
+from stator_operator.kubernetes.kinds import Object, is_ending
 from stator_operator.pools.observe import Children
 from stator_operator.pools.planning.ownership import is_foreign
 from stator_operator.pools.pod_reading import obstacle_of, refusal_of
@@ -29,7 +29,7 @@ SERVES = "AllPodsServe"
 
 def usable_pool(cache: Cache, body: Object | None, settings: PodSettings) -> Pool:
     """Raises Blocked."""
-    if body is None or "deletionTimestamp" in body["metadata"]:
+    if body is None or is_ending(body):
         raise Blocked(
             "PoolUnknown",
             f"namespace {cache.namespace} has no StoragePool {cache.pool}: make it, or make this"
@@ -162,7 +162,7 @@ def _shown(pod: Object, zone_key: str) -> Object:
 
 def _stays(pod: Object) -> bool:
     has_ended = pod.get("status", {}).get("phase") in ("Succeeded", "Failed")
-    return not has_ended and "deletionTimestamp" not in pod["metadata"]
+    return not has_ended and not is_ending(pod)
 
 
 def _serves(pod: Object) -> bool:

@@ -16,7 +16,7 @@ from stator_operator.caches.children import cache_deployment, other_children
 from stator_operator.caches.cluster_sync import ClusterSync
 from stator_operator.caches.object import CACHE_LABEL, Cache, cache_of
 from stator_operator.caches.observe import pods_of
-from stator_operator.kubernetes.kinds import Object
+from stator_operator.kubernetes.kinds import Object, is_ending
 from stator_operator.kubernetes.status_writing import StatusWriter
 from stator_operator.kubernetes.work_queue import Key
 from stator_operator.pools.apply import Writer
@@ -44,7 +44,7 @@ class CacheReconcile:
     async def __call__(self, key: Key) -> float | None:
         """Look at the object once. Raises ApiError."""
         body = await self._get(key, "Cache", key.name)
-        if body is None or "deletionTimestamp" in body["metadata"]:
+        if body is None or is_ending(body):
             self.writer.applied.forget(key)
             self.status_writer.metrics.said(key.kind, key.namespace, key.name, [])
             if name := self._pools.pop(key, None):

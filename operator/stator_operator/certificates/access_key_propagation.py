@@ -21,12 +21,10 @@ from typing import Final
 from stator_operator import naming
 from stator_operator.kubernetes.api import KubernetesApi
 from stator_operator.kubernetes.errors import ApiError, Conflict, NotFound
-from stator_operator.kubernetes.kinds import Object
+from stator_operator.kubernetes.kinds import Object, PoolName, is_ending
 
 ROUND_SECONDS = 3.0
 _ENDED: Final = ("Succeeded", "Failed")
-
-PoolName = tuple[str, str]  # namespace, name
 
 
 def pods_behind(version: str, pods: Iterable[Object]) -> tuple[Object, ...]:
@@ -35,8 +33,7 @@ def pods_behind(version: str, pods: Iterable[Object]) -> tuple[Object, ...]:
 
 
 def _runs(pod: Object) -> bool:
-    is_ending = "deletionTimestamp" in pod["metadata"]
-    return not is_ending and pod.get("status", {}).get("phase") not in _ENDED
+    return not is_ending(pod) and pod.get("status", {}).get("phase") not in _ENDED
 
 
 def _told_of(pod: Object) -> str | None:

@@ -12,7 +12,7 @@ from typing import Final
 
 from stator_operator.backups.outcome import HELD_SECONDS, Blocked, Outcome, condition_of
 from stator_operator.kubernetes.conditions import Condition, lag_step
-from stator_operator.kubernetes.kinds import Object
+from stator_operator.kubernetes.kinds import Object, is_ending
 from stator_operator.resources.custom_resource import GROUP
 
 FINALIZER: Final = f"{GROUP}/global-table"
@@ -34,10 +34,6 @@ _REMEDIES: Final = {
 }
 
 
-def is_ending(body: Object) -> bool:
-    return "deletionTimestamp" in body["metadata"]
-
-
 def is_strong(body: Object) -> bool:
     return bool(body["spec"].get("consistency") == "Strong")
 
@@ -54,13 +50,6 @@ def speaker(body: Object, namesakes: list[Object]) -> str:
             for each in (body, *namesakes)
         )[-1]
     )
-
-
-def finalizers(body: Object, *, holds: bool) -> list[str]:
-    present: list[str] = body["metadata"].get("finalizers", [])
-    if holds:
-        return present if FINALIZER in present else [*present, FINALIZER]
-    return [each for each in present if each != FINALIZER]
 
 
 def request(body: Object, own: str) -> Object:

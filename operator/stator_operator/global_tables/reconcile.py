@@ -10,7 +10,7 @@ from stator_operator.backups.context import ReconcileContext
 from stator_operator.backups.object_reconcile import ObjectReconcile
 from stator_operator.backups.outcome import Blocked, Outcome
 from stator_operator.global_tables import plan
-from stator_operator.kubernetes.kinds import Object
+from stator_operator.kubernetes.kinds import Object, is_ending
 
 # For these an object has nothing to leave, or nobody who could do it.
 _LETS_GO = ("NameInUse", "TableUnknown", "PoolUnknown", "NoRegion")
@@ -24,9 +24,9 @@ class GlobalTableReconcile(ObjectReconcile):
             if outcome := await _want(context, body):
                 return outcome
         except Blocked as held:
-            if not (plan.is_ending(body) and held.reason in _LETS_GO):
+            if not (is_ending(body) and held.reason in _LETS_GO):
                 raise
-        await context.set_finalizers(body, plan.finalizers(body, holds=False))
+        await context.set_finalizer(body, plan.FINALIZER, holds=False)
         return None
 
     def blocked(self, held: Blocked) -> Outcome:
@@ -34,8 +34,8 @@ class GlobalTableReconcile(ObjectReconcile):
 
 
 async def _want(context: ReconcileContext, body: Object) -> Outcome | None:
-    """None: the object may go. Raises Held."""
-    if plan.is_ending(body) and plan.FINALIZER not in body["metadata"].get("finalizers", ()):
+    """None: the object may go. Raises Blocked."""
+    if is_ending(body) and plan.FINALIZER not in body["metadata"].get("finalizers", ()):
         return None
     speaker = plan.speaker(body, await context.namesakes(body))
     if speaker != body["metadata"]["name"]:
@@ -45,9 +45,9 @@ async def _want(context: ReconcileContext, body: Object) -> Outcome | None:
     if "region" not in spec:
         raise Blocked("NoRegion", f"StoragePool {pool} is no Region: set its spec.region")
     own = spec["region"]["name"]
-    await context.set_finalizers(body, plan.finalizers(body, holds=True))
+    await context.set_finalizer(body, plan.FINALIZER, holds=True)
     table = await context.ask(pool, "PUT", "/v1/replicas", plan.request(body, own))
-    if plan.is_ending(body) and not plan.has_to_leave(table):
+    if is_ending(body) and not plan.has_to_leave(table):
         return None
     return plan.outcome(body, pool, own, table)
 

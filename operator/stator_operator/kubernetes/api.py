@@ -155,6 +155,13 @@ class KubernetesApi:
         self._count_write(kind)
         return await self._ask("PATCH", path, query, patch, MERGE_PATCH)
 
+    async def merge_if_unchanged(self, body: Object, patch: Object) -> Object:
+        """Change an object that was read as `body`. Raises Conflict if it has changed since."""
+        own = body["metadata"]
+        metadata = {**patch.get("metadata", {}), "resourceVersion": own["resourceVersion"]}
+        guarded = {**patch, "metadata": metadata}
+        return await self.merge(body["kind"], own["namespace"], own["name"], guarded)
+
     async def create(self, body: Object) -> Object:
         """Make the object. Raises Conflict where there is one of that name, and ApiError."""
         metadata = body["metadata"]

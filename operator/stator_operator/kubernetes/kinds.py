@@ -15,6 +15,7 @@ from stator_operator.resources.custom_resource import API_VERSION
 from stator_operator.resources.custom_resources import RESOURCES
 
 Object = dict[str, Any]
+PoolName = tuple[str, str]  # namespace, name
 
 
 @dataclass(frozen=True, slots=True)
@@ -79,3 +80,8 @@ def kind_of(body: Object) -> Kind:
     kind = KINDS[body["kind"]]
     assert kind.api_version == body["apiVersion"], f"{body['kind']} of {body['apiVersion']}"
     return kind
+
+
+def is_ending(body: Object) -> bool:
+    """Whether the object was deleted, and only waits for its finalizers or its containers."""
+    return "deletionTimestamp" in body["metadata"]

@@ -5,7 +5,8 @@ The Secrets are optional to Kubernetes: a pod that lacks one serves, and says wh
 
 from __future__ import annotations
 
-from stator_operator.objects.pod import Object, mount_optional_secret
+from stator_operator.objects.metadata import Object
+from stator_operator.objects.pod import mount_optional_secret
 from stator_operator.resources.storage_pool import Pool
 
 KEYS_PATH = "/etc/stator/archive-keys"

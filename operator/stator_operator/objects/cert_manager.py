@@ -9,14 +9,10 @@ cert-manager: "Certificate resource", cert-manager.io/v1.
 
 from __future__ import annotations
 
-from typing import Any
-
 from stator_operator import naming
-from stator_operator.objects.metadata import metadata
+from stator_operator.objects.metadata import Object, metadata
 from stator_operator.objects.secrets import SECURITY
 from stator_operator.resources.storage_pool import Pool
-
-Object = dict[str, Any]
 
 CERTIFICATE_VERSION = "cert-manager.io/v1"
 

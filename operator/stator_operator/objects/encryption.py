@@ -5,7 +5,8 @@ The Secret is optional to Kubernetes: a pod that needs it and lacks it ends, and
 
 from __future__ import annotations
 
-from stator_operator.objects.pod import Object, mount_optional_secret
+from stator_operator.objects.metadata import Object
+from stator_operator.objects.pod import mount_optional_secret
 from stator_operator.resources.storage_pool import Pool
 from stator_operator.resources.storage_pool_resource import KMS_PATH
 

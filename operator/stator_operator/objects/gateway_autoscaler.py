@@ -6,13 +6,9 @@ pool keeps it.
 
 from __future__ import annotations
 
-from typing import Any
-
 from stator_operator import naming
-from stator_operator.objects.metadata import metadata
+from stator_operator.objects.metadata import Object, metadata
 from stator_operator.resources.storage_pool import GatewayScaling, Pool
-
-Object = dict[str, Any]
 
 AUTOSCALER = "HorizontalPodAutoscaler"
 # A gateway that ends takes its clients' connections along: they go late, and one by one.

@@ -6,10 +6,8 @@ is ready as soon as it has reached them, so it needs neither the operator nor th
 
 from __future__ import annotations
 
-from typing import Any
-
 from stator_operator import naming
-from stator_operator.objects.metadata import metadata
+from stator_operator.objects.metadata import Object, metadata
 from stator_operator.objects.pod import (
     HEALTH_PORT,
     HOSTNAME,
@@ -24,8 +22,6 @@ from stator_operator.objects.region import REGION_PORT, with_region
 from stator_operator.objects.secrets import ACCESS_KEYS_KEY
 from stator_operator.objects.stateful_set import FRAMES_PORT, seeds
 from stator_operator.resources.storage_pool import Audit, Pool, audit_sink
-
-Object = dict[str, Any]
 
 HTTP_PORT = 8_000
 GRPC_PORT = 8_001

@@ -5,17 +5,13 @@ The kubelet's probes come from the node itself, which policies let in.
 
 from __future__ import annotations
 
-from typing import Any
-
 from stator_operator import naming
 from stator_operator.objects.gateway_deployment import GRPC_PORT, HTTP_PORT
-from stator_operator.objects.metadata import metadata
+from stator_operator.objects.metadata import Object, metadata
 from stator_operator.objects.pod import HEALTH_PORT
 from stator_operator.objects.region import REGION_PORT
 from stator_operator.objects.stateful_set import FRAMES_PORT
 from stator_operator.resources.storage_pool import Pool
-
-Object = dict[str, Any]
 
 OPERATOR_LABELS = {naming.NAME_LABEL: "stator", naming.COMPONENT_LABEL: "operator"}
 NAMESPACE_LABEL = "kubernetes.io/metadata.name"

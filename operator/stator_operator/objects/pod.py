@@ -9,12 +9,9 @@ Kubernetes: "Pod Security Standards", "Configure Liveness, Readiness and Startup
 
 from __future__ import annotations
 
-from typing import Any
-
 from stator_operator import naming
+from stator_operator.objects.metadata import Object
 from stator_operator.resources.storage_pool import CaBundle, Pool
-
-Object = dict[str, Any]
 
 HEALTH_PORT = 8_003
 # A pod that has long logs to read after a crash is starting, not dead.

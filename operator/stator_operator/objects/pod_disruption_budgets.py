@@ -7,13 +7,9 @@ with an empty volume too: so the operator itself says when no storage pod may go
 
 from __future__ import annotations
 
-from typing import Any
-
 from stator_operator import naming
-from stator_operator.objects.metadata import metadata
+from stator_operator.objects.metadata import Object, metadata
 from stator_operator.resources.storage_pool import Pool
-
-Object = dict[str, Any]
 
 
 def storage_budget(pool: Pool, staying: int) -> Object:

@@ -6,7 +6,8 @@ A variable and not `--pool-key`: a pool that keeps the image of an earlier relea
 from __future__ import annotations
 
 from stator_operator import naming
-from stator_operator.objects.pod import Object, secret_volume
+from stator_operator.objects.metadata import Object
+from stator_operator.objects.pod import secret_volume
 from stator_operator.objects.secrets import POOL_KEY_ENTRY
 from stator_operator.resources.storage_pool import Pool
 

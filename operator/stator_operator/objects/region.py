@@ -5,7 +5,8 @@ The Secret is optional to Kubernetes: a pod that lacks it serves its own Region'
 
 from __future__ import annotations
 
-from stator_operator.objects.pod import Object, mount_optional_secret
+from stator_operator.objects.metadata import Object
+from stator_operator.objects.pod import mount_optional_secret
 from stator_operator.resources.storage_pool import Pool
 
 REGION_PORT = 8_002  # of the gateways

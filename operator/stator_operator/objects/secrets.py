@@ -7,13 +7,10 @@ stay as volumes do.
 from __future__ import annotations
 
 import base64
-from typing import Any
 
 from stator_operator import naming
-from stator_operator.objects.metadata import metadata
+from stator_operator.objects.metadata import Object, metadata
 from stator_operator.resources.storage_pool import Pool
-
-Object = dict[str, Any]
 
 SECURITY = "security"
 ACCESS_KEYS_KEY = "access-keys"

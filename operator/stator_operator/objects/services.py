@@ -2,16 +2,12 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 from stator_operator import naming
 from stator_operator.objects.gateway_deployment import GRPC_PORT, HTTP_PORT
-from stator_operator.objects.metadata import metadata
+from stator_operator.objects.metadata import Object, metadata
 from stator_operator.objects.region import REGION_PORT
 from stator_operator.objects.stateful_set import FRAMES_PORT
 from stator_operator.resources.storage_pool import Pool, Region
-
-Object = dict[str, Any]
 
 
 def storage_service(pool: Pool) -> Object:

@@ -7,12 +7,10 @@ says which pod goes next, when the data allows it.
 
 from __future__ import annotations
 
-from typing import Any
-
 from stator_operator import naming
 from stator_operator.objects.archive import with_archive
 from stator_operator.objects.encryption import with_encryption
-from stator_operator.objects.metadata import metadata
+from stator_operator.objects.metadata import Object, metadata
 from stator_operator.objects.pod import (
     HEALTH_PORT,
     HOSTNAME,
@@ -25,8 +23,6 @@ from stator_operator.objects.pod import (
 from stator_operator.objects.region import with_region
 from stator_operator.resources.quantity import amount, bytes_text
 from stator_operator.resources.storage_pool import Pool
-
-Object = dict[str, Any]
 
 FRAMES_PORT = 8_002
 DATA = "data"

@@ -7,12 +7,10 @@ record that has not moved there yet (`planning/supervisors.py`).
 
 from __future__ import annotations
 
-from typing import Any
-
 from stator_operator import naming
 from stator_operator.objects.archive import with_archive
 from stator_operator.objects.encryption import with_encryption
-from stator_operator.objects.metadata import metadata
+from stator_operator.objects.metadata import Object, metadata
 from stator_operator.objects.network_policies import from_components, from_operator, policy
 from stator_operator.objects.pod import (
     HEALTH_PORT,
@@ -35,8 +33,6 @@ from stator_operator.objects.stateful_set import (
     volume_claim,
 )
 from stator_operator.resources.storage_pool import Kinesis, Pool
-
-Object = dict[str, Any]
 
 OPERATOR_PORT = 8_004  # JSON over HTTP; the operator alone connects there
 SUPERVISORS = 2

@@ -11,15 +11,14 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Any, Final
+from typing import Final
 
 from stator_core.model.tables.status import DELETED_MARK
 from stator_operator import naming
 from stator_operator.kubernetes.conditions import Condition, merged
+from stator_operator.kubernetes.kinds import Object
 from stator_operator.partitions.statistics import shown_statistics
 from stator_operator.resources.custom_resource import API_VERSION
-
-Object = dict[str, Any]
 
 WRITES_MAX: Final = 20  # in one round
 LAG_MIN: Final = 1_000  # a replica that is closer to its leader keeps up

@@ -8,7 +8,6 @@ then; who edits or deletes a Partition sees it put right then. Run by `each_pool
 from __future__ import annotations
 
 import asyncio
-import logging
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from datetime import datetime
@@ -17,7 +16,7 @@ from stator_core.times import time_text
 from stator_operator import naming
 from stator_operator.kubernetes.api import KubernetesApi
 from stator_operator.kubernetes.errors import Conflict, NotFound
-from stator_operator.kubernetes.kinds import Object
+from stator_operator.kubernetes.kinds import Object, PoolName, is_ending
 from stator_operator.partitions.objects import (
     Action,
     PoolView,
@@ -30,14 +29,10 @@ from stator_operator.partitions.objects import (
 from stator_operator.pools.observe import Observer
 from stator_operator.pools.supervisor_client import SupervisorAway, SupervisorRefused, Supervisors
 
-logger = logging.getLogger(__name__)
-
 ROUND_SECONDS = 10.0
 BEHIND_SECONDS = 2.0  # where partitions have no object yet: a pool may have thousands
 READ_AGAIN_SECONDS = 300.0
 UNKNOWN_SECONDS = 60.0  # without a supervisor; a takeover is not worth two writes of each object
-
-PoolName = tuple[str, str]  # namespace, name
 
 
 @dataclass(slots=True)
@@ -64,7 +59,7 @@ class PartitionPublisher:
         """One round for a pool. Raises ApiError, SupervisorAway and SupervisorRefused."""
         body = await self.api.get("StoragePool", namespace, pool)
         supervisor = await self.observer.supervisor(namespace, pool)
-        if body is None or "deletionTimestamp" in body["metadata"]:
+        if body is None or is_ending(body):
             self._known.pop((namespace, pool), None)
             self._unheard_since.pop((namespace, pool), None)
             return ROUND_SECONDS

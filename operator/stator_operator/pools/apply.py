@@ -108,9 +108,7 @@ class Writer:
 
     async def set_zones(self, pool: Object, zones: list[str]) -> None:
         """Raises ApiError; Conflict where the pool has changed meanwhile."""
-        own = pool["metadata"]
-        patch = {"metadata": {"resourceVersion": own["resourceVersion"]}, "spec": {"zones": zones}}
-        await self.api.merge("StoragePool", own["namespace"], own["name"], patch)
+        await self.api.merge_if_unchanged(pool, {"spec": {"zones": zones}})
 
     async def _carry_out(
         self,

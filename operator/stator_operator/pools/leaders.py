@@ -13,6 +13,7 @@ import logging
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 
+from stator_operator.kubernetes.kinds import PoolName
 from stator_operator.pools.supervisor_client import (
     ANSWER_SECONDS_MAX,
     Members,
@@ -32,7 +33,6 @@ RELEASE_SECONDS = 60.0  # until a supervisor that tells no problems is asked aga
 UNKNOWN_EPOCH = -1
 
 Answer = tuple[int, str]  # epoch, host
-PoolName = tuple[str, str]  # namespace, name
 
 
 class LeaderChanged(SupervisorAway):

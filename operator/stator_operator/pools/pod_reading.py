@@ -10,9 +10,8 @@ Kubernetes: "Pod Lifecycle", "Node conditions", "Determine the Reason for Pod Fa
 from __future__ import annotations
 
 from datetime import datetime
-from typing import Any
 
-Object = dict[str, Any]
+from stator_operator.kubernetes.kinds import Object
 
 MESSAGE_PREFIX = "stator: "  # what the commands begin their reasons with
 MESSAGE_CHARACTERS_MAX = 500

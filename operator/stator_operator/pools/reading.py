@@ -15,7 +15,7 @@ from typing import Any
 
 from stator_core.problems import PartProblem
 from stator_operator import naming
-from stator_operator.kubernetes.kinds import Object
+from stator_operator.kubernetes.kinds import Object, is_ending
 from stator_operator.objects.gateway_autoscaler import AUTOSCALER
 from stator_operator.objects.stateful_set import DATA
 from stator_operator.pools.observation import (
@@ -270,7 +270,7 @@ def _observed_set(pool: Pool, zone: str, found: Object) -> ObservedSet:
         is_ours=all(labels.get(name) == value for name, value in ours.items()) and bool(sizes),
         pods=found["spec"].get("replicas", 1),
         volume_size=sizes[0] if sizes else "0",
-        is_ending=_is_ending(found),
+        is_ending=is_ending(found),
     )
 
 
@@ -287,7 +287,7 @@ def _observed_pod(pod: Object, found: Object | None, now: datetime) -> ObservedP
         is_updated=found is not None
         and is_current(found)
         and revision == found.get("status", {}).get("updateRevision"),
-        is_ending=_is_ending(pod),
+        is_ending=is_ending(pod),
         lost_seconds=lost_seconds(pod, now),
         refusal=refusal_of(pod),
         is_to_be_replaced=naming.is_asked(annotations, naming.REPLACE_ANNOTATION),
@@ -333,7 +333,7 @@ def _observed_claim(claim: Object) -> ObservedClaim:
         name=claim["metadata"]["name"],
         zone=_zone(claim),
         size=claim["spec"]["resources"]["requests"]["storage"],
-        is_ending=_is_ending(claim),
+        is_ending=is_ending(claim),
         uid=claim["metadata"]["uid"],
         departure=_departure(claim),
         notes_pool_key=naming.POOL_KEY_ANNOTATION in claim["metadata"].get("annotations", {}),
@@ -346,7 +346,3 @@ def _departure(claim: Object) -> Departure:
     """How far its pod is on its way out. A word that nobody knows is no word for leaving."""
     word = claim["metadata"].get("annotations", {}).get(naming.DEPARTURE_ANNOTATION, "")
     return next((each for each in Departure if each.value == word), Departure.NONE)
-
-
-def _is_ending(body: Object) -> bool:
-    return "deletionTimestamp" in body["metadata"]

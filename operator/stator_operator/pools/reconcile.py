@@ -15,7 +15,7 @@ from stator_core.times import time_text
 from stator_operator import naming
 from stator_operator.kubernetes.conditions import Condition, merged
 from stator_operator.kubernetes.errors import RoleLacksRule
-from stator_operator.kubernetes.kinds import Object
+from stator_operator.kubernetes.kinds import Object, is_ending
 from stator_operator.kubernetes.status_writing import StatusWriter
 from stator_operator.kubernetes.work_queue import Key
 from stator_operator.objects.gateway_autoscaler import AUTOSCALER
@@ -77,7 +77,7 @@ class PoolReconcile:
             self._memories.pop(key, None)
             self._forget_metrics(key)
             return None
-        if "deletionTimestamp" in found.body["metadata"]:
+        if is_ending(found.body):
             return None  # Kubernetes deletes its children; nothing of ours has to be done before.
         if "zones" not in found.body["spec"]:
             return await self._choose_zones(found)

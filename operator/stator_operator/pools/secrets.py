@@ -21,11 +21,11 @@ import secrets
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
-from typing import Any
 
 from stator_operator import naming
 from stator_operator.certificates import x509 as certificates
 from stator_operator.certificates.x509 import KeyPair, Unreadable
+from stator_operator.kubernetes.kinds import Object
 from stator_operator.objects.cert_manager import cert_manager_certificate
 from stator_operator.objects.secrets import (
     ACCESS_KEYS_KEY,
@@ -49,8 +49,6 @@ from stator_operator.resources.certificate_plan import (
     next_step,
 )
 from stator_operator.resources.storage_pool import Pool
-
-Object = dict[str, Any]
 
 ROTATE_ANNOTATION = f"{naming.GROUP_LABEL}/rotate-authority"  # on a StoragePool: any new word
 ROTATED_ANNOTATION = f"{naming.GROUP_LABEL}/rotated-for"  # on POOL-authority: the last such word

@@ -7,10 +7,10 @@ gives the same status, so that nothing is written while nothing changes.
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Any
 
 from stator_operator import naming
 from stator_operator.kubernetes.conditions import Condition, merged
+from stator_operator.kubernetes.kinds import Object
 from stator_operator.pools.encryption import encryption_conditions
 from stator_operator.pools.health import health_conditions
 from stator_operator.pools.observation import (
@@ -39,8 +39,6 @@ from stator_operator.pools.planning.scaling_record import record_status
 from stator_operator.pools.planning.sets import size_given
 from stator_operator.resources.quantity import amount
 from stator_operator.resources.storage_pool import Archive, Pool
-
-Object = dict[str, Any]
 
 ARCHIVE_LAG_SECONDS_MAX = 300
 

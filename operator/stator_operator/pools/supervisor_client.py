@@ -19,7 +19,7 @@ import aiohttp
 
 from stator_operator import naming
 from stator_operator.certificates.supervisor_tls import Contexts, Identity, IdentityRefused
-from stator_operator.kubernetes.kinds import Object
+from stator_operator.kubernetes.kinds import Object, is_ending
 from stator_operator.objects.supervisor import OPERATOR_PORT
 
 ANSWER_SECONDS_MAX = 5.0
@@ -58,7 +58,7 @@ def supervisor_address(
     pod: Object | None, identity: Identity | None = None
 ) -> SupervisorAddress | None:
     """Where the supervisor of this pod answers; None: it does not run."""
-    if pod is None or "deletionTimestamp" in pod["metadata"]:
+    if pod is None or is_ending(pod):
         return None
     host = pod.get("status", {}).get("podIP")
     if not host:

@@ -122,3 +122,9 @@ class Resource:
 def condition(about: str, member: str) -> str:
     """The path of a member of the condition about this."""
     return f'.status.conditions[?(@.type=="{about}")].{member}'
+
+
+def controller_reference(kind: str, name: str, uid: str) -> dict[str, Any]:
+    """The entry of ownerReferences that makes an object a child of this one."""
+    owner = {"apiVersion": API_VERSION, "kind": kind, "name": name, "uid": uid}
+    return owner | {"controller": True, "blockOwnerDeletion": True}

@@ -11,7 +11,7 @@ from typing import Any
 
 from stator_operator import naming
 from stator_operator.resources.certificate_plan import DAY_SECONDS
-from stator_operator.resources.custom_resource import API_VERSION
+from stator_operator.resources.custom_resource import controller_reference
 from stator_operator.resources.quantity import amount
 from stator_operator.resources.storage_pool_resource import CERTIFICATE_DAYS_DEFAULT
 
@@ -216,14 +216,7 @@ class Pool:
 
     def owner(self) -> dict[str, Any]:
         """The reference by which its children are its own."""
-        return {
-            "apiVersion": API_VERSION,
-            "kind": "StoragePool",
-            "name": self.name,
-            "uid": self.uid,
-            "controller": True,
-            "blockOwnerDeletion": True,
-        }
+        return controller_reference("StoragePool", self.name, self.uid)
 
 
 def pool_of(body: dict[str, Any], settings: PodSettings, found_cluster_id: str | None) -> Pool:

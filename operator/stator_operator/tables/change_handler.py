@@ -63,10 +63,8 @@ class ChangeHandler:
         """Raises ApiError and SupervisorAway: then it is to be taken up again."""
         try:
             await self._take_up(asker, ask)
-        except Refused as refused:
+        except (Refused, SupervisorRefused) as refused:
             # No object can say it, or nobody may: a policy of the cluster, a quota, a schema.
-            await self._refuse(asker, ask, RefuseChange("ValidationException", refused.message))
-        except SupervisorRefused as refused:
             await self._refuse(asker, ask, RefuseChange("ValidationException", refused.message))
 
     async def _take_up(self, asker: RequestingPool, ask: ChangeRequest) -> None:
@@ -87,13 +85,17 @@ class ChangeHandler:
                     case DeleteObject(body):
                         await self._delete(asker, ask, body)
                     case ReleaseObject(body, patch):
-                        await self._patch(body, patch)
+                        await self.api.merge_if_unchanged(body, patch)
                         continue
                     case MakeObject(bodies):
                         bodies = await self._placed(asker, ask, bodies)
                         await self._accept(asker, ask, await self._make(bodies), owner)
                     case PatchObject(body, patch):
-                        changed = await self._patch(body, {"spec": patch}) if patch else body
+                        changed = (
+                            await self.api.merge_if_unchanged(body, {"spec": patch})
+                            if patch
+                            else body
+                        )
                         await self._accept(asker, ask, changed, owner)
             except (Conflict, NotFound):
                 continue  # Somebody else was faster: look again.
@@ -118,32 +120,20 @@ class ChangeHandler:
         """The first whose name is free. Raises Conflict where none is."""
         for body in bodies[:-1]:
             try:
-                return await self._create(body)
+                return await self.api.create(body)
             except Conflict:
                 continue
-        return await self._create(bodies[-1])
-
-    async def _create(self, body: Object) -> Object:
-        return await self.api.create(body)
-
-    async def _patch(self, body: Object, patch: Object) -> Object:
-        """The object with this change. Raises Conflict where it has another version by now."""
-        metadata = body["metadata"]
-        own = {**patch.get("metadata", {}), "resourceVersion": metadata["resourceVersion"]}
-        return await self.api.merge(
-            "Table", metadata["namespace"], metadata["name"], {**patch, "metadata": own}
-        )
+        return await self.api.create(bodies[-1])
 
     async def _delete(self, asker: RequestingPool, ask: ChangeRequest, body: Object) -> None:
         """DeleteTable takes the items along, whatever the object's policy says of kubectl."""
         table, policy = table_object(body), body["spec"].get("deletionPolicy")
         if not table.is_ending:
-            others = [each for each in table.finalizers if each != FINALIZER]
             patch = {
-                "metadata": {"finalizers": [*others, FINALIZER]},
+                "metadata": {"finalizers": [*table.other_finalizers, FINALIZER]},
                 "spec": {"deletionPolicy": "Delete"},
             }
-            changed = await self._patch(body, patch)
+            changed = await self.api.merge_if_unchanged(body, patch)
             try:
                 await self.api.delete("Table", table.namespace, table.name, table.uid)
             except Refused:
@@ -152,7 +142,7 @@ class ChangeHandler:
                     "metadata": {"finalizers": list(table.finalizers)},
                     "spec": {"deletionPolicy": policy},
                 }
-                await self._patch(changed, back)
+                await self.api.merge_if_unchanged(changed, back)
                 raise
         await self._tell(asker, ask, "DELETE", desired_state(table))
 

@@ -10,21 +10,14 @@ change.
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any
 
 from stator_core.features.operator_api.specs.table_objects import spec_of_body, table_object_names
 from stator_core.model.tables.status import IN_USE
 from stator_operator import naming
+from stator_operator.kubernetes.kinds import Object
 from stator_operator.resources.custom_resource import API_VERSION
-from stator_operator.tables.object import (
-    CHANGE_REQUEST_ANNOTATION,
-    FINALIZER,
-    TableObject,
-    table_object,
-)
+from stator_operator.tables.object import CHANGE_REQUEST_ANNOTATION, creation_order, table_object
 from stator_operator.tables.spec_merging import spec_patch
-
-Object = dict[str, Any]
 
 
 @dataclass(frozen=True, slots=True)
@@ -138,8 +131,7 @@ def _creation(ask: ChangeRequest, found: list[Object], namespace: str, pool: str
         has_more_to_do = table.storage is not None or table.deletes_backups
         if table.is_ending and table.has_finalizer and table.pool == pool and not has_more_to_do:
             # The client has seen the table go before the object's reconcile has.
-            others = [name for name in table.finalizers if name != FINALIZER]
-            return ReleaseObject(each, {"metadata": {"finalizers": others}})
+            return ReleaseObject(each, {"metadata": {"finalizers": list(table.other_finalizers)}})
     if found:
         message = f"Table already exists: {ask.table_name}"
         return RefuseChange("ResourceInUseException", message)
@@ -160,8 +152,4 @@ def _owner(found: list[Object], uid: str | None) -> Object | None:
     for each in found:
         if each["metadata"]["uid"] == uid:
             return each
-    return min(found, key=lambda each: _age(table_object(each)), default=None)
-
-
-def _age(table: TableObject) -> tuple[str, str]:
-    return table.created, table.uid
+    return min(found, key=lambda each: creation_order(table_object(each)), default=None)

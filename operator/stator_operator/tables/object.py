@@ -8,12 +8,11 @@ answer to GET /v1/tables/NAME. Out: `TableObject`, `SupervisorEntry`. Read by `p
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any, Final
+from typing import Final
 
 from stator_core.features.operator_api.specs.table_objects import desired_body, used_definitions
-from stator_operator.resources.custom_resource import API_VERSION, GROUP
-
-Object = dict[str, Any]
+from stator_operator.kubernetes.kinds import Object
+from stator_operator.resources.custom_resource import GROUP, controller_reference
 
 # Only where deletion has something to do: with the policy Delete the items go first.
 FINALIZER: Final = f"{GROUP}/table"
@@ -56,16 +55,13 @@ class TableObject:
     def has_finalizer(self) -> bool:
         return FINALIZER in self.finalizers
 
+    @property
+    def other_finalizers(self) -> tuple[str, ...]:
+        return tuple(each for each in self.finalizers if each != FINALIZER)
+
     def owner(self) -> Object:
         """The reference by which a pool of its own is its child."""
-        return {
-            "apiVersion": API_VERSION,
-            "kind": "Table",
-            "name": self.name,
-            "uid": self.uid,
-            "controller": True,
-            "blockOwnerDeletion": True,
-        }
+        return controller_reference("Table", self.name, self.uid)
 
 
 @dataclass(frozen=True, slots=True)
@@ -138,3 +134,7 @@ def owning_table(pool: Object) -> str | None:
             uid: str = owner["uid"]
             return uid
     return None
+
+
+def creation_order(table: TableObject) -> tuple[str, str]:
+    return table.created, table.uid

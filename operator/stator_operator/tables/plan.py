@@ -10,14 +10,12 @@ with one table name in a namespace the first stays.
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any
 
 from stator_operator import naming
+from stator_operator.kubernetes.kinds import Object
 from stator_operator.pools.planning.actions import Apply, Waiting
 from stator_operator.resources.custom_resource import API_VERSION
-from stator_operator.tables.object import FINALIZER, SupervisorEntry, TableObject
-
-Object = dict[str, Any]
+from stator_operator.tables.object import FINALIZER, SupervisorEntry, TableObject, creation_order
 
 
 @dataclass(frozen=True, slots=True)
@@ -105,7 +103,7 @@ def plan(observed: ObservedTable) -> TablePlan:
     if observed.entry is None:
         return TablePlan(tuple(actions), supervisor_away(table.pool))
     # Before the table is made: so no object with this policy goes without its items.
-    wanted = _finalizers(table)
+    wanted = (*table.other_finalizers, FINALIZER) if table.deletes_items else table.other_finalizers
     if wanted != table.finalizers:
         actions.append(SetFinalizers(wanted))
     entry = observed.entry
@@ -180,23 +178,14 @@ def _first(observed: ObservedTable) -> TableObject | None:
     for namesake in observed.namesakes:
         if namesake.uid == owner:
             return namesake
-    older = [each for each in observed.namesakes if _age(each) < _age(table)]
-    return min(older, key=_age, default=None)
-
-
-def _age(table: TableObject) -> tuple[str, str]:
-    return table.created, table.uid
-
-
-def _finalizers(table: TableObject) -> tuple[str, ...]:
-    others = tuple(each for each in table.finalizers if each != FINALIZER)
-    return (*others, FINALIZER) if table.deletes_items else others
+    older = [each for each in observed.namesakes if creation_order(each) < creation_order(table)]
+    return min(older, key=creation_order, default=None)
 
 
 def _without_finalizer(table: TableObject) -> tuple[SetFinalizers, ...]:
     if not table.has_finalizer:
         return ()
-    return (SetFinalizers(tuple(each for each in table.finalizers if each != FINALIZER)),)
+    return (SetFinalizers(table.other_finalizers),)
 
 
 def _name_in_use(table: TableObject, first: TableObject) -> Waiting:

@@ -15,7 +15,7 @@ from collections import Counter
 from typing import NamedTuple
 
 from stator_operator.kubernetes.api import KubernetesApi
-from stator_operator.kubernetes.kinds import Object
+from stator_operator.kubernetes.kinds import Object, is_ending
 from stator_operator.kubernetes.work_queue import Key
 
 
@@ -55,7 +55,7 @@ class SoleObjects:
         kind, namespace = body["kind"], body["metadata"]["namespace"]
         table_name, own = body["spec"]["tableName"], _identity(body)
         is_sole = (await self._of(kind, namespace)).get(table_name) == own
-        if is_sole and "deletionTimestamp" not in body["metadata"]:
+        if is_sole and not is_ending(body):
             return []
         found = await self.listed(kind, namespace, table_name)
         return [each for each in found if _identity(each) != own]

@@ -7,16 +7,13 @@ anew only when they have moved by a tenth, so a busy table does not keep the API
 
 from __future__ import annotations
 
-from typing import Any
-
 from stator_operator import naming
 from stator_operator.kubernetes.conditions import Condition, merged
+from stator_operator.kubernetes.kinds import Object
 from stator_operator.partitions.statistics import shown_statistics
 from stator_operator.pools.planning.actions import Waiting
 from stator_operator.tables.object import SupervisorEntry
 from stator_operator.tables.plan import ObservedTable
-
-Object = dict[str, Any]
 
 # What ends by itself; what else is waited for, a person must change.
 PASSING = frozenset({"SupervisorAway", "PoolStarts", "ItemsGo", "Deleting"})

@@ -73,7 +73,8 @@ class TableWriter:
                 done = await self.writer.carry_out(key, [action], present, None)
                 return TableOutcome(outcome.entry, done.waiting[0]) if done.waiting else outcome
             case SetFinalizers(finalizers):
-                await self._set_finalizers(found.body, finalizers)
+                patch = {"metadata": {"finalizers": list(finalizers)}}
+                await self.writer.api.merge_if_unchanged(found.body, patch)
                 return outcome
             case PutTable(replaces):
                 members = desired_state(found.observed.table)
@@ -103,16 +104,6 @@ class TableWriter:
         for claim in await self.writer.api.items("PersistentVolumeClaim", namespace, labels):
             name, uid = claim["metadata"]["name"], claim["metadata"]["uid"]
             await self.writer.api.delete("PersistentVolumeClaim", namespace, name, uid)
-
-    async def _set_finalizers(self, body: Object, finalizers: tuple[str, ...]) -> None:
-        metadata = body["metadata"]
-        patch = {
-            "metadata": {
-                "finalizers": list(finalizers),
-                "resourceVersion": metadata["resourceVersion"],
-            }
-        }
-        await self.writer.api.merge("Table", metadata["namespace"], metadata["name"], patch)
 
     async def _tell(
         self,

@@ -13,7 +13,7 @@ from typing import Final
 from stator_operator.backups.context import ReconcileContext
 from stator_operator.backups.object_reconcile import ObjectReconcile
 from stator_operator.backups.outcome import Blocked, Outcome
-from stator_operator.kubernetes.kinds import Object
+from stator_operator.kubernetes.kinds import Object, is_ending
 from stator_operator.kubernetes.work_queue import Key
 from stator_operator.triggers import plan, urls
 from stator_operator.triggers.target import check_names, target_of
@@ -34,7 +34,7 @@ class TriggerReconcile(ObjectReconcile):
         return again
 
     async def step(self, context: ReconcileContext, body: Object) -> Outcome | None:
-        if "deletionTimestamp" in body["metadata"]:
+        if is_ending(body):
             return None
         pool = await _pool_of(context, body)
         its_pool = await context.any_pool(pool)
@@ -67,8 +67,7 @@ class TriggerReconcile(ObjectReconcile):
 
 
 def _belongs(body: Object, pool: str) -> bool:
-    is_ending = "deletionTimestamp" in body["metadata"]
-    return not is_ending and body.get("status", {}).get("pool", pool) == pool
+    return not is_ending(body) and body.get("status", {}).get("pool", pool) == pool
 
 
 async def _pool_of(context: ReconcileContext, body: Object) -> str:
