@@ -7,11 +7,8 @@ from typing import Final
 
 from stator_core.features.cache.clusters.records import TTL_MILLIS
 from stator_core.features.cache.clusters.site import CLUSTER_NODES_MAX, TTL_MILLIS_MAX
-from stator_operator.naming import POOL_NAME_CHARACTERS_MAX, POOL_NAME_PATTERN
 from stator_operator.resources.custom_resource import Column, Resource, Scale, condition
 from stator_operator.resources.schema import (
-    CONDITIONS,
-    OBSERVED_GENERATION,
     Boolean,
     Integer,
     ListOf,
@@ -19,7 +16,9 @@ from stator_operator.resources.schema import (
     Structure,
     Text,
     object_name,
+    pool_name,
     quantity,
+    status_schema,
     unchangeable,
 )
 from stator_operator.resources.storage_pool_resource import LABEL_VALUE_CHARACTERS_MAX, resources
@@ -45,13 +44,8 @@ _TLS = Structure(
 _SPEC = Structure(
     "The nodes that are wanted.",
     {
-        "pool": Text(
-            "The StoragePool whose tables it keeps.",
-            POOL_NAME_CHARACTERS_MAX,
-            1,
-            POOL_NAME_PATTERN,
-            default="default",
-            rules=(unchangeable("pool"),),
+        "pool": pool_name(
+            "The StoragePool whose tables it keeps.", unchangeable("pool"), default="default"
         ),
         "nodes": Integer("How many pods there are, spread over zones.", 1, CLUSTER_NODES_MAX, 3),
         "memory": quantity(
@@ -104,17 +98,15 @@ RESOURCE = Resource(
     short_name="dax",
     description="Nodes that keep a pool's items and queries, for DAX's clients and every SDK.",
     spec=_SPEC,
-    status=Structure(
+    status=status_schema(
         "How it is.",
         {
-            "observedGeneration": OBSERVED_GENERATION,
             "endpoint": Text("The URL for DAX's clients.", 256),
             "httpEndpoint": Text("The URL for every other SDK.", 256),
             "nodes": Integer("How many pods there are.", 0),
             "readyNodes": Integer("How many of them serve.", 0),
             "selector": Text("The labels of its pods.", 512),
             "pods": ListOf("Its nodes.", _POD, PODS_SHOWN_MAX),
-            "conditions": CONDITIONS,
         },
     ),
     columns=(

@@ -6,7 +6,7 @@ The Secrets are optional to Kubernetes: a pod that lacks one serves, and says wh
 from __future__ import annotations
 
 from stator_operator.objects.metadata import Object
-from stator_operator.objects.pod import mount_optional_secret
+from stator_operator.objects.pod import mount_secret
 from stator_operator.resources.storage_pool import Pool
 
 KEYS_PATH = "/etc/stator/archive-keys"
@@ -33,5 +33,5 @@ def with_archive(pool: Pool, spec: Object) -> Object:
     secrets = {KEYS_PATH: archive.keys_secret, CREDENTIALS_PATH: archive.credentials_secret}
     for path, secret in secrets.items():
         if secret is not None:
-            mount_optional_secret(spec, secret, path)
+            mount_secret(spec, secret, path, optional=True)
     return spec

@@ -6,7 +6,7 @@ The Secret is optional to Kubernetes: a pod that needs it and lacks it ends, and
 from __future__ import annotations
 
 from stator_operator.objects.metadata import Object
-from stator_operator.objects.pod import mount_optional_secret
+from stator_operator.objects.pod import mount_secret
 from stator_operator.resources.storage_pool import Pool
 from stator_operator.resources.storage_pool_resource import KMS_PATH
 
@@ -21,7 +21,7 @@ def with_encryption(pool: Pool, spec: Object) -> Object:
     (container,) = spec["containers"]
     if encryption.keys_secret is not None:
         container["args"].append(f"--encryption-key={KEYS_PATH}/keys")
-        mount_optional_secret(spec, encryption.keys_secret, KEYS_PATH)
+        mount_secret(spec, encryption.keys_secret, KEYS_PATH, optional=True)
     if encryption.kms_socket is not None:
         container["args"].append(f"--kms-socket={KMS_PATH}/{encryption.kms_socket}")
         if encryption.old_kms_socket is not None:

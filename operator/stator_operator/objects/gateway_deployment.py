@@ -12,8 +12,9 @@ from stator_operator.objects.pod import (
     HEALTH_PORT,
     HOSTNAME,
     container,
+    deployment,
+    mount_secret,
     pod_spec,
-    pod_template,
     secret_volume,
     spread_over,
 )
@@ -28,7 +29,6 @@ GRPC_PORT = 8_001
 GRACE_SECONDS = 30
 # The nodes send new connections to a pod that ends until they have learnt of it.
 PAUSE_SECONDS = 2
-HTTPS = "https"
 HTTPS_PATH = "/etc/stator/https"
 ACCESS_KEYS_PATH = "/etc/stator/access-keys"
 
@@ -78,25 +78,12 @@ def serving_deployment(
     keys = naming.access_keys_secret_name(pool.name)
     spec["volumes"].append(secret_volume(ACCESS_KEYS_KEY, keys))
     if pool.gateway_tls_secret is not None:
-        mount = {"name": HTTPS, "mountPath": HTTPS_PATH, "readOnly": True}
-        gateway["volumeMounts"].append(mount)
-        spec["volumes"].append(secret_volume(HTTPS, pool.gateway_tls_secret))
+        mount_secret(spec, pool.gateway_tls_secret, HTTPS_PATH)
     spec["topologySpreadConstraints"] = [
         spread_over(pool.zone_key, selector),
         spread_over(HOSTNAME, selector),
     ]
-    return {
-        "apiVersion": "apps/v1",
-        "kind": "Deployment",
-        "metadata": own,
-        "spec": {
-            "replicas": 0 if pool.is_suspended else pool.gateways,
-            "revisionHistoryLimit": 3,
-            "strategy": {"rollingUpdate": {"maxUnavailable": 0, "maxSurge": 1}},
-            "selector": {"matchLabels": selector},
-            "template": pod_template(pool, own["labels"], spec),
-        },
-    }
+    return deployment(pool, own, selector, spec, pool.gateways)
 
 
 def _audit_flags(audit: Audit | None) -> list[str]:

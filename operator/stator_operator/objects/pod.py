@@ -107,6 +107,24 @@ def pod_template(pool: Pool, labels: dict[str, str], spec: Object) -> Object:
     return {"metadata": metadata, "spec": spec}
 
 
+def deployment(
+    pool: Pool, own: Object, selector: dict[str, str], spec: Object, pods: int
+) -> Object:
+    """A Deployment with the metadata `own`. It stops no pod before another is ready."""
+    return {
+        "apiVersion": "apps/v1",
+        "kind": "Deployment",
+        "metadata": own,
+        "spec": {
+            "replicas": 0 if pool.is_suspended else pods,
+            "revisionHistoryLimit": 3,
+            "strategy": {"rollingUpdate": {"maxUnavailable": 0, "maxSurge": 1}},
+            "selector": {"matchLabels": selector},
+            "template": pod_template(pool, own["labels"], spec),
+        },
+    }
+
+
 def host_flag(pool: Pool) -> str:
     """Where peers are listened for. A Service's first family need not be that of its pods."""
     is_dual = pool.ip_family_policy not in (None, "SingleStack")
@@ -118,11 +136,12 @@ def secret_volume(name: str, secret: str) -> Object:
     return {"name": name, "secret": {"secretName": secret, "defaultMode": SECRET_MODE}}
 
 
-def mount_optional_secret(spec: Object, secret: str, path: str) -> None:
-    """Give a pod a folder that is empty until the Secret is there."""
+def mount_secret(spec: Object, secret: str, path: str, *, optional: bool = False) -> None:
+    """Give a pod a Secret as a folder. An `optional` one is empty until the Secret is there."""
     name = path.rpartition("/")[2]
     volume = secret_volume(name, secret)
-    volume["secret"]["optional"] = True
+    if optional:
+        volume["secret"]["optional"] = True
     spec["volumes"].append(volume)
     (only,) = spec["containers"]
     only["volumeMounts"].append({"name": name, "mountPath": path, "readOnly": True})

@@ -7,11 +7,10 @@ from __future__ import annotations
 
 from stator_operator import naming
 from stator_operator.objects.metadata import Object
-from stator_operator.objects.pod import secret_volume
+from stator_operator.objects.pod import mount_secret
 from stator_operator.objects.secrets import POOL_KEY_ENTRY
 from stator_operator.resources.storage_pool import Pool
 
-VOLUME = "pool-key"
 PATH = "/etc/stator/pool-key"
 
 
@@ -19,6 +18,5 @@ def with_pool_key(pool: Pool, spec: Object) -> Object:
     """Add the key to the spec of a pod. While its Secret is missing, a running pod keeps it."""
     (container,) = spec["containers"]
     container["env"].append({"name": "STATOR_POOL_KEY_FILE", "value": f"{PATH}/{POOL_KEY_ENTRY}"})
-    container["volumeMounts"].append({"name": VOLUME, "mountPath": PATH, "readOnly": True})
-    spec["volumes"].append(secret_volume(VOLUME, naming.pool_key_secret_name(pool.name)))
+    mount_secret(spec, naming.pool_key_secret_name(pool.name), PATH)
     return spec

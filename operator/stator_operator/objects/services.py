@@ -12,15 +12,20 @@ from stator_operator.resources.storage_pool import Pool, Region
 
 def storage_service(pool: Pool) -> Object:
     """The headless Service of all storage pods, those too that are not ready: peers need them."""
+    return headless_service(pool, naming.storage_service_name(pool.name), naming.STORAGE)
+
+
+def headless_service(pool: Pool, name: str, component: str) -> Object:
+    """The name under which the pods of a component are found for frames."""
     return {
         "apiVersion": "v1",
         "kind": "Service",
-        "metadata": metadata(pool, naming.storage_service_name(pool.name), naming.STORAGE),
+        "metadata": metadata(pool, name, component),
         "spec": {
             "clusterIP": "None",
             "publishNotReadyAddresses": True,
-            "selector": naming.selector(pool.name, naming.STORAGE),
-            "ports": [frames_port()],
+            "selector": naming.selector(pool.name, component),
+            "ports": [_port("frames", FRAMES_PORT)],
         },
     }
 
@@ -64,11 +69,6 @@ def region_service(pool: Pool, region: Region) -> Object:
         if wanted.get(name):
             part[name] = wanted[name]
     return {"apiVersion": "v1", "kind": "Service", "metadata": own, "spec": spec}
-
-
-def frames_port() -> Object:
-    """What pods speak to each other by."""
-    return _port("frames", FRAMES_PORT)
 
 
 def _families(pool: Pool) -> Object:

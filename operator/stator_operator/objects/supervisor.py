@@ -15,15 +15,16 @@ from stator_operator.objects.network_policies import from_components, from_opera
 from stator_operator.objects.pod import (
     HEALTH_PORT,
     container,
+    deployment,
     host_flag,
-    mount_optional_secret,
+    mount_secret,
     pod_spec,
     pod_template,
     spread_over,
 )
 from stator_operator.objects.pool_key import with_pool_key
 from stator_operator.objects.region import with_region
-from stator_operator.objects.services import frames_port
+from stator_operator.objects.services import headless_service
 from stator_operator.objects.stateful_set import (
     DATA,
     DATA_PATH,
@@ -59,18 +60,7 @@ def supervisor_deployment(pool: Pool) -> Object:
             "nodeTaintsPolicy": "Honor",
         }
     ]
-    return {
-        "apiVersion": "apps/v1",
-        "kind": "Deployment",
-        "metadata": own,
-        "spec": {
-            "replicas": 0 if pool.is_suspended else SUPERVISORS,
-            "revisionHistoryLimit": 3,
-            "strategy": {"rollingUpdate": {"maxUnavailable": 0, "maxSurge": 1}},
-            "selector": {"matchLabels": selector},
-            "template": pod_template(pool, own["labels"], spec),
-        },
-    }
+    return deployment(pool, own, selector, spec, SUPERVISORS)
 
 
 def supervisor_set(pool: Pool) -> Object:
@@ -128,7 +118,7 @@ def _pod(pool: Pool) -> Object:
     if pool.prices_config_map is not None:
         _mount_prices(spec, pool.prices_config_map)
     for secret, folder in folders.items():
-        mount_optional_secret(spec, secret, folder)
+        mount_secret(spec, secret, folder, optional=True)
     if pool.kinesis is not None:
         _add_kinesis(spec, pool.kinesis)
     return spec
@@ -139,7 +129,7 @@ def _add_kinesis(spec: Object, kinesis: Kinesis) -> None:
     (only,) = spec["containers"]
     only["args"].append(f"--kinesis-endpoint={kinesis.endpoint}")
     only["args"].append(f"--kinesis-credentials={KINESIS_PATH}")
-    mount_optional_secret(spec, kinesis.credentials_secret, KINESIS_PATH)
+    mount_secret(spec, kinesis.credentials_secret, KINESIS_PATH, optional=True)
 
 
 def _mount_prices(spec: Object, config_map: str) -> None:
@@ -152,17 +142,7 @@ def _mount_prices(spec: Object, config_map: str) -> None:
 
 def supervisor_service(pool: Pool) -> Object:
     """Where gateways find the leader. Only it listens, so they need not wait for Kubernetes."""
-    return {
-        "apiVersion": "v1",
-        "kind": "Service",
-        "metadata": metadata(pool, naming.supervisor_name(pool.name), naming.SUPERVISOR),
-        "spec": {
-            "clusterIP": "None",
-            "publishNotReadyAddresses": True,
-            "selector": naming.selector(pool.name, naming.SUPERVISOR),
-            "ports": [frames_port()],
-        },
-    }
+    return headless_service(pool, naming.supervisor_name(pool.name), naming.SUPERVISOR)
 
 
 def supervisor_policy(pool: Pool) -> Object:

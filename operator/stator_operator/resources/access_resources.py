@@ -6,12 +6,9 @@ does for files.
 
 from __future__ import annotations
 
-from stator_operator.naming import POOL_NAME_CHARACTERS_MAX, POOL_NAME_PATTERN
 from stator_operator.resources.custom_resource import Column, Resource, condition
 from stator_operator.resources.schema import (
-    CONDITIONS,
     OBJECT_NAME,
-    OBSERVED_GENERATION,
     Boolean,
     Document,
     Field,
@@ -21,18 +18,14 @@ from stator_operator.resources.schema import (
     Text,
     TextByName,
     object_name,
+    pool_name,
+    status_schema,
 )
 
 NAMES_MAX = 20
 SERVICE_ACCOUNTS_MAX = 50
 
-_POOL = Text(
-    "The StoragePool in this namespace that it is for.",
-    POOL_NAME_CHARACTERS_MAX,
-    1,
-    POOL_NAME_PATTERN,
-    default="default",
-)
+_POOL = pool_name("The StoragePool in this namespace that it is for.", default="default")
 _POLICY_PATTERN = r"^(arn:[-\w+=,.@:/]+|[-\w+=,.@]+)$"
 _POLICY_NAME = Text(
     "An AccessPolicy, or a built-in policy such as AdministratorAccess.", 253, 1, _POLICY_PATTERN
@@ -53,12 +46,11 @@ def _resource(
     status: dict[str, Field] = _ARN,
     required: tuple[str, ...] = (),
 ) -> Resource:
-    seen = {"observedGeneration": OBSERVED_GENERATION, **status, "conditions": CONDITIONS}
     return Resource(
         *names,
         description=description,
         spec=Structure("What is wanted.", {"pool": _POOL, **spec}, required=required),
-        status=Structure("How it is.", seen),
+        status=status_schema("How it is.", status),
         columns=(
             Column("Pool", ".spec.pool"),
             Column("Ready", condition("Ready", "status")),

@@ -7,7 +7,7 @@ from dataclasses import replace
 from stator_core.features.backups.requests.restore_all import OWNER_PATTERN
 from stator_core.features.backups.transfers.export_table import PREFIX_BYTES_MAX
 from stator_core.limits import TABLE_NAME_CHARACTERS_MAX, TABLE_NAME_CHARACTERS_MIN
-from stator_operator.naming import POOL_NAME_CHARACTERS_MAX, POOL_NAME_PATTERN
+from stator_operator.naming import POOL_NAME_CHARACTERS_MAX
 from stator_operator.resources.custom_resource import Column, Resource, condition
 from stator_operator.resources.index_schema import (
     GLOBAL_INDEXES,
@@ -17,8 +17,6 @@ from stator_operator.resources.index_schema import (
     VECTOR_INDEXES,
 )
 from stator_operator.resources.schema import (
-    CONDITIONS,
-    OBSERVED_GENERATION,
     Boolean,
     Field,
     Integer,
@@ -26,6 +24,8 @@ from stator_operator.resources.schema import (
     Structure,
     Text,
     object_name,
+    pool_name,
+    status_schema,
     stays_or_stays_away,
     unchangeable,
 )
@@ -45,10 +45,7 @@ def _time(description: str) -> Text:
 
 
 def _status(fields: dict[str, Field]) -> Structure:
-    return Structure(
-        "How far it is.",
-        {"observedGeneration": OBSERVED_GENERATION, **fields, "conditions": CONDITIONS},
-    )
+    return status_schema("How far it is.", fields)
 
 
 TABLE_NAME = _table_name("The tableName of a Table of this namespace.", unchangeable("tableName"))
@@ -266,12 +263,7 @@ RESTORE = Resource(
             ),
             "source": _SOURCE,
             "tableName": _table_name("The name of the new table."),
-            "pool": Text(
-                "The StoragePool of the new tables. Its archive has the source.",
-                POOL_NAME_CHARACTERS_MAX,
-                1,
-                POOL_NAME_PATTERN,
-            ),
+            "pool": pool_name("The StoragePool of the new tables. Its archive has the source."),
             "overrides": _OVERRIDES,
             "cancel": Boolean("Whether to give it up, and remove its unfinished table."),
         },

@@ -2,18 +2,18 @@
 
 from __future__ import annotations
 
-from stator_operator.naming import POOL_NAME_CHARACTERS_MAX, POOL_NAME_PATTERN
+from stator_operator.naming import POOL_NAME_CHARACTERS_MAX
 from stator_operator.resources.backup_resources import TABLE_NAME
 from stator_operator.resources.custom_resource import Column, Resource, condition
 from stator_operator.resources.schema import (
-    CONDITIONS,
-    OBSERVED_GENERATION,
     Boolean,
     Integer,
     ListOf,
     Rule,
     Structure,
     Text,
+    pool_name,
+    status_schema,
     stays_or_stays_away,
     unchangeable,
 )
@@ -46,13 +46,7 @@ _WITNESS = Structure(
     "The Region of a Strong table that keeps only its log. Its cluster gets no Table.",
     {
         "region": region_name("One of spec.regions."),
-        "pool": Text(
-            "The StoragePool there that keeps the log.",
-            POOL_NAME_CHARACTERS_MAX,
-            1,
-            POOL_NAME_PATTERN,
-            default="default",
-        ),
+        "pool": pool_name("The StoragePool there that keeps the log.", default="default"),
     },
     required=("region",),
     rules=(unchangeable("the witness"),),
@@ -136,16 +130,14 @@ GLOBAL_TABLE = Resource(
         required=("tableName", "regions"),
         rules=_STRONG_RULES,
     ),
-    status=Structure(
+    status=status_schema(
         "How it is, as seen from this cluster.",
         {
-            "observedGeneration": OBSERVED_GENERATION,
             "pool": Text("The StoragePool of the table.", POOL_NAME_CHARACTERS_MAX),
             "region": Text("The Region of that pool.", 63),
             # Members that the spec no longer names are among them.
             "regions": ListOf("The other Regions.", _SEEN, 4 * REGIONS_MAX, keys=("name",)),
             "summary": Text("The same in one line.", 16_384),
-            "conditions": CONDITIONS,
         },
     ),
     columns=(

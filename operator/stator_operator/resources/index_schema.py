@@ -118,13 +118,16 @@ PROJECTION = Structure(
 )
 
 
-def _units(what: str) -> Integer:
+def units_per_second(what: str) -> Integer:
     return Integer(f"{what} units per second.", 1, THROUGHPUT_UNITS_VALUE_MAX)
 
 
 PROVISIONED_THROUGHPUT = Structure(
     "What it is provisioned for, with the billing mode PROVISIONED.",
-    {"readCapacityUnits": _units("Read"), "writeCapacityUnits": _units("Write")},
+    {
+        "readCapacityUnits": units_per_second("Read"),
+        "writeCapacityUnits": units_per_second("Write"),
+    },
     required=("readCapacityUnits", "writeCapacityUnits"),
 )
 

@@ -14,6 +14,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, Protocol
 
+from stator_operator.naming import POOL_NAME_CHARACTERS_MAX, POOL_NAME_PATTERN
+
 
 @dataclass(frozen=True, slots=True)
 class Rule:
@@ -226,6 +228,13 @@ def object_name(description: str, *rules: Rule) -> Text:
     return Text(description, 253, 1, f"^{OBJECT_NAME}$", rules=rules)
 
 
+def pool_name(description: str, *rules: Rule, default: str | None = None) -> Text:
+    """The name of a StoragePool."""
+    return Text(
+        description, POOL_NAME_CHARACTERS_MAX, 1, POOL_NAME_PATTERN, default=default, rules=rules
+    )
+
+
 CONDITIONS = ListOf(
     "What is so at present, each with its reason and what to do about it.",
     Structure(
@@ -244,6 +253,13 @@ CONDITIONS = ListOf(
     keys=("type",),
 )
 OBSERVED_GENERATION = Integer("The newest generation of the spec that the operator has seen.", 0)
+
+
+def status_schema(description: str, fields: Mapping[str, Field]) -> Structure:
+    """A status: these fields, between the two that every status has."""
+    return Structure(
+        description, {"observedGeneration": OBSERVED_GENERATION, **fields, "conditions": CONDITIONS}
+    )
 
 
 def _with_options(

@@ -20,9 +20,7 @@ from stator_operator.resources.pool_scaling_schema import (
     scaling_status,
 )
 from stator_operator.resources.schema import (
-    CONDITIONS,
     OBJECT_NAME,
-    OBSERVED_GENERATION,
     Boolean,
     Integer,
     ListOf,
@@ -33,6 +31,7 @@ from stator_operator.resources.schema import (
     TextByName,
     object_name,
     quantity,
+    status_schema,
     stays_or_stays_away,
     unchangeable,
 )
@@ -523,10 +522,9 @@ SPEC = Structure(
     ),
 )
 
-STATUS = Structure(
+STATUS = status_schema(
     "What there is.",
     {
-        "observedGeneration": OBSERVED_GENERATION,
         "clusterId": Text(
             "What the pods of this pool know each other by. It outlives the object.", 64
         ),
@@ -553,7 +551,6 @@ STATUS = Structure(
             keys=("name",),
         ),
         "autoScaling": scaling_status(ZONES_MAX),
-        "conditions": CONDITIONS,
     },
 )
 

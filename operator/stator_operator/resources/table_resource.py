@@ -46,14 +46,14 @@ from stator_operator.resources.scaling_schema import (
     with_auto_scaling,
 )
 from stator_operator.resources.schema import (
-    CONDITIONS,
-    OBSERVED_GENERATION,
     Boolean,
     Integer,
     ListOf,
     Rule,
     Structure,
     Text,
+    pool_name,
+    status_schema,
     stays_or_stays_away,
     unchangeable,
 )
@@ -254,12 +254,8 @@ SPEC = Structure(
             NAME_PATTERN,
             rules=(unchangeable("tableName"),),
         ),
-        "pool": Text(
-            "The StoragePool that the table lies in, of the same namespace.",
-            POOL_NAME_CHARACTERS_MAX,
-            1,
-            POOL_NAME_PATTERN,
-            rules=(unchangeable("pool"),),
+        "pool": pool_name(
+            "The StoragePool that the table lies in, of the same namespace.", unchangeable("pool")
         ),
         "storage": storage_pool_resource.SPEC,
         "attributeDefinitions": ListOf(
@@ -321,10 +317,9 @@ _INDEX_STATUS = Structure(
     required=("indexName",),
 )
 
-STATUS = Structure(
+STATUS = status_schema(
     "What there is.",
     {
-        "observedGeneration": OBSERVED_GENERATION,
         "tableStatus": Text("DynamoDB's TableStatus.", 64),
         "tableId": Text("DynamoDB's TableId.", 64),
         "tableArn": Text("DynamoDB's TableArn.", 1_024),
@@ -352,7 +347,6 @@ STATUS = Structure(
         "vectorIndexes": ListOf(
             "Its vector indexes.", _INDEX_STATUS, items_max=VECTOR_INDEXES_MAX, keys=("indexName",)
         ),
-        "conditions": CONDITIONS,
     },
 )
 

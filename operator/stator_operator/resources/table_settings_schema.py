@@ -8,34 +8,27 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from stator_core.limits import THROUGHPUT_UNITS_VALUE_MAX
 from stator_core.requests.members.constraints import TABLE_CLASS
-from stator_operator.resources.schema import (
-    Boolean,
-    Document,
-    Field,
-    Integer,
-    ListOf,
-    Rule,
-    Structure,
-    Text,
-)
+from stator_operator.resources.index_schema import units_per_second
+from stator_operator.resources.schema import Boolean, Document, Field, ListOf, Rule, Structure, Text
 
 _STAYS = "Without it, what is set stays."
-
-
-def _units(what: str) -> Integer:
-    return Integer(f"{what} units per second.", 1, THROUGHPUT_UNITS_VALUE_MAX)
 
 
 _CAPACITY: dict[str, Field] = {
     "onDemandThroughput": Structure(
         f"Caps, with the billing mode PAY_PER_REQUEST. An empty object removes them. {_STAYS}",
-        {"maxReadRequestUnits": _units("Read"), "maxWriteRequestUnits": _units("Write")},
+        {
+            "maxReadRequestUnits": units_per_second("Read"),
+            "maxWriteRequestUnits": units_per_second("Write"),
+        },
     ),
     "warmThroughput": Structure(
         "The units that it is ready for, at least. They never go down.",
-        {"readUnitsPerSecond": _units("Read"), "writeUnitsPerSecond": _units("Write")},
+        {
+            "readUnitsPerSecond": units_per_second("Read"),
+            "writeUnitsPerSecond": units_per_second("Write"),
+        },
     ),
 }
 

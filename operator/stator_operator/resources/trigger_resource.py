@@ -9,8 +9,6 @@ from stator_operator.naming import POOL_NAME_CHARACTERS_MAX
 from stator_operator.resources.backup_resources import TABLE_NAME
 from stator_operator.resources.custom_resource import Column, Resource, condition
 from stator_operator.resources.schema import (
-    CONDITIONS,
-    OBSERVED_GENERATION,
     Boolean,
     Integer,
     ListOf,
@@ -18,6 +16,7 @@ from stator_operator.resources.schema import (
     Structure,
     Text,
     object_name,
+    status_schema,
     unchangeable,
 )
 from stator_operator.resources.storage_pool_resource import QUEUE_PATTERN, TARGET_PATTERN
@@ -173,10 +172,9 @@ TRIGGER = Resource(
     short_name="trg",
     description="Sends the changes of a Table to a Service or a URL, at least once and in order.",
     spec=_SPEC,
-    status=Structure(
+    status=status_schema(
         "How it is. The figures may be a minute old.",
         {
-            "observedGeneration": OBSERVED_GENERATION,
             "pool": Text("The StoragePool of the table.", POOL_NAME_CHARACTERS_MAX),
             "uuid": Text("That of its event source mapping.", 36),
             "state": Text("Active, or in one word why it is not.", 64),
@@ -187,7 +185,6 @@ TRIGGER = Resource(
             "droppedRecords": Integer("How many it gave up while the dead letters were full.", 0),
             "missedRecords": Integer("How many have left the stream undelivered.", 0),
             "updateTime": Text("When these figures last changed.", format="date-time"),
-            "conditions": CONDITIONS,
         },
     ),
     columns=(
