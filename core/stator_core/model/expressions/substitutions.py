@@ -65,6 +65,14 @@ class Layer(Enum):
         """The error of a refusal that this layer envelopes if it envelopes any."""
         return ValidationException(ENVELOPE + text if self is Layer.NEW_ENVELOPED else text)
 
+    def refused_value(self, refused: ValueRefused) -> ValidationException:
+        """The error for a refused value outside ExpressionAttributeValues."""
+        if self is Layer.OLD or refused.old_layer:
+            return ValidationException(refused.message_old)
+        if refused.enveloped_on_writes:
+            return self.refused(refused.message_new)
+        return ValidationException(refused.message_new)
+
 
 class Substitutions:
     """Checked placeholders, and which of them the expressions compiled so far have used."""

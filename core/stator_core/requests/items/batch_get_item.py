@@ -37,7 +37,7 @@ from stator_core.requests.members.constraints import (
     length_at_most,
     table_name_of,
 )
-from stator_core.requests.members.layers import plain_values
+from stator_core.requests.members.layers import mixing_text, plain_values
 from stator_core.requests.members.nested_keys import check_nested_keys
 from stator_core.requests.members.return_values import NONE
 from stator_core.requests.members.shapes import (
@@ -73,10 +73,7 @@ SHAPE = Structure(
 _TABLE_MEMBERS = frozenset(
     ("Keys", "ConsistentRead", "ProjectionExpression", "ExpressionAttributeNames")
 )
-MIXED = (
-    "Can not use both expression and non-expression parameters in the same request: "
-    "Non-expression parameters: {AttributesToGet} Expression parameters: {ProjectionExpression}"
-)
+MIXED = mixing_text(["AttributesToGet"], ["ProjectionExpression"])
 NAMES_WITHOUT_EXPRESSION = "ExpressionAttributeNames can only be specified when using expressions"
 REQUIRED = "The requestItems parameter is required for BatchGetItem"
 DUPLICATES = "Provided list of item keys contains duplicates"
@@ -325,9 +322,7 @@ def _table(name: str, wanted: dict[str, Any], layer: Layer) -> TableKeys:
         try:
             validate_item(key)
         except ValueRefused as refused:
-            old = layer is Layer.OLD or refused.old_layer
-            message = refused.message_old if old else refused.message_new
-            raise ValidationException(message) from None
+            raise layer.refused_value(refused) from None
     projection = None
     if "AttributesToGet" in wanted:
         projection = compile_attributes_to_get(wanted["AttributesToGet"])

@@ -17,11 +17,7 @@ from stator_core.model.keys import keys
 from stator_core.model.tables.table import Table
 from stator_core.model.values.item import Item, validate_item
 from stator_core.requests.items.evaluated import Evaluated
-from stator_core.requests.items.write_condition import (
-    check_conditional_operator,
-    expected_condition,
-    expression_condition,
-)
+from stator_core.requests.items.write_condition import WRITE_MEMBERS, checked_put_or_delete
 from stator_core.requests.members.constraints import is_table_name, table_name_of
 from stator_core.requests.members.layers import Reading, plain_values
 from stator_core.requests.members.nested_keys import check_nested_keys
@@ -32,31 +28,9 @@ from stator_core.requests.members.return_values import (
     options,
     require,
 )
-from stator_core.requests.members.rules import OLD_OR_NOTHING_ONLY
-from stator_core.requests.members.shapes import (
-    ATTRIBUTE_MAP,
-    EXPECTED,
-    STRING,
-    STRING_MAP,
-    Structure,
-)
+from stator_core.requests.members.shapes import ATTRIBUTE_MAP, Structure
 
-SHAPE = Structure(
-    "DeleteItemInput",
-    {
-        "TableName": STRING,
-        "Key": ATTRIBUTE_MAP,
-        "Expected": EXPECTED,
-        "ConditionalOperator": STRING,
-        "ReturnValues": STRING,
-        "ReturnConsumedCapacity": STRING,
-        "ReturnItemCollectionMetrics": STRING,
-        "ConditionExpression": STRING,
-        "ExpressionAttributeNames": STRING_MAP,
-        "ExpressionAttributeValues": ATTRIBUTE_MAP,
-        "ReturnValuesOnConditionCheckFailure": STRING,
-    },
-)
+SHAPE = Structure("DeleteItemInput", {**WRITE_MEMBERS, "Key": ATTRIBUTE_MAP})
 _LEGACY = frozenset(("Expected", "ConditionalOperator"))
 _USUAL = SHAPE.members.keys() - _LEGACY
 
@@ -141,16 +115,7 @@ def _parse_usual(body: dict[str, Any]) -> DeleteItem | None:
 def _parse_in_order(body: dict[str, Any]) -> DeleteItem:
     """The slow path: every check in DynamoDB's order, as captured 2026-10."""
     reading = Reading("DeleteItem", body, SHAPE)
-    body = reading.body
-    reading.refuse_empty_names()
-    reading.refuse_mixing()
-    check_conditional_operator(reading)
-    substitutions = reading.substitutions()
-    reading.values_of("Key")
-    condition = expected_condition(reading) or expression_condition(reading, substitutions)
-    reading.refuse_unused(substitutions)
-    if body.get("ReturnValues", NONE) not in OLD_OR_NOTHING:
-        raise reading.refused(OLD_OR_NOTHING_ONLY)  # The new layer said so among the members.
+    _, condition = checked_put_or_delete(reading, "Key")
     return DeleteItem(
         table_name_of(body["TableName"]),
         body["Key"],

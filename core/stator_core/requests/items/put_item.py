@@ -22,11 +22,7 @@ from stator_core.model.keys import keys
 from stator_core.model.tables.table import Table
 from stator_core.model.values.item import TOO_LARGE, Item, accept_item
 from stator_core.requests.items.evaluated import Evaluated, is_too_large
-from stator_core.requests.items.write_condition import (
-    check_conditional_operator,
-    expected_condition,
-    expression_condition,
-)
+from stator_core.requests.items.write_condition import WRITE_MEMBERS, checked_put_or_delete
 from stator_core.requests.members.constraints import is_table_name, table_name_of
 from stator_core.requests.members.layers import Reading, plain_values
 from stator_core.requests.members.nested_keys import check_nested_keys
@@ -37,31 +33,9 @@ from stator_core.requests.members.return_values import (
     options,
     require,
 )
-from stator_core.requests.members.rules import OLD_OR_NOTHING_ONLY
-from stator_core.requests.members.shapes import (
-    ATTRIBUTE_MAP,
-    EXPECTED,
-    STRING,
-    STRING_MAP,
-    Structure,
-)
+from stator_core.requests.members.shapes import ATTRIBUTE_MAP, Structure
 
-SHAPE = Structure(
-    "PutItemInput",
-    {
-        "TableName": STRING,
-        "Item": ATTRIBUTE_MAP,
-        "Expected": EXPECTED,
-        "ReturnValues": STRING,
-        "ReturnConsumedCapacity": STRING,
-        "ReturnItemCollectionMetrics": STRING,
-        "ConditionalOperator": STRING,
-        "ConditionExpression": STRING,
-        "ExpressionAttributeNames": STRING_MAP,
-        "ExpressionAttributeValues": ATTRIBUTE_MAP,
-        "ReturnValuesOnConditionCheckFailure": STRING,
-    },
-)
+SHAPE = Structure("PutItemInput", {**WRITE_MEMBERS, "Item": ATTRIBUTE_MAP})
 _LEGACY = frozenset(("Expected", "ConditionalOperator"))
 _USUAL = SHAPE.members.keys() - _LEGACY
 
@@ -165,16 +139,7 @@ def _parse_usual(body: dict[str, Any]) -> PutItem | None:
 def _parse_in_order(body: dict[str, Any]) -> PutItem:
     """The slow path: every check in DynamoDB's order, as captured 2026-10."""
     reading = Reading("PutItem", body, SHAPE)
-    body = reading.body
-    reading.refuse_empty_names()
-    reading.refuse_mixing()
-    check_conditional_operator(reading)
-    substitutions = reading.substitutions()
-    size = reading.values_of("Item")
-    condition = expected_condition(reading) or expression_condition(reading, substitutions)
-    reading.refuse_unused(substitutions)
-    if body.get("ReturnValues", NONE) not in OLD_OR_NOTHING:
-        raise reading.refused(OLD_OR_NOTHING_ONLY)
+    size, condition = checked_put_or_delete(reading, "Item")
     return PutItem(
         table_name_of(body["TableName"]),
         body["Item"],

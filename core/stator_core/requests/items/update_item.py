@@ -33,7 +33,7 @@ from stator_core.model.values.item import (
 from stator_core.model.values.vector import may_be_vector
 from stator_core.requests.items.evaluated import Evaluated, is_too_large
 from stator_core.requests.items.write_condition import (
-    check_conditional_operator,
+    WRITE_MEMBERS,
     expected_condition,
     expression_condition,
 )
@@ -50,9 +50,7 @@ from stator_core.requests.members.return_values import (
 from stator_core.requests.members.shapes import (
     ATTRIBUTE_MAP,
     ATTRIBUTE_VALUE,
-    EXPECTED,
     STRING,
-    STRING_MAP,
     Map,
     Structure,
 )
@@ -60,21 +58,12 @@ from stator_core.requests.members.shapes import (
 SHAPE = Structure(
     "UpdateItemInput",
     {
-        "TableName": STRING,
+        **WRITE_MEMBERS,
         "Key": ATTRIBUTE_MAP,
         "AttributeUpdates": Map(
             Structure("AttributeValueUpdate", {"Value": ATTRIBUTE_VALUE, "Action": STRING})
         ),
-        "Expected": EXPECTED,
-        "ConditionalOperator": STRING,
-        "ReturnValues": STRING,
-        "ReturnConsumedCapacity": STRING,
-        "ReturnItemCollectionMetrics": STRING,
         "UpdateExpression": STRING,
-        "ConditionExpression": STRING,
-        "ExpressionAttributeNames": STRING_MAP,
-        "ExpressionAttributeValues": ATTRIBUTE_MAP,
-        "ReturnValuesOnConditionCheckFailure": STRING,
     },
 )
 ACTIONS = frozenset(("ADD", "DELETE", "PUT"))
@@ -269,7 +258,7 @@ def _parse_in_order(body: dict[str, Any]) -> UpdateItem:
     body = reading.body
     reading.refuse_empty_names()
     reading.refuse_mixing()
-    check_conditional_operator(reading)
+    reading.check_conditional_operator("Expected")
     substitutions = reading.substitutions()
     reading.values_of("Key")
     update = _attribute_updates(reading)

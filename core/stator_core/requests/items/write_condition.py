@@ -1,8 +1,7 @@
-"""The condition of a write, however it is written: ConditionExpression or the older Expected.
+"""What the three writes share: members, and a condition as ConditionExpression or as Expected.
 
-Called by `put_item.py`, `update_item.py` and `delete_item.py` in their slow paths, after their
-values and substitutions have been read. AWS: PutItem, request parameters; Legacy conditional
-parameters. The three texts about ConditionalOperator are as DynamoDB answers (captured 2026-10).
+Called by `put_item.py`, `update_item.py` and `delete_item.py` in their slow paths. AWS: PutItem,
+request parameters; Legacy conditional parameters.
 """
 
 from __future__ import annotations
@@ -11,26 +10,38 @@ from stator_core.model.expressions.evaluate import Condition, compile_condition
 from stator_core.model.expressions.legacy import compile_expected
 from stator_core.model.expressions.substitutions import Substitutions
 from stator_core.requests.members.layers import Reading
+from stator_core.requests.members.return_values import NONE, OLD_OR_NOTHING
+from stator_core.requests.members.rules import OLD_OR_NOTHING_ONLY
+from stator_core.requests.members.shapes import ATTRIBUTE_MAP, EXPECTED, STRING, STRING_MAP, Shape
 
-OPERATORS = frozenset(("AND", "OR"))
-# Sic: ALL for AND.
-UNKNOWN_OPERATOR = "Failed to satisfy constraint: Member must satisfy enum value set: [ALL, OR]"
+# The members that all three writes have.
+WRITE_MEMBERS: dict[str, Shape] = {
+    "TableName": STRING,
+    "Expected": EXPECTED,
+    "ReturnValues": STRING,
+    "ReturnConsumedCapacity": STRING,
+    "ReturnItemCollectionMetrics": STRING,
+    "ConditionalOperator": STRING,
+    "ConditionExpression": STRING,
+    "ExpressionAttributeNames": STRING_MAP,
+    "ExpressionAttributeValues": ATTRIBUTE_MAP,
+    "ReturnValuesOnConditionCheckFailure": STRING,
+}
 
 
-def check_conditional_operator(reading: Reading) -> None:
-    """ConditionalOperator against the number of conditions that it could join."""
-    operator = reading.body.get("ConditionalOperator")
-    if operator is None:
-        return
-    conditions = len(reading.body.get("Expected", {}))
-    if conditions == 0:
-        raise reading.refused("ConditionalOperator cannot be used without Filter or Expected")
-    if conditions == 1:
-        raise reading.refused(
-            "ConditionalOperator can only be used when Filter or Expected has two or more elements"
-        )
-    if operator not in OPERATORS:
-        raise reading.refused(UNKNOWN_OPERATOR)
+def checked_put_or_delete(reading: Reading, member: str) -> tuple[int, Condition | None]:
+    """The size of `member`, Item or Key, and the condition. The order is as captured 2026-10."""
+    reading.refuse_empty_names()
+    reading.refuse_mixing()
+    reading.check_conditional_operator("Expected")
+    substitutions = reading.substitutions()
+    size = reading.values_of(member)
+    condition = expected_condition(reading) or expression_condition(reading, substitutions)
+    reading.refuse_unused(substitutions)
+    # The new layer of DeleteItem has refused this already, among the members.
+    if reading.body.get("ReturnValues", NONE) not in OLD_OR_NOTHING:
+        raise reading.refused(OLD_OR_NOTHING_ONLY)
+    return size, condition
 
 
 def expected_condition(reading: Reading) -> Condition | None:

@@ -76,6 +76,11 @@ def in_enum(members: Collection[str]) -> str:
     return f"satisfy enum value set: [{', '.join(members)}]"
 
 
+def path_name(member: str) -> str:
+    """A member as the old wording prints it in a path: `keySchema`."""
+    return member[0].lower() + member[1:]
+
+
 MATCH_NAME_PATTERN = f"satisfy regular expression pattern: {NAME_PATTERN_TEXT}"
 
 

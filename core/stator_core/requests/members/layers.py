@@ -17,6 +17,7 @@ from typing import Any, Final, ParamSpec, TypeVar
 from stator_core.errors import ValidationException
 from stator_core.model.expressions.substitutions import Layer, Substitutions, refuse_empty_names
 from stator_core.model.values.item import EMPTY_NAME, ValueRefused, check_names, validate_item
+from stator_core.requests.members.constraints import CONDITIONAL_OPERATOR
 from stator_core.requests.members.return_values import NONE, Options
 from stator_core.requests.members.rules import Operation, check_members, is_read_by_old_layer
 from stator_core.requests.members.shapes import Oddities, Structure, check, note_oddities
@@ -44,26 +45,20 @@ LEGACY: Final[dict[Operation, tuple[str, ...]]] = {
     "DeleteItem": ("Expected", "ConditionalOperator"),
     "GetItem": ("AttributesToGet",),
 }
+# As DynamoDB answers (captured 2026-10). Sic: ALL for AND.
+UNKNOWN_OPERATOR = "Failed to satisfy constraint: Member must satisfy enum value set: [ALL, OR]"
+ONE_CONDITION_TO_JOIN: Final = (
+    "ConditionalOperator can only be used when Filter or Expected has two or more elements"
+)
 # Values with these members are what they seem; others may hide a boolean written as a string.
 _PLAIN = frozenset(("S", "N", "B", "SS", "NS", "BS"))
 
 
-class Reading:
-    """One request on its way through the slow path."""
+class SlowPath:
+    """What the slow paths of single items and of ranges share. Errors are in the layer's words."""
 
-    __slots__ = ("body", "layer", "operation")
-
-    def __init__(self, operation: Operation, body: dict[str, Any], shape: Structure) -> None:
-        """Check JSON types, then every member by itself; keep the members that DynamoDB knows.
-
-        Raises SerializationException, then the collected ValidationException.
-        """
-        oddities = check(body, shape)
-        old_layer = is_read_by_old_layer(operation, body, oddities)
-        self.operation = operation
-        self.layer = Layer.OLD if old_layer else LAYERS[operation]
-        self.body = {name: member for name, member in body.items() if name in shape.members}
-        check_members(operation, self.body, old_layer)
+    body: dict[str, Any]
+    layer: Layer
 
     def step(
         self,
@@ -78,7 +73,7 @@ class Reading:
         try:
             return action(*arguments, **named)
         except ValueRefused as refused:
-            raise self.refused_value(refused) from None
+            raise self.layer.refused_value(refused) from None
         except ValidationException as error:
             raise self.refused(error.message or "") from None
 
@@ -86,20 +81,49 @@ class Reading:
         """The error for a text that the new layer of the writes sends in the envelope."""
         return self.layer.refused(text)
 
-    def refused_value(self, refused: ValueRefused) -> ValidationException:
-        """The error for a refused value outside ExpressionAttributeValues."""
-        if self.layer is Layer.OLD or refused.old_layer:
-            return ValidationException(refused.message_old)
-        if refused.enveloped_on_writes:
-            return self.refused(refused.message_new)
-        return ValidationException(refused.message_new)
+    def substitutions(self) -> Substitutions:
+        """ExpressionAttributeNames and ExpressionAttributeValues. Raises ValidationException."""
+        return Substitutions.parse(self.body, self.layer)
+
+    def refuse_unused(self, substitutions: Substitutions) -> None:
+        """After all expressions: placeholders that none of them used."""
+        substitutions.check_all_used(self.layer)
+
+    def check_conditional_operator(self, member: str) -> None:
+        """ConditionalOperator against the number of conditions in `member` that it could join."""
+        operator = self.body.get("ConditionalOperator")
+        if operator is None:
+            return
+        conditions = len(self.body.get(member, {}))
+        if conditions == 0:
+            raise self.refused("ConditionalOperator cannot be used without Filter or Expected")
+        if conditions == 1:
+            raise self.refused(ONE_CONDITION_TO_JOIN)
+        if operator not in CONDITIONAL_OPERATOR:
+            raise self.refused(UNKNOWN_OPERATOR)
+
+
+class Reading(SlowPath):
+    """One request for a single item, on its way through the slow path."""
+
+    def __init__(self, operation: Operation, body: dict[str, Any], shape: Structure) -> None:
+        """Check JSON types, then every member by itself; keep the members that DynamoDB knows.
+
+        Raises SerializationException, then the collected ValidationException.
+        """
+        oddities = check(body, shape)
+        old_layer = is_read_by_old_layer(operation, body, oddities)
+        self.operation = operation
+        self.layer = Layer.OLD if old_layer else LAYERS[operation]
+        self.body = {name: member for name, member in body.items() if name in shape.members}
+        check_members(operation, self.body, old_layer)
 
     def values_of(self, member: str) -> int:
         """Check the Item or the Key, in place; its size in bytes. Raises ValidationException."""
         try:
             return validate_item(self.body[member])
         except ValueRefused as refused:
-            raise self.refused_value(refused) from None
+            raise self.layer.refused_value(refused) from None
 
     def refuse_empty_names(self) -> None:
         """DynamoDB looks for empty attribute names before all else that spans members."""
@@ -114,11 +138,7 @@ class Reading:
         expressions = [name for name in EXPRESSIONS[self.operation] if name in self.body]
         legacy = [name for name in LEGACY[self.operation] if name in self.body]
         if expressions and legacy:
-            raise self.refused(
-                "Can not use both expression and non-expression parameters in the same request: "
-                f"Non-expression parameters: {{{', '.join(legacy)}}} "
-                f"Expression parameters: {{{', '.join(expressions)}}}"
-            )
+            raise self.refused(mixing_text(legacy, expressions))
         if expressions:
             return
         for placeholders in ("ExpressionAttributeNames", "ExpressionAttributeValues"):
@@ -135,14 +155,6 @@ class Reading:
         names = EXPRESSIONS[self.operation]
         return f": {' and '.join(names)} {'is' if len(names) == 1 else 'are'} null"
 
-    def substitutions(self) -> Substitutions:
-        """ExpressionAttributeNames and ExpressionAttributeValues. Raises ValidationException."""
-        return Substitutions.parse(self.body, self.layer)
-
-    def refuse_unused(self, substitutions: Substitutions) -> None:
-        """After all expressions: placeholders that none of them used."""
-        substitutions.check_all_used(self.layer)
-
     def options(self) -> Options:
         """The four options of a write, which the member rules have passed."""
         get = self.body.get
@@ -152,6 +164,15 @@ class Reading:
             get("ReturnConsumedCapacity", NONE),
             get("ReturnItemCollectionMetrics", NONE),
         )
+
+
+def mixing_text(legacy: list[str], expressions: list[str]) -> str:
+    """The refusal of a request that has parameters of both kinds."""
+    return (
+        "Can not use both expression and non-expression parameters in the same request: "
+        f"Non-expression parameters: {{{', '.join(legacy)}}} "
+        f"Expression parameters: {{{', '.join(expressions)}}}"
+    )
 
 
 def _named_values(body: dict[str, Any], *, with_substitutions: bool) -> Iterator[dict[str, Any]]:

@@ -25,6 +25,7 @@ from stator_core.requests.members.constraints import (
     check_empty_table_name,
     check_table_name,
     length_at_least,
+    path_name,
 )
 from stator_core.requests.members.return_values import OLD_OR_NOTHING
 from stator_core.requests.members.shapes import Oddities
@@ -41,11 +42,11 @@ RETURN_VALUES_NEW: Final = (
 OLD_OR_NOTHING_ONLY: Final = "ReturnValues can only be ALL_OLD or NONE"
 
 
-def _table_name(body: Body, violations: Violations) -> None:
+def table_name(body: Body, violations: Violations) -> None:
     check_table_name(violations, body.get("TableName"))
 
 
-def _table_name_in_old_layer(body: Body, violations: Violations) -> None:
+def table_name_in_old_layer(body: Body, violations: Violations) -> None:
     name = body.get("TableName")
     if name == "":
         violations.add("tableName", name, length_at_least(1))
@@ -55,7 +56,7 @@ def _table_name_in_old_layer(body: Body, violations: Violations) -> None:
 
 def _no_table_name_in_old_layer(body: Body, violations: Violations) -> None:
     if not body.get("TableName"):
-        _table_name_in_old_layer(body, violations)
+        table_name_in_old_layer(body, violations)
 
 
 def _item(body: Body, violations: Violations) -> None:
@@ -66,34 +67,24 @@ def _key(body: Body, violations: Violations) -> None:
     violations.require("key", body.get("Key"))
 
 
-def _consumed_capacity(body: Body, violations: Violations) -> None:
-    member = body.get("ReturnConsumedCapacity")
-    violations.enum("returnConsumedCapacity", member, RETURN_CONSUMED_CAPACITY)
+def enum_rule(member: str, values: tuple[str, ...]) -> Rule:
+    """The rule that an optional member is one of these values."""
+    path = path_name(member)
+    return lambda body, violations: violations.enum(path, body.get(member), values)
+
+
+consumed_capacity = enum_rule("ReturnConsumedCapacity", RETURN_CONSUMED_CAPACITY)
+conditional_operator_in_old_layer = enum_rule("ConditionalOperator", CONDITIONAL_OPERATOR)
+_return_values_in_old_layer = enum_rule("ReturnValues", RETURN_VALUES)
+_collection_metrics = enum_rule("ReturnItemCollectionMetrics", RETURN_ITEM_COLLECTION_METRICS)
+_on_failure = enum_rule(
+    "ReturnValuesOnConditionCheckFailure", RETURN_VALUES_ON_CONDITION_CHECK_FAILURE
+)
 
 
 def _return_values(body: Body, violations: Violations) -> None:
     if body.get("ReturnValues", "NONE") not in RETURN_VALUES:
         violations.add_sentence(RETURN_VALUES_NEW)
-
-
-def _return_values_in_old_layer(body: Body, violations: Violations) -> None:
-    violations.enum("returnValues", body.get("ReturnValues"), RETURN_VALUES)
-
-
-def _collection_metrics(body: Body, violations: Violations) -> None:
-    member = body.get("ReturnItemCollectionMetrics")
-    violations.enum("returnItemCollectionMetrics", member, RETURN_ITEM_COLLECTION_METRICS)
-
-
-def _on_failure(body: Body, violations: Violations) -> None:
-    member = body.get("ReturnValuesOnConditionCheckFailure")
-    violations.enum(
-        "returnValuesOnConditionCheckFailure", member, RETURN_VALUES_ON_CONDITION_CHECK_FAILURE
-    )
-
-
-def _conditional_operator_in_old_layer(body: Body, violations: Violations) -> None:
-    violations.enum("conditionalOperator", body.get("ConditionalOperator"), CONDITIONAL_OPERATOR)
 
 
 def _attributes_to_get(body: Body, violations: Violations) -> None:
@@ -112,51 +103,51 @@ def _old_or_nothing(body: Body, violations: Violations) -> None:
 
 NEW_LAYER: Final[dict[Operation, tuple[Rule, ...]]] = {
     "PutItem": (
-        _table_name,
-        _consumed_capacity,
+        table_name,
+        consumed_capacity,
         _return_values,
         _collection_metrics,
         _on_failure,
     ),
     "DeleteItem": (
-        _table_name,
-        _consumed_capacity,
+        table_name,
+        consumed_capacity,
         _return_values,
         _collection_metrics,
         _on_failure,
         _old_or_nothing,
     ),
-    "GetItem": (_key, _table_name, _consumed_capacity, _attributes_to_get),
+    "GetItem": (_key, table_name, consumed_capacity, _attributes_to_get),
 }
 OLD_LAYER: Final[dict[Operation, tuple[Rule, ...]]] = {
     "PutItem": (
-        _table_name_in_old_layer,
+        table_name_in_old_layer,
         _item,
-        _consumed_capacity,
+        consumed_capacity,
         _return_values_in_old_layer,
         _collection_metrics,
         _on_failure,
-        _conditional_operator_in_old_layer,
+        conditional_operator_in_old_layer,
     ),
     "UpdateItem": (
-        _consumed_capacity,
+        consumed_capacity,
         _no_table_name_in_old_layer,
         _return_values_in_old_layer,
-        _conditional_operator_in_old_layer,
+        conditional_operator_in_old_layer,
         _on_failure,
         _collection_metrics,
         _key,
     ),
     "DeleteItem": (
-        _table_name_in_old_layer,
+        table_name_in_old_layer,
         _key,
-        _consumed_capacity,
+        consumed_capacity,
         _return_values_in_old_layer,
         _collection_metrics,
         _on_failure,
-        _conditional_operator_in_old_layer,
+        conditional_operator_in_old_layer,
     ),
-    "GetItem": (_key, _table_name_in_old_layer, _consumed_capacity, _attributes_to_get),
+    "GetItem": (_key, table_name_in_old_layer, consumed_capacity, _attributes_to_get),
 }
 # UpdateItem's enum members, asked in this order up to the first bad one, and whether that one goes
 # behind the envelope.
@@ -164,7 +155,7 @@ UPDATE_ITEM_ENUMS: Final[tuple[tuple[Rule, bool], ...]] = (
     (_return_values, True),
     (_on_failure, False),
     (_collection_metrics, True),
-    (_consumed_capacity, False),
+    (consumed_capacity, False),
 )
 
 
@@ -179,23 +170,24 @@ def is_read_by_old_layer(operation: Operation, body: Body, oddities: Oddities) -
 def check_members(operation: Operation, body: Body, old_layer: bool) -> None:
     """Every member by itself. Raises ValidationException for what DynamoDB would list."""
     if old_layer:
-        _stop_at(body, *OLD_LAYER[operation])
+        stop_at(body, *OLD_LAYER[operation])
     else:
-        _stop_at(body, _empty_table_name)
+        stop_at(body, empty_table_name)
     if operation == "UpdateItem":
         _check_update_item(body)
     elif not old_layer:
-        _stop_at(body, *NEW_LAYER[operation])
+        stop_at(body, *NEW_LAYER[operation])
 
 
-def _stop_at(body: Body, *rules: Rule) -> None:
+def stop_at(body: Body, *rules: Rule) -> None:
+    """Raises one ValidationException for all of these rules that the body breaks."""
     violations = Violations()
     for rule in rules:
         rule(body, violations)
     violations.raise_any()
 
 
-def _empty_table_name(body: Body, violations: Violations) -> None:
+def empty_table_name(body: Body, violations: Violations) -> None:
     check_empty_table_name(violations, body.get("TableName"))
 
 

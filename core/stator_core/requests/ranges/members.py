@@ -9,30 +9,37 @@ everything at once and prints values.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from typing import Any, Final, Literal
 
 from stator_core.limits import SEGMENT_MAX, TOTAL_SEGMENTS_MAX
 from stator_core.model.values.item import Item
+from stator_core.requests.members import rules
 from stator_core.requests.members.constraints import (
-    CONDITIONAL_OPERATOR,
     RETURN_CONSUMED_CAPACITY,
     SELECT,
     TABLE_NAME,
     Violations,
-    check_empty_table_name,
-    check_table_name,
     length_at_least,
     value_at_least,
     value_at_most,
 )
 from stator_core.requests.members.layers import plain_values
 from stator_core.requests.members.return_values import NONE
-from stator_core.requests.members.shapes import INTEGER_MAX, Oddities
+from stator_core.requests.members.rules import Body, Rule
+from stator_core.requests.members.shapes import (
+    ATTRIBUTE_MAP,
+    BOOLEAN,
+    INTEGER,
+    INTEGER_MAX,
+    STRING,
+    STRING_LIST,
+    STRING_MAP,
+    Oddities,
+    Shape,
+)
 
 Operation = Literal["Query", "Scan"]
-Body = dict[str, Any]
-Rule = Callable[[Body, Violations], None]
 # IndexName, Select, Limit, ExclusiveStartKey, ConsistentRead, ReturnConsumedCapacity.
 Options = tuple[str | None, str | None, int | None, Item | None, bool, str]
 NO_OPTIONS: Final[Options] = (None, None, None, None, False, NONE)
@@ -42,6 +49,22 @@ ATTRIBUTES_TO_GET_MAX: Final = 255
 CONDITION_MEMBERS: Final[dict[Operation, dict[str, str]]] = {
     "Query": {"QueryFilter": "queryFilter", "KeyConditions": "keyConditions"},
     "Scan": {"ScanFilter": "scanFilter"},
+}
+# The members that both operations have.
+RANGE_MEMBERS: dict[str, Shape] = {
+    "TableName": STRING,
+    "IndexName": STRING,
+    "Select": STRING,
+    "AttributesToGet": STRING_LIST,
+    "Limit": INTEGER,
+    "ConsistentRead": BOOLEAN,
+    "ConditionalOperator": STRING,
+    "ExclusiveStartKey": ATTRIBUTE_MAP,
+    "ReturnConsumedCapacity": STRING,
+    "ProjectionExpression": STRING,
+    "FilterExpression": STRING,
+    "ExpressionAttributeNames": STRING_MAP,
+    "ExpressionAttributeValues": ATTRIBUTE_MAP,
 }
 
 
@@ -91,18 +114,13 @@ def is_index_name(text: Any) -> bool:
 def check_members(operation: Operation, body: Body, old_layer: bool) -> None:
     """Every member by itself. Raises ValidationException."""
     rounds = ((*OLD_LAYER, _operators_of(operation)),) if old_layer else NEW_LAYER[operation]
-    for rules in rounds:
-        violations = Violations()
-        for rule in rules:
-            rule(body, violations)
-        violations.raise_any()
+    for each in rounds:
+        rules.stop_at(body, *each)
 
 
 def check_select_member(body: Body) -> None:
     """Select by itself, which the new layer asks for after the parameters have been compared."""
-    violations = Violations()
-    _select(body, violations)
-    violations.raise_any()
+    rules.stop_at(body, _select)
 
 
 def _conditions_without_operator(operation: Operation, body: Body) -> Iterator[str]:
@@ -138,34 +156,10 @@ def _ranges_with_value(member: str, minimum: int, maximum: int | None = None) ->
     return rule
 
 
-def _empty_table_name(body: Body, violations: Violations) -> None:
-    check_empty_table_name(violations, body.get("TableName"))
-
-
-def _table_name(body: Body, violations: Violations) -> None:
-    check_table_name(violations, body.get("TableName"))
-
-
-def _table_name_in_old_layer(body: Body, violations: Violations) -> None:
-    if body.get("TableName") == "":
-        violations.add("tableName", "", length_at_least(1))
-    else:
-        check_table_name(violations, body.get("TableName"))
-
-
 def _index_name(body: Body, violations: Violations) -> None:
     name = body.get("IndexName")
     if name is not None:
         violations.name("indexName", name, both=True)
-
-
-def _consumed_capacity(body: Body, violations: Violations) -> None:
-    member = body.get("ReturnConsumedCapacity")
-    violations.enum("returnConsumedCapacity", member, RETURN_CONSUMED_CAPACITY)
-
-
-def _select(body: Body, violations: Violations) -> None:
-    violations.enum("select", body.get("Select"), SELECT)
 
 
 def _attributes_to_get(body: Body, violations: Violations) -> None:
@@ -180,10 +174,6 @@ def _no_attributes_to_get(body: Body, violations: Violations) -> None:
         violations.add_without_value("AttributesToGet", length_at_least(1))
 
 
-def _conditional_operator(body: Body, violations: Violations) -> None:
-    violations.enum("conditionalOperator", body.get("ConditionalOperator"), CONDITIONAL_OPERATOR)
-
-
 def _operators_of(operation: Operation) -> Rule:
     def rule(body: Body, violations: Violations) -> None:
         for path in _conditions_without_operator(operation, body):
@@ -192,27 +182,28 @@ def _operators_of(operation: Operation) -> Rule:
     return rule
 
 
+_select = rules.enum_rule("Select", SELECT)
 NEW_LAYER: Final[dict[Operation, tuple[tuple[Rule, ...], ...]]] = {
     "Query": (
-        (_ranges("Limit", 1), _no_attributes_to_get, _empty_table_name),
-        (_table_name, _consumed_capacity, _index_name, _attributes_to_get),
+        (_ranges("Limit", 1), _no_attributes_to_get, rules.empty_table_name),
+        (rules.table_name, rules.consumed_capacity, _index_name, _attributes_to_get),
     ),
     "Scan": (
         (
             _ranges_with_value("Limit", 1),
             _ranges("Segment", 0, SEGMENT_MAX),
             _ranges("TotalSegments", 1, TOTAL_SEGMENTS_MAX),
-            _empty_table_name,
+            rules.empty_table_name,
         ),
-        (_table_name, _consumed_capacity, _index_name, _attributes_to_get),
+        (rules.table_name, rules.consumed_capacity, _index_name, _attributes_to_get),
     ),
 }
 OLD_LAYER: Final[tuple[Rule, ...]] = (
     _select,
     _ranges_with_value("TotalSegments", 1, TOTAL_SEGMENTS_MAX),
-    _consumed_capacity,
-    _table_name_in_old_layer,
-    _conditional_operator,
+    rules.consumed_capacity,
+    rules.table_name_in_old_layer,
+    rules.conditional_operator_in_old_layer,
     _ranges_with_value("Segment", 0, SEGMENT_MAX),
     _ranges_with_value("Limit", 1),
     _index_name,

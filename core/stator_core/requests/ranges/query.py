@@ -34,41 +34,25 @@ from stator_core.requests.members.constraints import is_table_name, table_name_o
 from stator_core.requests.members.layers import plain_values
 from stator_core.requests.members.nested_keys import check_nested_keys
 from stator_core.requests.members.return_values import NONE
-from stator_core.requests.members.shapes import (
-    ATTRIBUTE_MAP,
-    BOOLEAN,
-    CONDITIONS,
-    INTEGER,
-    STRING,
-    STRING_LIST,
-    STRING_MAP,
-    Structure,
-)
+from stator_core.requests.members.shapes import BOOLEAN, CONDITIONS, STRING, Structure
 from stator_core.requests.ranges import selection, start_key
-from stator_core.requests.ranges.members import NO_OPTIONS, check_select_member, usual_options
+from stator_core.requests.ranges.members import (
+    NO_OPTIONS,
+    RANGE_MEMBERS,
+    check_select_member,
+    usual_options,
+)
 from stator_core.requests.ranges.read import KeyRange, RangeRead, after, find_index
 from stator_core.requests.ranges.reading import RangeReading
 
 SHAPE = Structure(
     "QueryInput",
     {
-        "TableName": STRING,
-        "IndexName": STRING,
-        "Select": STRING,
-        "AttributesToGet": STRING_LIST,
-        "Limit": INTEGER,
-        "ConsistentRead": BOOLEAN,
+        **RANGE_MEMBERS,
         "KeyConditions": CONDITIONS,
         "QueryFilter": CONDITIONS,
-        "ConditionalOperator": STRING,
         "ScanIndexForward": BOOLEAN,
-        "ExclusiveStartKey": ATTRIBUTE_MAP,
-        "ReturnConsumedCapacity": STRING,
-        "ProjectionExpression": STRING,
-        "FilterExpression": STRING,
         "KeyConditionExpression": STRING,
-        "ExpressionAttributeNames": STRING_MAP,
-        "ExpressionAttributeValues": ATTRIBUTE_MAP,
     },
 )
 NO_KEY_CONDITION: Final = (
@@ -315,7 +299,7 @@ def _parse_in_order(body: dict[str, Any]) -> Query:
     body = reading.body
     reading.refuse_empty_names()
     reading.refuse_mixing()
-    reading.check_conditional_operator()
+    reading.check_conditional_operator("QueryFilter")
     check_select_member(body)
     condition = reading.legacy_filter()
     key_condition = _legacy_key_condition(reading)
@@ -326,7 +310,7 @@ def _parse_in_order(body: dict[str, Any]) -> Query:
         key_condition = compile_key_condition(body["KeyConditionExpression"], substitutions)
     condition = reading.filter_expression(substitutions) or condition
     projection = reading.projection_expression(substitutions) or projection
-    substitutions.check_all_used(reading.layer)
+    reading.refuse_unused(substitutions)
     reading.check_select()
     if key_condition is None:
         raise ValidationException(NO_KEY_CONDITION)

@@ -8,8 +8,8 @@ or the ValidationException in the words of the layer that reads the request (cap
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
-from typing import Any, Final, ParamSpec, TypeVar
+from collections.abc import Iterator
+from typing import Any, Final
 
 from stator_core.errors import ValidationException
 from stator_core.model.expressions.evaluate import Condition, compile_condition
@@ -20,7 +20,9 @@ from stator_core.model.expressions.projection import (
     compile_projection,
 )
 from stator_core.model.expressions.substitutions import Layer, Substitutions, refuse_empty_names
-from stator_core.model.values.item import Item, ValueRefused, check_names
+from stator_core.model.values.item import Item, check_names
+from stator_core.model.values.rules import EMPTY_NAME
+from stator_core.requests.members.layers import SlowPath, mixing_text
 from stator_core.requests.members.shapes import Structure, check
 from stator_core.requests.ranges import selection, start_key
 from stator_core.requests.ranges.members import (
@@ -30,15 +32,6 @@ from stator_core.requests.ranges.members import (
     is_read_by_old_layer,
 )
 
-Parameters = ParamSpec("Parameters")
-Result = TypeVar("Result")
-
-EMPTY_NAME: Final = "Empty attribute name"
-NO_CONDITION_TO_JOIN: Final = "ConditionalOperator cannot be used without Filter or Expected"
-ONE_CONDITION_TO_JOIN: Final = (
-    "ConditionalOperator can only be used when Filter or Expected has two or more elements"
-)
-OPERATORS: Final = frozenset(("AND", "OR"))
 # Parameters by operation, in DynamoDB's printing order.
 LEGACY: Final[dict[Operation, tuple[str, ...]]] = {
     "Query": ("AttributesToGet", "QueryFilter", "ConditionalOperator", "KeyConditions"),
@@ -51,10 +44,8 @@ EXPRESSIONS: Final[dict[Operation, tuple[str, ...]]] = {
 FILTER: Final[dict[Operation, str]] = {"Query": "QueryFilter", "Scan": "ScanFilter"}
 
 
-class RangeReading:
+class RangeReading(SlowPath):
     """One Query or Scan on its way through the slow path."""
-
-    __slots__ = ("body", "layer", "operation")
 
     def __init__(self, operation: Operation, body: dict[str, Any], shape: Structure) -> None:
         """Check JSON types, then every member by itself; keep the members that DynamoDB knows.
@@ -68,20 +59,6 @@ class RangeReading:
         old_layer = is_read_by_old_layer(operation, self.body, oddities)
         self.layer = Layer.OLD if old_layer else Layer.NEW
         check_members(operation, self.body, old_layer)
-
-    def step(
-        self,
-        action: Callable[Parameters, Result],
-        *arguments: Parameters.args,
-        **named: Parameters.kwargs,
-    ) -> Result:
-        """Do one check whose refused values are worded by the request's layer."""
-        try:
-            return action(*arguments, **named)
-        except ValueRefused as refused:
-            old = self.layer is Layer.OLD or refused.old_layer
-            message = refused.message_old if old else refused.message_new
-            raise ValidationException(message) from None
 
     def refuse_empty_names(self) -> None:
         """DynamoDB looks for empty attribute names before all else that spans members."""
@@ -109,11 +86,7 @@ class RangeReading:
         if "KeyConditions" in legacy and "KeyConditionExpression" not in body:
             legacy.remove("KeyConditions")  # AWS's Java mapper sends it beside the other two.
         if expressions and legacy:
-            raise ValidationException(
-                "Can not use both expression and non-expression parameters in the same request: "
-                f"Non-expression parameters: {{{', '.join(legacy)}}} "
-                f"Expression parameters: {{{', '.join(expressions)}}}"
-            )
+            raise ValidationException(mixing_text(legacy, expressions))
         if "ExpressionAttributeNames" in body and not expressions:
             raise ValidationException(
                 "ExpressionAttributeNames can only be specified when using expressions"
@@ -123,22 +96,6 @@ class RangeReading:
         if "ExpressionAttributeValues" in body and not takes_values:
             raise ValidationException(
                 "ExpressionAttributeValues can only be specified when using expressions"
-            )
-
-    def check_conditional_operator(self) -> None:
-        """ConditionalOperator against the number of conditions that it could join."""
-        operator = self.body.get("ConditionalOperator")
-        if operator is None:
-            return
-        conditions = len(self.body.get(FILTER[self.operation], {}))
-        if conditions == 0:
-            raise ValidationException(NO_CONDITION_TO_JOIN)
-        if conditions == 1:
-            raise ValidationException(ONE_CONDITION_TO_JOIN)
-        if operator not in OPERATORS:
-            raise ValidationException(
-                # Sic: ALL for AND.
-                "Failed to satisfy constraint: Member must satisfy enum value set: [ALL, OR]"
             )
 
     def legacy_filter(self) -> Condition | None:
@@ -161,10 +118,6 @@ class RangeReading:
         if key is not None:
             start_key.check_values(key, self.operation, self.layer is Layer.OLD)
         return key
-
-    def substitutions(self) -> Substitutions:
-        """ExpressionAttributeNames and ExpressionAttributeValues. Raises ValidationException."""
-        return Substitutions.parse(self.body, self.layer)
 
     def filter_expression(self, substitutions: Substitutions) -> Condition | None:
         """The condition of FilterExpression, or None without it."""

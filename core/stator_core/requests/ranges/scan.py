@@ -25,41 +25,15 @@ from stator_core.requests.members.constraints import is_table_name, table_name_o
 from stator_core.requests.members.layers import plain_values
 from stator_core.requests.members.nested_keys import check_nested_keys
 from stator_core.requests.members.return_values import NONE
-from stator_core.requests.members.shapes import (
-    ATTRIBUTE_MAP,
-    BOOLEAN,
-    CONDITIONS,
-    INTEGER,
-    STRING,
-    STRING_LIST,
-    STRING_MAP,
-    Structure,
-)
+from stator_core.requests.members.shapes import CONDITIONS, INTEGER, Structure
 from stator_core.requests.ranges import selection, start_key
-from stator_core.requests.ranges.members import check_select_member, usual_options
+from stator_core.requests.ranges.members import RANGE_MEMBERS, check_select_member, usual_options
 from stator_core.requests.ranges.read import KeyRange, RangeRead, after, find_index
 from stator_core.requests.ranges.reading import RangeReading
 
 SHAPE = Structure(
     "ScanInput",
-    {
-        "TableName": STRING,
-        "IndexName": STRING,
-        "AttributesToGet": STRING_LIST,
-        "Limit": INTEGER,
-        "Select": STRING,
-        "ScanFilter": CONDITIONS,
-        "ConditionalOperator": STRING,
-        "ExclusiveStartKey": ATTRIBUTE_MAP,
-        "ReturnConsumedCapacity": STRING,
-        "TotalSegments": INTEGER,
-        "Segment": INTEGER,
-        "ProjectionExpression": STRING,
-        "FilterExpression": STRING,
-        "ExpressionAttributeNames": STRING_MAP,
-        "ExpressionAttributeValues": ATTRIBUTE_MAP,
-        "ConsistentRead": BOOLEAN,
-    },
+    {**RANGE_MEMBERS, "ScanFilter": CONDITIONS, "TotalSegments": INTEGER, "Segment": INTEGER},
 )
 # Segments and legacy members are rare enough for the slow path.
 _USUAL = SHAPE.members.keys() - {
@@ -187,14 +161,14 @@ def _parse_in_order(body: dict[str, Any]) -> Scan:
     body = reading.body
     reading.refuse_empty_names()
     reading.refuse_mixing()
-    reading.check_conditional_operator()
+    reading.check_conditional_operator("ScanFilter")
     condition = reading.legacy_filter()
     projection = reading.attributes_to_get()
     start = reading.exclusive_start_key()
     substitutions = reading.substitutions()
     condition = reading.filter_expression(substitutions) or condition
     projection = reading.projection_expression(substitutions) or projection
-    substitutions.check_all_used(reading.layer)
+    reading.refuse_unused(substitutions)
     check_select_member(body)
     reading.check_select()
     segment, total_segments = _segments(body)

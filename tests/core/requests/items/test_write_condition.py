@@ -8,11 +8,7 @@ import pytest
 
 from stator_core.errors import ValidationException
 from stator_core.requests.items.delete_item import SHAPE
-from stator_core.requests.items.write_condition import (
-    check_conditional_operator,
-    expected_condition,
-    expression_condition,
-)
+from stator_core.requests.items.write_condition import expected_condition, expression_condition
 from stator_core.requests.members.layers import Reading
 
 ENVELOPE = "1 validation error detected: "
@@ -42,7 +38,7 @@ def test_an_operator_is_counted_against_its_conditions_before_it_is_read(
     members: dict[str, Any], text: str
 ) -> None:
     with pytest.raises(ValidationException) as caught:
-        check_conditional_operator(reading(ConditionalOperator="XOR", **members))
+        reading(ConditionalOperator="XOR", **members).check_conditional_operator("Expected")
 
     assert caught.value.message == ENVELOPE + text
 
@@ -53,8 +49,8 @@ def test_the_operator_joins_two_conditions() -> None:
     either = reading(
         Expected={"a": {"Exists": False}, "b": {"Value": {"N": "1.0"}}}, ConditionalOperator="OR"
     )
-    check_conditional_operator(both)
-    check_conditional_operator(either)
+    both.check_conditional_operator("Expected")
+    either.check_conditional_operator("Expected")
 
     all_of, one_of = expected_condition(both), expected_condition(either)
 

@@ -118,12 +118,12 @@ def test_a_conditional_operator_needs_two_conditions(
 ) -> None:
     filter_ = dict.fromkeys("ab"[:conditions], EQUALS_A)
     made = reading(operation, ConditionalOperator=operator, **{FILTER[operation]: filter_})
-    assert refusal(made.check_conditional_operator) == message
+    assert refusal(made.check_conditional_operator, FILTER[operation]) == message
 
 
 def test_an_older_filter_becomes_a_condition() -> None:
     made = reading(QueryFilter={"a": EQUALS_A, "b": EQUALS_A}, ConditionalOperator="OR")
-    made.check_conditional_operator()
+    made.check_conditional_operator("QueryFilter")
     condition = made.legacy_filter()
     assert condition is not None
     assert condition.matches({"b": {"S": "a"}})
