@@ -13,9 +13,15 @@ from stator_core.model.replicas import settings
 from stator_core.model.replicas.agreement import Agreement, State
 from stator_core.model.replicas.settings import Settings
 from stator_core.model.tables.table import Table
-from stator_core.requests.members.constraints import BILLING_MODE, TABLE_CLASS, Violations
+from stator_core.model.values.rules import INVALID
+from stator_core.requests.members.constraints import (
+    BILLING_MODE,
+    TABLE_CLASS,
+    Violations,
+    path_name,
+)
 from stator_core.requests.members.shapes import INTEGER, LONG, STRING, List, Shape, Structure, check
-from stator_core.requests.tables.members import INVALID, collect_name
+from stator_core.requests.tables.members import collect_name
 from stator_core.requests.tables.replica_updates import REGION, Members
 
 NAME = "GlobalTableName"
@@ -71,7 +77,7 @@ def check_members(operation: str, body: Members) -> None:
 
 def _collect(violations: Violations, prefix: str, body: Members, shape: Structure) -> None:
     for name, inner in shape.members.items():
-        path, value = prefix + name[0].lower() + name[1:], body.get(name)
+        path, value = prefix + path_name(name), body.get(name)
         if value is None:
             if name in REQUIRED and shape.name not in ("Replica", "ListGlobalTablesInput"):
                 violations.require(path, None)

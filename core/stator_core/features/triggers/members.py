@@ -9,7 +9,7 @@ import re
 from typing import Final
 
 from stator_core.features.triggers.trigger import Json
-from stator_core.requests.members.constraints import Violations
+from stator_core.requests.members.constraints import Violations, match_pattern, path_name
 from stator_core.requests.members.shapes import (
     BOOLEAN,
     DOUBLE,
@@ -113,7 +113,7 @@ def checked(operation: str, body: Json) -> Json:
     shape, violations = Structure("Request", members), Violations()
     check(body, shape)
     for name in required.split():
-        violations.require(_path(name), body.get(name))
+        violations.require(path_name(name), body.get(name))
     _collect(violations, body, shape, "")
     violations.raise_any()
     return {name: body[name] for name in members if name in body}
@@ -162,14 +162,13 @@ def _arn(beside: str, resource: str) -> str:
 
 def _collect(violations: Violations, members: Json, shape: Structure, above: str) -> None:
     for name in (each for each in shape.members if each in members):
-        value, path, its = members[name], above + _path(name), shape.members[name]
+        value, path, its = members[name], above + path_name(name), shape.members[name]
         if name in _RANGES:
             violations.range(path, value, *_RANGES[name])
         if name in _LENGTHS:
             violations.length(path, value, *_LENGTHS[name])
         if name in _PATTERNS and not _PATTERNS[name].fullmatch(value):
-            rule = f"satisfy regular expression pattern: {_PATTERNS[name].pattern}"
-            violations.add(path, value, rule)
+            violations.add(path, value, match_pattern(_PATTERNS[name].pattern))
         if isinstance(its, Structure):
             _collect(violations, value, its, f"{path}.")
         for number, each in enumerate(value if isinstance(its, List) else (), 1):
@@ -178,7 +177,3 @@ def _collect(violations: Violations, members: Json, shape: Structure, above: str
                 violations.enum(f"{path}.{number}.member", each, _WORDS[name])
             elif each and isinstance(its, List) and isinstance(its.of, Structure):
                 _collect(violations, each, its.of, f"{path}.{number}.member.")
-
-
-def _path(name: str) -> str:
-    return name[0].lower() + name[1:]

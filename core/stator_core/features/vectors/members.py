@@ -25,10 +25,7 @@ from stator_core.model.values.vector import ELEMENT_BYTES, packed
 from stator_core.requests.members.constraints import (
     RETURN_CONSUMED_CAPACITY,
     Violations,
-    check_empty_table_name,
     check_table_name,
-    length_at_least,
-    length_at_most,
     value_at_least,
 )
 from stator_core.requests.members.shapes import INTEGER_MAX
@@ -124,15 +121,12 @@ def _check_values(values: list[Any]) -> None:
 
 def _check_constraints(body: Body) -> None:
     violations = Violations()
-    check_empty_table_name(violations, body["TableName"])
+    violations.length_without_value("TableName", body["TableName"], 1)
     violations.raise_any()
-    for name, least, most in (
-        ("IndexName", INDEX_NAME_CHARACTERS_MIN, INDEX_NAME_CHARACTERS_MAX),
-        ("SearchVector", 1, VECTOR_DIMENSIONS_MAX),
-    ):
-        if not least <= (length := len(body[name])) <= most:
-            rule = length_at_least(least) if length < least else length_at_most(most)
-            violations.add_without_value(name, rule)
+    violations.length_without_value(
+        "IndexName", body["IndexName"], INDEX_NAME_CHARACTERS_MIN, INDEX_NAME_CHARACTERS_MAX
+    )
+    violations.length_without_value("SearchVector", body["SearchVector"], 1, VECTOR_DIMENSIONS_MAX)
     if body["TopK"] < 1:
         violations.add_without_value("TopK", value_at_least(1))
     violations.raise_any()

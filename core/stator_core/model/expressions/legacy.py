@@ -31,8 +31,8 @@ from stator_core.model.expressions.syntax import (
 from stator_core.model.expressions.update import Update, template_of
 from stator_core.model.expressions.update_values import LEGACY_MISMATCH
 from stator_core.model.values.item import AttributeValue, compare, type_of, validate_value
+from stator_core.model.values.rules import INVALID
 
-_INVALID: Final = "One or more parameter values were invalid: "
 _ONE: Final = (1, 1)
 # Least and most arguments of each operator; None: any number.
 _ARGUMENTS: Final[dict[str, tuple[int, int | None]]] = {
@@ -160,16 +160,16 @@ def _action(name: str, action: str, value: AttributeValue | None, constants: _Co
     if value is None:
         if action != "DELETE":
             raise ValidationException(
-                _INVALID + "Only DELETE action is allowed when no attribute value is specified"
+                INVALID + "Only DELETE action is allowed when no attribute value is specified"
             )
         return Action("REMOVE", target, None)
     kind = type_of(value)
     if action == "DELETE" and kind not in _DELETABLE:
         raise ValidationException(
-            f"{_INVALID}DELETE action with value is not supported for the type {kind}"
+            f"{INVALID}DELETE action with value is not supported for the type {kind}"
         )
     if action == "ADD" and kind not in _ADDABLE:
-        raise ValidationException(f"{_INVALID}ADD action is not supported for the type {kind}")
+        raise ValidationException(f"{INVALID}ADD action is not supported for the type {kind}")
     return Action("SET" if action == "PUT" else action, target, constants.add(value))
 
 
@@ -279,4 +279,4 @@ def _joined(
 
 
 def _invalid(reason: str) -> ValidationException:
-    return ValidationException(_INVALID + reason)
+    return ValidationException(INVALID + reason)

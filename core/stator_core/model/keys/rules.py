@@ -17,6 +17,7 @@ from stator_core.limits import HASH_KEY_BYTES_MAX, RANGE_KEY_BYTES_MAX
 from stator_core.model.keys.vector_rules import check_vector
 from stator_core.model.tables.table import Index, KeyAttribute, KeySchema, Table
 from stator_core.model.values.item import AttributeValue, Item, type_of, value_size
+from stator_core.model.values.rules import INVALID
 
 NO_MATCH: Final = "The provided key element does not match the schema"
 HASH_TOO_LARGE: Final = (
@@ -34,7 +35,6 @@ UPDATED_TO_UNSUPPORTED_TYPE: Final = (
 UPDATED_BEYOND_SIZE: Final = (
     "The update expression attempted to update the secondary index key beyond allowed size limits"
 )
-_INVALID = "One or more parameter values were invalid: "
 _NOT_VALID = "One or more parameter values are not valid. "
 _INDEX_KEY = "A value specified for a secondary index key is not supported. "
 _UPDATED_INDEX_KEY = (
@@ -59,7 +59,7 @@ def index_key_mismatch(
 ) -> ValidationException:
     """The refusal of a value of another type than the key attribute has."""
     return ValidationException(
-        f"{_INVALID}Type mismatch for Index Key {attribute.name} "
+        f"{INVALID}Type mismatch for Index Key {attribute.name} "
         f"Expected: {attribute.type} Actual: {type_of(value)} IndexName: {index.name}"
     )
 
@@ -110,10 +110,10 @@ def check_item_key(table: Table, item: Item, *, for_indexes: bool = True) -> Non
         if surely_fits(attribute, value):
             continue
         if value is None:
-            raise ValidationException(f"{_INVALID}Missing the key {attribute.name} in the item")
+            raise ValidationException(f"{INVALID}Missing the key {attribute.name} in the item")
         if attribute.type not in value:
             raise ValidationException(
-                f"{_INVALID}Type mismatch for key {attribute.name} "
+                f"{INVALID}Type mismatch for key {attribute.name} "
                 f"expected: {attribute.type} actual: {type_of(value)}"
             )
         check_key_value(attribute, value, attribute is table.hash_key)

@@ -53,8 +53,11 @@ TYPES: Final = frozenset(("S", "N", "B", "SS", "NS", "BS", "M", "L", "NULL", "BO
 TRUE_WORDS: Final = frozenset(("true", "t", "yes", "y", "1"))
 FALSE_WORDS: Final = frozenset(("false", "f", "no", "n", "0"))
 
-_MODEL = "com.amazonaws.dynamodb.v20120810."
-_STRUCTURE_UNEXPECTED = "Start of structure or map found where not expected"
+MODEL = "com.amazonaws.dynamodb.v20120810."
+UNEXPECTED_FIELD = "Unexpected field type"
+UNEXPECTED_VALUE = "Unexpected value type in payload"
+UNEXPECTED_STRUCTURE = "Start of structure or map found where not expected"
+UNEXPECTED_TOKEN = "Unexpected token received from parser"
 _BASE64 = frozenset("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/=")
 # The characters whose lowest four or two bits are zero: what may stand before `==` and before `=`.
 _BEFORE_TWO_PADS = frozenset("AQgw")
@@ -144,8 +147,8 @@ def _inside(value: dict[str, Any]) -> Iterator[Any]:
 
 def _no_value(content: Any) -> SerializationException:
     if type(content) is list:
-        return SerializationException(f"Unrecognized collection type class {_MODEL}AttributeValue")
-    return SerializationException("Unexpected value type in payload")
+        return SerializationException(f"Unrecognized collection type class {MODEL}AttributeValue")
+    return SerializationException(UNEXPECTED_VALUE)
 
 
 def check_types(value: Any) -> None:
@@ -162,7 +165,7 @@ def check_types(value: Any) -> None:
             elif kind == "B":
                 _check_base64(content)
             elif kind == "BOOL" or kind == "NULL":
-                _check_boolean(content)
+                boolean_of(content)
             elif kind == "M":
                 _check_map(content)
             else:
@@ -170,41 +173,46 @@ def check_types(value: Any) -> None:
 
 
 def _check_string(content: Any) -> None:
-    if type(content) is str:
-        return
-    if type(content) is dict:
-        raise SerializationException(_STRUCTURE_UNEXPECTED)
-    if type(content) is list:
-        raise SerializationException("Unrecognized collection type class java.lang.String")
-    raise SerializationException(f"{_token(content)} cannot be converted to String")
+    if type(content) is not str:
+        raise wrong_scalar(content, "String")
 
 
-def _token(content: Any) -> str:
-    """The name that DynamoDB's parser gives to a JSON scalar that is no string."""
-    if content is True:
+def wrong_scalar(value: Any, name: str) -> SerializationException:
+    """The error for a `value` that is not the scalar `name`."""
+    if isinstance(value, dict):
+        return SerializationException(UNEXPECTED_STRUCTURE)
+    if isinstance(value, list):
+        return SerializationException(f"Unrecognized collection type class java.lang.{name}")
+    return SerializationException(f"{_token(value)} cannot be converted to {name}")
+
+
+def _token(value: Any) -> str:
+    """The name that DynamoDB's parser gives a JSON scalar: `NUMBER_VALUE`."""
+    if value is True:
         return "TRUE_VALUE"
-    if content is False:
+    if value is False:
         return "FALSE_VALUE"
-    return "NUMBER_VALUE" if isinstance(content, int) else "DECIMAL_VALUE"
+    if isinstance(value, str):
+        return "STRING_VALUE"
+    return "NUMBER_VALUE" if isinstance(value, int) else "DECIMAL_VALUE"
 
 
-def _check_boolean(content: Any) -> None:
+def boolean_of(content: Any) -> bool:
+    """Read a boolean, or a word that DynamoDB takes for one. Raises SerializationException."""
     if type(content) is bool:
-        return
-    if type(content) is str:
-        if content.lower() not in TRUE_WORDS | FALSE_WORDS:
-            raise SerializationException("Unexpected token received from parser")
-    elif type(content) is dict:
-        raise SerializationException(_STRUCTURE_UNEXPECTED)
-    elif type(content) is list:
+        return content
+    if isinstance(content, list):
         raise SerializationException(None)
-    else:
-        raise SerializationException(f"{_token(content)} cannot be converted to Boolean")
+    if not isinstance(content, str):
+        raise wrong_scalar(content, "Boolean")
+    if content.lower() not in TRUE_WORDS | FALSE_WORDS:
+        raise SerializationException(UNEXPECTED_TOKEN)
+    return content.lower() in TRUE_WORDS
 
 
 def _check_base64(content: Any) -> None:
     if type(content) is dict:
-        raise SerializationException(_STRUCTURE_UNEXPECTED)
+        raise SerializationException(UNEXPECTED_STRUCTURE)
     if type(content) is list:
         raise SerializationException("Unrecognized collection type class java.nio.ByteBuffer")
     if type(content) is not str:
@@ -230,16 +238,16 @@ def _check_map(content: Any) -> None:
         return
     if type(content) is list:
         raise SerializationException(
-            f"Unrecognized collection type java.util.Map<java.lang.String, {_MODEL}AttributeValue>"
+            f"Unrecognized collection type java.util.Map<java.lang.String, {MODEL}AttributeValue>"
         )
-    raise SerializationException("Unexpected field type")
+    raise SerializationException(UNEXPECTED_FIELD)
 
 
 def _check_list(kind: str, content: Any) -> None:
     if type(content) is dict:
-        raise SerializationException(_STRUCTURE_UNEXPECTED)
+        raise SerializationException(UNEXPECTED_STRUCTURE)
     if type(content) is not list:
-        raise SerializationException("Unexpected field type")
+        raise SerializationException(UNEXPECTED_FIELD)
     if kind == "L":
         return  # `_unread` hands out the elements.
     check_element = _check_base64 if kind == "BS" else _check_string

@@ -12,7 +12,7 @@ from typing import Any, Final
 
 import orjson
 
-from stator_core.requests.members.constraints import echo
+from stator_core.requests.members.constraints import echo, path_name
 
 CHARACTERS_MAX: Final = 65_536
 CUT: Final = "..."
@@ -68,7 +68,7 @@ def _pieces(value: Any, java_class: str) -> Iterator[str | tuple[Any, str]]:
     elif java_class in _FIELDS:
         opening, closing = f"{java_class}(", ")"
         members = (
-            (f"{name[0].lower()}{name[1:]}=", value.get(name), held)
+            (f"{path_name(name)}=", value.get(name), held)
             for name, held in _FIELDS[java_class].items()
         )
     else:

@@ -33,8 +33,6 @@ from stator_core.requests.members.constraints import (
     RETURN_CONSUMED_CAPACITY,
     TABLE_NAME,
     Violations,
-    length_at_least,
-    length_at_most,
     table_name_of,
 )
 from stator_core.requests.members.layers import mixing_text, plain_values
@@ -265,11 +263,9 @@ def _check_members(body: dict[str, Any]) -> None:
     tables: dict[str, dict[str, Any]] | None = body.get("RequestItems")
     if tables is None:
         raise ValidationException(REQUIRED)
-    if not tables:
-        violations.add_without_value("RequestItems", length_at_least(1))
+    violations.length_without_value("RequestItems", tables, 1)
     for name, wanted in tables.items():
-        if wanted.get("Keys") == []:
-            violations.add_without_value(f"RequestItems.{name}.member.Keys", length_at_least(1))
+        violations.length_without_value(f"RequestItems.{name}.member.Keys", wanted.get("Keys"), 1)
     violations.raise_any()
     check_table_names(violations, tables, echo_reads)
     mode = body.get("ReturnConsumedCapacity")
@@ -282,10 +278,8 @@ def _check_members(body: dict[str, Any]) -> None:
         violations.length(f"{path}.attributesToGet", wanted.get("AttributesToGet"), 1)
     violations.raise_any()
     for name, wanted in tables.items():
-        if len(wanted["Keys"]) > BATCH_GET_KEYS_MAX:
-            violations.add_without_value(
-                f"RequestItems.{name}.member.Keys", length_at_most(BATCH_GET_KEYS_MAX)
-            )
+        path = f"RequestItems.{name}.member.Keys"
+        violations.length_without_value(path, wanted["Keys"], 1, BATCH_GET_KEYS_MAX)
     violations.raise_any()
 
 

@@ -32,6 +32,7 @@ from stator_core.requests.members.constraints import (
     RETURN_ITEM_COLLECTION_METRICS,
     TABLE_NAME,
     Violations,
+    path_name,
     table_name_of,
 )
 from stator_core.requests.members.return_values import NONE
@@ -237,7 +238,7 @@ def _require_contents(violations: Violations, path: str, sent: dict[str, Any] | 
     for member, content in (("PutRequest", "Item"), ("DeleteRequest", "Key")):
         inner = (sent or {}).get(member)
         if inner is not None:
-            inner_path = f"{path}.{member[0].lower()}{member[1:]}.{content.lower()}"
+            inner_path = f"{path}.{path_name(member)}.{content.lower()}"
             violations.require(inner_path, inner.get(content))
 
 

@@ -76,12 +76,16 @@ def in_enum(members: Collection[str]) -> str:
     return f"satisfy enum value set: [{', '.join(members)}]"
 
 
+def match_pattern(pattern: str) -> str:
+    return f"satisfy regular expression pattern: {pattern}"
+
+
 def path_name(member: str) -> str:
     """A member as the old wording prints it in a path: `keySchema`."""
     return member[0].lower() + member[1:]
 
 
-MATCH_NAME_PATTERN = f"satisfy regular expression pattern: {NAME_PATTERN_TEXT}"
+MATCH_NAME_PATTERN = match_pattern(NAME_PATTERN_TEXT)
 
 
 class Violations:
@@ -133,6 +137,17 @@ class Violations:
             self.add(path, value, length_at_least(minimum))
         elif maximum is not None and len(value) > maximum:
             self.add(path, value, length_at_most(maximum))
+
+    def length_without_value(
+        self, member: str, value: Any, minimum: int, maximum: int | None = None
+    ) -> None:
+        """As `length`, in the new wording."""
+        if value is None:
+            return
+        if len(value) < minimum:
+            self.add_without_value(member, length_at_least(minimum))
+        elif maximum is not None and len(value) > maximum:
+            self.add_without_value(member, length_at_most(maximum))
 
     def range(self, path: str, value: int | None, minimum: int, maximum: int | None = None) -> None:
         """An optional number of `minimum` to `maximum`."""
@@ -225,15 +240,9 @@ def collect_table_arn(violations: Violations, name: str, path: str = "tableName"
 def check_table_name(violations: Violations, name: str | None, *, both: bool = False) -> None:
     """TableName of an item operation, missing, or misspelt; '' has new words (captured 2026-10).
 
-    An empty name is the caller's first question (`check_empty_table_name`), and an ARN passes.
+    An empty name is the caller's first question, and an ARN passes.
     """
     if name is None:
         violations.add("tableName", None, NOT_NULL)
     elif name and not collect_table_arn(violations, name):
         violations.name("tableName", name, both=both)
-
-
-def check_empty_table_name(violations: Violations, name: str | None) -> None:
-    """TableName '' in the new layer's words: reported before the other members."""
-    if name == "":
-        violations.add_without_value("TableName", length_at_least(1))

@@ -22,7 +22,6 @@ from stator_core.requests.members.constraints import (
     RETURN_VALUES,
     RETURN_VALUES_ON_CONDITION_CHECK_FAILURE,
     Violations,
-    check_empty_table_name,
     check_table_name,
     length_at_least,
     path_name,
@@ -188,7 +187,8 @@ def stop_at(body: Body, *rules: Rule) -> None:
 
 
 def empty_table_name(body: Body, violations: Violations) -> None:
-    check_empty_table_name(violations, body.get("TableName"))
+    """TableName '' in the new layer's words: reported before the other members."""
+    violations.length_without_value("TableName", body.get("TableName"), 1)
 
 
 def _check_update_item(body: Body) -> None:

@@ -19,13 +19,16 @@ from typing import Any, Protocol
 from stator_core.errors import SerializationException
 from stator_core.limits import OLD_LAYER_NESTING_LEVELS
 from stator_core.model.values.item import check_types
-from stator_core.model.values.rules import FALSE_WORDS, TRUE_WORDS, TYPES
+from stator_core.model.values.rules import (
+    MODEL,
+    TYPES,
+    UNEXPECTED_FIELD,
+    UNEXPECTED_STRUCTURE,
+    UNEXPECTED_VALUE,
+    boolean_of,
+    wrong_scalar,
+)
 
-MODEL = "com.amazonaws.dynamodb.v20120810."
-UNEXPECTED_FIELD = "Unexpected field type"
-UNEXPECTED_VALUE = "Unexpected value type in payload"
-UNEXPECTED_STRUCTURE = "Start of structure or map found where not expected"
-UNEXPECTED_TOKEN = "Unexpected token received from parser"
 # What DynamoDB lets slip when a list or map that is itself an element gets a scalar.
 PARAMETERIZED_TYPE = (
     "class sun.reflect.generics.reflectiveObjects.ParameterizedTypeImpl cannot be cast to class "
@@ -71,26 +74,6 @@ def check(body: dict[str, Any], shape: Structure) -> Oddities:
     return oddities
 
 
-def token(value: Any) -> str:
-    """The name that DynamoDB's parser gives a JSON scalar: `NUMBER_VALUE`."""
-    if value is True:
-        return "TRUE_VALUE"
-    if value is False:
-        return "FALSE_VALUE"
-    if isinstance(value, str):
-        return "STRING_VALUE"
-    return "NUMBER_VALUE" if isinstance(value, int) else "DECIMAL_VALUE"
-
-
-def _refuse_scalar(value: Any, name: str, java_class: str) -> SerializationException:
-    """The error for a `value` that is not the scalar `name`."""
-    if isinstance(value, dict):
-        return SerializationException(UNEXPECTED_STRUCTURE)
-    if isinstance(value, list):
-        return SerializationException(f"Unrecognized collection type class {java_class}")
-    return SerializationException(f"{token(value)} cannot be converted to {name}")
-
-
 @dataclass(frozen=True, slots=True)
 class String:
     java_type = "java.lang.String"
@@ -98,7 +81,7 @@ class String:
     def read(self, value: Any, _oddities: Oddities, _element: bool, /) -> str:
         if isinstance(value, str):
             return value
-        raise _refuse_scalar(value, "String", "java.lang.String")
+        raise wrong_scalar(value, "String")
 
 
 @dataclass(frozen=True, slots=True)
@@ -110,7 +93,7 @@ class WholeNumber:
 
     def read(self, value: Any, oddities: Oddities, _element: bool, /) -> int:
         if isinstance(value, bool) or not isinstance(value, int | float):
-            raise _refuse_scalar(value, self.name, f"java.lang.{self.name}")
+            raise wrong_scalar(value, self.name)
         # Clamped before the conversion: an infinite float has no integer.
         number = int(max(-self.magnitude_max - 1, min(self.magnitude_max, value)))
         if number != value:
@@ -122,7 +105,7 @@ class WholeNumber:
 class Double:
     def read(self, value: Any, _oddities: Oddities, _element: bool, /) -> float:
         if isinstance(value, bool) or not isinstance(value, int | float):
-            raise _refuse_scalar(value, "Double", "java.lang.Double")
+            raise wrong_scalar(value, "Double")
         return float(value)
 
 
@@ -137,19 +120,8 @@ class Boolean:
     odd: bool = False
 
     def read(self, value: Any, oddities: Oddities, _element: bool, /) -> bool:
-        if isinstance(value, bool):
-            return value
-        if isinstance(value, str):
-            oddities.string_boolean |= self.odd
-            word = value.lower()
-            if word in TRUE_WORDS:
-                return True
-            if word in FALSE_WORDS:
-                return False
-            raise SerializationException(UNEXPECTED_TOKEN)
-        if isinstance(value, list):
-            raise SerializationException(None)
-        raise _refuse_scalar(value, "Boolean", "java.lang.Boolean")
+        oddities.string_boolean |= self.odd and isinstance(value, str)
+        return boolean_of(value)
 
 
 @dataclass(frozen=True, slots=True)
@@ -281,6 +253,7 @@ ATTRIBUTE_VALUE = AttributeValueShape()
 ATTRIBUTE_MAP = Map(ATTRIBUTE_VALUE)
 STRING_LIST = List(STRING)
 STRING_MAP = Map(STRING)
+TAG_LIST = List(Structure("Tag", {"Key": STRING, "Value": STRING}))
 ATTRIBUTE_VALUE_LIST = List(ATTRIBUTE_VALUE)
 EXPECTED = Map(
     Structure(

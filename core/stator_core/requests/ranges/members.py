@@ -20,7 +20,7 @@ from stator_core.requests.members.constraints import (
     SELECT,
     TABLE_NAME,
     Violations,
-    length_at_least,
+    path_name,
     value_at_least,
     value_at_most,
 )
@@ -148,7 +148,7 @@ def _ranges(member: str, minimum: int, maximum: int | None = None) -> Rule:
 
 def _ranges_with_value(member: str, minimum: int, maximum: int | None = None) -> Rule:
     """The same in the old layer's words."""
-    path = member[0].lower() + member[1:]
+    path = path_name(member)
 
     def rule(body: Body, violations: Violations) -> None:
         violations.range(path, body.get(member), minimum, maximum)
@@ -170,8 +170,7 @@ def _attributes_to_get(body: Body, violations: Violations) -> None:
 
 
 def _no_attributes_to_get(body: Body, violations: Violations) -> None:
-    if body.get("AttributesToGet") == []:
-        violations.add_without_value("AttributesToGet", length_at_least(1))
+    violations.length_without_value("AttributesToGet", body.get("AttributesToGet"), 1)
 
 
 def _operators_of(operation: Operation) -> Rule:

@@ -10,9 +10,8 @@ from stator_core.errors import ValidationException
 from stator_core.model.expressions.evaluate import Condition
 from stator_core.model.expressions.projection import Projection
 from stator_core.model.tables.table import Index, Table
+from stator_core.model.values.rules import INVALID
 from stator_core.requests.members.constraints import enveloped
-
-INVALID = "One or more parameter values were invalid: "
 
 
 def check_select(select: str | None, projection_parameter: str | None, index_name: object) -> None:

@@ -15,14 +15,14 @@ from stator_core.errors import TrimmedDataAccessException, ValidationException
 from stator_core.limits import SEQUENCE_NUMBER_CHARACTERS_MAX, SEQUENCE_NUMBER_CHARACTERS_MIN
 from stator_core.model.feeds.stream import TRIMMED, Stream, stamp_of_sequence_number
 from stator_core.model.feeds.stream_shards import Shard
-from stator_core.requests.members.constraints import Violations, length_at_least, length_at_most
+from stator_core.model.values.rules import INVALID
+from stator_core.requests.members.constraints import Violations
 from stator_core.requests.members.shapes import DOUBLE, STRING, Structure, check
 from stator_core.requests.streams.members import (
     collect_shard_id,
     collect_stream_arn,
     required_arn,
 )
-from stator_core.requests.tables.members import INVALID
 
 SHAPE = Structure(
     "GetShardIteratorInput",
@@ -129,9 +129,7 @@ def parse(body: dict[str, Any]) -> GetShardIterator:
     number = body.get("SequenceNumber")
     # This member alone is told without its value (captured 2026-10).
     least, most = SEQUENCE_NUMBER_CHARACTERS_MIN, SEQUENCE_NUMBER_CHARACTERS_MAX
-    if number is not None and not least <= len(number) <= most:
-        rule = length_at_least(least) if len(number) < least else length_at_most(most)
-        violations.add_without_value("sequenceNumber", rule)
+    violations.length_without_value("sequenceNumber", number, least, most)
     violations.raise_any()
     assert shard_id is not None
     assert kind is not None

@@ -13,13 +13,14 @@ from typing import Any
 from stator_core.errors import ValidationException
 from stator_core.limits import LIST_STREAMS_LIMIT_MAX
 from stator_core.model.feeds.stream import Stream
+from stator_core.model.values.rules import INVALID
 from stator_core.requests.members.constraints import Violations
 from stator_core.requests.members.shapes import INTEGER, STRING, Structure, check
 from stator_core.requests.streams.members import (
     check_stream_arn,
     collect_stream_arn,
 )
-from stator_core.requests.tables.members import INVALID, collect_name
+from stator_core.requests.tables.members import collect_name
 
 SHAPE = Structure(
     "ListStreamsInput",

@@ -10,8 +10,8 @@ from __future__ import annotations
 from typing import Any
 
 from stator_core.errors import ValidationException
+from stator_core.model.values.rules import INVALID
 
-INVALID = "One or more parameter values were invalid: "
 NO_CHANGE = (
     "At least one of ProvisionedThroughput, BillingMode, UpdateStreamEnabled, "
     "GlobalSecondaryIndexUpdates, SSESpecification, ReplicaUpdates, MultiAccountReplicaReady, "

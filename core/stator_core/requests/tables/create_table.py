@@ -33,8 +33,9 @@ from stator_core.model.tables.table import (
     Table,
     Throughput,
 )
+from stator_core.model.values.rules import INVALID
 from stator_core.requests.members.constraints import Violations
-from stator_core.requests.members.shapes import STRING, List, Structure, check
+from stator_core.requests.members.shapes import STRING, TAG_LIST, List, Structure, check
 from stator_core.requests.tables.index_definition import (
     Definitions,
     Elements,
@@ -52,11 +53,9 @@ from stator_core.requests.tables.index_definition import (
 )
 from stator_core.requests.tables.members import (
     GLOBAL_INDEX_MEMBERS,
-    INVALID,
     KEY_SCHEMA,
     LOCAL_INDEX_MEMBERS,
     TABLE_MEMBERS,
-    TAG_LIST,
     collect_attribute_definitions,
     collect_billing_mode,
     collect_global_index,

@@ -30,6 +30,7 @@ from stator_core.model.tables.table import (
     Throughput,
     VectorDefinition,
 )
+from stator_core.model.values.rules import INVALID
 from stator_core.requests.members.java_hash_order import of_growing_set, of_sized_map
 from stator_core.requests.tables.throughput import (
     Units,
@@ -39,7 +40,6 @@ from stator_core.requests.tables.throughput import (
     parse_warm,
 )
 
-INVALID = "One or more parameter values were invalid: "
 Definitions = dict[str, KeyType]
 Elements = Sequence[tuple[str, str]]  # (attribute name, HASH or RANGE) in the order of the request
 

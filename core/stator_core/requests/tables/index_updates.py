@@ -26,6 +26,7 @@ from stator_core.model.tables.status import (
     with_index,
 )
 from stator_core.model.tables.table import Index, OnDemandThroughput, Table, Throughput
+from stator_core.model.values.rules import INVALID
 from stator_core.requests.members.constraints import Violations
 from stator_core.requests.members.shapes import STRING, List, Structure
 from stator_core.requests.tables.index_definition import (
@@ -39,7 +40,6 @@ from stator_core.requests.tables.index_definition import (
 )
 from stator_core.requests.tables.members import (
     GLOBAL_INDEX_MEMBERS,
-    INVALID,
     THROUGHPUT_MEMBERS,
     collect_global_index,
     collect_index_name,

@@ -14,7 +14,7 @@ from typing import Any, Final, Literal
 from stator_core.errors import ResourceInUseException, ValidationException
 from stator_core.model.tables.status import IN_USE
 from stator_core.model.tables.table import Table
-from stator_core.requests.members.constraints import Violations
+from stator_core.requests.members.constraints import Violations, path_name
 from stator_core.requests.members.shapes import STRING, Structure, check
 from stator_core.requests.tables.members import read_table_name
 
@@ -146,7 +146,7 @@ def parse_change(operation: str, body: Members) -> Change:
     violations = Violations()
     violations.require("streamArn", stream_arn)
     violations.length("streamArn", stream_arn, 37, 1024)
-    path = f"{member[0].lower()}{member[1:]}.approximateCreationDateTimePrecision"
+    path = f"{path_name(member)}.approximateCreationDateTimePrecision"
     violations.enum(path, precision, (MILLISECOND, MICROSECOND))
     violations.raise_any()
     return Change(operation, table_name, body["StreamArn"], precision)

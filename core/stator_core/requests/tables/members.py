@@ -25,6 +25,7 @@ from stator_core.limits import (
     PROJECTED_ATTRIBUTES_PER_INDEX_MAX,
     TABLE_KEY_ATTRIBUTES_MAX,
 )
+from stator_core.model.values.rules import INVALID
 from stator_core.requests.members.constraints import (
     ATTRIBUTE_TYPE,
     BILLING_MODE,
@@ -48,7 +49,6 @@ from stator_core.requests.members.shapes import (
     Structure,
 )
 
-INVALID = "One or more parameter values were invalid: "
 STREAM_VIEW_TYPE: Final = ("OLD_IMAGE", "KEYS_ONLY", "NEW_AND_OLD_IMAGES", "NEW_IMAGE")
 SSE_TYPE: Final = ("AES256", "KMS")
 INDEX_KEY_ATTRIBUTES_MAX = INDEX_HASH_ATTRIBUTES_MAX + INDEX_RANGE_ATTRIBUTES_MAX
@@ -85,7 +85,6 @@ STREAM_SPECIFICATION = Structure(
 SSE_SPECIFICATION = Structure(
     "SSESpecification", {"Enabled": BOOLEAN, "SSEType": STRING, "KMSMasterKeyId": STRING}
 )
-TAG_LIST = List(Structure("Tag", {"Key": STRING, "Value": STRING}))
 # What CreateTable and UpdateTable have in common.
 TABLE_MEMBERS: dict[str, Shape] = {
     "AttributeDefinitions": ATTRIBUTE_DEFINITIONS,

@@ -17,10 +17,11 @@ from stator_core.model.tables import encryption
 from stator_core.model.tables.replication import NO_MORE, NO_TIME_TO_LIVE, STRONG_TABLES, Strong
 from stator_core.model.tables.status import check_changeable, check_replicas_rest, replicas_in_use
 from stator_core.model.tables.table import Table
+from stator_core.model.values.rules import INVALID
 from stator_core.requests.members.constraints import TABLE_CLASS, Violations
 from stator_core.requests.members.shapes import BOOLEAN, LONG, STRING, List, Shape, Structure
 from stator_core.requests.tables.change_combinations import NO_CHANGE, wanted_changes
-from stator_core.requests.tables.members import INVALID, collect_index_name
+from stator_core.requests.tables.members import collect_index_name
 from stator_core.requests.tables.throughput import REMOVE_CAP
 
 Members = dict[str, Any]

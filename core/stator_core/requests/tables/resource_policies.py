@@ -14,9 +14,9 @@ from stator_core.errors import PolicyNotFoundException, ValidationException
 from stator_core.model.tables.arn import ResourceArn, parse_resource_arn
 from stator_core.model.tables.status import check_changeable
 from stator_core.model.tables.table import ResourcePolicy, Table
+from stator_core.model.values.rules import INVALID
 from stator_core.requests.members.constraints import Violations
 from stator_core.requests.members.shapes import BOOLEAN, STRING, Shape, Structure, check
-from stator_core.requests.tables.members import INVALID
 from stator_core.requests.tables.settings import policy_of
 from stator_core.requests.tables.tags import resource_not_found
 

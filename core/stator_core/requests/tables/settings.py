@@ -15,9 +15,9 @@ from stator_core.model.policies import documents
 from stator_core.model.policies.policy import Kind, PolicyRefused
 from stator_core.model.tables.encryption import key_arn
 from stator_core.model.tables.table import StreamSpecification, Table
+from stator_core.model.values.rules import INVALID
 from stator_core.requests.members.constraints import TABLE_CLASS
 
-INVALID = "One or more parameter values were invalid: "
 STANDARD = "STANDARD"
 
 

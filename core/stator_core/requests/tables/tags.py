@@ -23,8 +23,7 @@ from stator_core.limits import (
 from stator_core.model.tables.arn import ResourceArn, parse_resource_arn
 from stator_core.model.tables.status import check_changeable
 from stator_core.model.tables.table import Table
-from stator_core.requests.members.shapes import STRING, STRING_LIST, Structure, check
-from stator_core.requests.tables.members import TAG_LIST
+from stator_core.requests.members.shapes import STRING, STRING_LIST, TAG_LIST, Structure, check
 
 Tags = tuple[tuple[str, str], ...]
 

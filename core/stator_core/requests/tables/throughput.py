@@ -16,8 +16,8 @@ from stator_core.errors import LimitExceededException, ValidationException
 from stator_core.limits import THROUGHPUT_DECREASES_AT_ONCE_MAX, THROUGHPUT_UNITS_VALUE_MAX
 from stator_core.model.tables.description import decreases_today
 from stator_core.model.tables.table import OnDemandThroughput, Throughput
+from stator_core.model.values.rules import INVALID
 
-INVALID = "One or more parameter values were invalid: "
 GUIDE = (
     "Refer to the Amazon DynamoDB Developer Guide for current limits and how to request higher "
     "limits."

@@ -40,6 +40,7 @@ from stator_core.model.tables.table import (
     Table,
     Throughput,
 )
+from stator_core.model.values.rules import INVALID
 from stator_core.requests.members.constraints import Violations
 from stator_core.requests.members.shapes import Structure, check
 from stator_core.requests.tables.change_combinations import (
@@ -61,7 +62,6 @@ from stator_core.requests.tables.index_updates import (
     updated_indexes,
 )
 from stator_core.requests.tables.members import (
-    INVALID,
     TABLE_MEMBERS,
     collect_attribute_definitions,
     collect_billing_mode,

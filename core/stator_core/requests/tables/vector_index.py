@@ -18,6 +18,7 @@ from stator_core.model.tables.table import (
     KeySchema,
     VectorDefinition,
 )
+from stator_core.model.values.rules import INVALID
 from stator_core.requests.members.constraints import Violations
 from stator_core.requests.members.shapes import LONG, STRING, List, Shape, Structure
 from stator_core.requests.tables.index_definition import (
@@ -27,7 +28,6 @@ from stator_core.requests.tables.index_definition import (
     projection_of,
 )
 from stator_core.requests.tables.members import (
-    INVALID,
     PROJECTION,
     collect_attribute_name,
     collect_index_name,

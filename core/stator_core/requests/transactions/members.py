@@ -22,8 +22,7 @@ from stator_core.requests.members.constraints import (
     Violations,
     collect_table_arn,
     is_table_name,
-    length_at_least,
-    length_at_most,
+    path_name,
 )
 from stator_core.requests.members.return_values import NONE, OLD_OR_NOTHING
 from stator_core.requests.members.shapes import ATTRIBUTE_MAP, STRING, STRING_MAP, Oddities, Shape
@@ -200,15 +199,11 @@ def _lack_members(elements: list[dict[str, Members]], kinds: Mapping[str, Kind])
 
 
 def _path(number: int, *names: str) -> str:
-    return f"transactItems.{number}.member." + ".".join(
-        name[0].lower() + name[1:] for name in names
-    )
+    return f"transactItems.{number}.member." + ".".join(map(path_name, names))
 
 
 def _collect_length(violations: Violations, body: Members, member: str, maximum: int) -> None:
-    if member in body and not 0 < len(body[member]) <= maximum:
-        rule = length_at_most(maximum) if body[member] else length_at_least(1)
-        violations.add_without_value(member, rule)
+    violations.length_without_value(member, body.get(member), 1, maximum)
 
 
 def _collect_action(

@@ -8,7 +8,6 @@ from stator_core.errors import ValidationException
 from stator_core.requests.members.constraints import (
     RETURN_CONSUMED_CAPACITY,
     Violations,
-    check_empty_table_name,
     check_table_name,
     echo,
     enveloped,
@@ -16,6 +15,7 @@ from stator_core.requests.members.constraints import (
     length_at_least,
     table_name_of,
 )
+from stator_core.requests.members.rules import empty_table_name
 
 
 def message_of(violations: Violations) -> str:
@@ -109,7 +109,7 @@ def test_a_missing_table_name_is_null_and_an_empty_one_has_the_new_words() -> No
     check_table_name(missing, None)
     check_table_name(empty, "")
     assert not empty
-    check_empty_table_name(empty, "")
+    empty_table_name({"TableName": ""}, empty)
 
     assert missing.sentences == [
         "Value null at 'tableName' failed to satisfy constraint: Member must not be null"

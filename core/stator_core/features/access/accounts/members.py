@@ -11,13 +11,13 @@ from typing import Final
 from stator_core.features.access.accounts import rules
 from stator_core.features.access.accounts.actions import MAKING, SUBJECTS, TITLES
 from stator_core.features.access.accounts.entities import ManagedPolicy, Members, Provider
-from stator_core.requests.members.constraints import Violations, length_at_most
+from stator_core.requests.members.constraints import Violations, match_pattern, path_name
 from stator_core.requests.members.shapes import (
     BOOLEAN,
     INTEGER,
     STRING,
     STRING_LIST,
-    List,
+    TAG_LIST,
     Shape,
     Structure,
     check,
@@ -62,7 +62,7 @@ SHAPES: Final[dict[str, Shape]] = {
     **dict.fromkeys(_RANGES, INTEGER),
     **dict.fromkeys(_LISTS, STRING_LIST),
     **dict.fromkeys(("SetAsDefault", "OnlyAttached"), BOOLEAN),
-    "Tags": List(Structure("Tag", {"Key": STRING, "Value": STRING})),
+    "Tags": TAG_LIST,
 }
 _REQUEST: Final = Structure("Request", SHAPES)
 
@@ -108,9 +108,9 @@ def check_members(operation: str, body: Members) -> None:
     check(body, _REQUEST)
     violations = Violations()
     for name in required_by(operation):
-        violations.require(_small(name), body.get(name))
+        violations.require(path_name(name), body.get(name))
     for name in sorted(body.keys() & SHAPES.keys()):
-        _check(violations, _small(name), name, body[name])
+        _check(violations, path_name(name), name, body[name])
     violations.raise_any()
 
 
@@ -119,23 +119,18 @@ def _check(violations: Violations, path: str, name: str, value: object) -> None:
         violations.require(path, None)
     elif isinstance(value, list):
         element, most = _LISTS.get(name, ("", rules.TAGS_MAX))
-        if len(value) > most:
-            violations.add_without_value(path, length_at_most(most))
+        violations.length_without_value(path, value, 0, most)
         for number, each in enumerate(value[:most], 1):
             _check(violations, f"{path}.{number}.member", element, each)
     elif isinstance(value, dict):
         for member in ("Key", "Value"):
-            _check(violations, f"{path}.{_small(member)}", member, value.get(member))
+            _check(violations, f"{path}.{path_name(member)}", member, value.get(member))
     elif name in _ENUMS:
         violations.enum(path, str(value), _ENUMS[name])
     elif isinstance(value, str):
         least, most, form = _TEXTS[name]
         violations.length(path, value, least, most)
         if form is not None and least <= len(value) <= most and not form.fullmatch(value):
-            violations.add(path, value, f"satisfy regular expression pattern: {form.pattern}")
+            violations.add(path, value, match_pattern(form.pattern))
     elif name in _RANGES and isinstance(value, int):
         violations.range(path, value, *_RANGES[name])
-
-
-def _small(name: str) -> str:
-    return name[0].lower() + name[1:]

@@ -21,6 +21,7 @@ from stator_core.model.policies.mistakes import quoted
 from stator_core.model.policies.operators import ADDRESS, BINARY, DATE, NUMBER, STRING, TRUTH
 from stator_core.model.policies.policy import Kind, Policy, PolicyRefused
 from stator_core.model.policies.principal import Named, Principal, PrincipalType
+from stator_core.requests.members.constraints import path_name
 from stator_core.services import IAM, ServiceError, named
 
 OF_PRINCIPAL, OF_CUSTOM = OPERATIONS = named(IAM, "SimulatePrincipalPolicy", "SimulateCustomPolicy")
@@ -228,7 +229,7 @@ def _texts(
 
 def _missing(name: str) -> ValidationException:
     return ValidationException(
-        f"1 validation error detected: Value null at '{name[0].lower()}{name[1:]}' "
+        f"1 validation error detected: Value null at '{path_name(name)}' "
         "failed to satisfy constraint: Member must not be null"
     )
 

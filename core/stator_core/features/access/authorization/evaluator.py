@@ -30,7 +30,7 @@ from stator_core.model.policies.documents import parse
 from stator_core.model.policies.plans import Plan, plan
 from stator_core.model.policies.policy import Kind, Policy, PolicyRefused
 from stator_core.model.policies.principal import Principal, PrincipalType
-from stator_core.requests.tables.members import INVALID
+from stator_core.model.values.rules import INVALID
 
 SHUTS_OUT: Final = (
     "The new resource policy will not allow you to update the resource policy in the future."

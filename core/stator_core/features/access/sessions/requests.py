@@ -12,11 +12,12 @@ from typing import Any, Final
 from stator_core.errors import AccessDeniedException, ValidationException
 from stator_core.features.access.sessions.session import Terms
 from stator_core.limits import TAG_KEY_CHARACTERS_MAX, TAG_VALUE_CHARACTERS_MAX
-from stator_core.requests.members.constraints import Violations, length_at_least, length_at_most
+from stator_core.requests.members.constraints import Violations, match_pattern, path_name
 from stator_core.requests.members.shapes import (
     INTEGER,
     STRING,
     STRING_LIST,
+    TAG_LIST,
     List,
     Shape,
     Structure,
@@ -55,7 +56,7 @@ _ASSUME_ROLE: Final = Structure(
     {
         **_ROLE,
         **dict.fromkeys(("ExternalId", "SourceIdentity"), STRING),
-        "Tags": List(Structure("Tag", {"Key": STRING, "Value": STRING})),
+        "Tags": TAG_LIST,
         "TransitiveTagKeys": STRING_LIST,
     },
 )
@@ -77,19 +78,18 @@ def assume_role(body: Members) -> RoleRequest:
     """Raises DynamoDBError."""
     known, violations = _known(body, _ASSUME_ROLE), Violations()
     for name in ("Tags", "TransitiveTagKeys"):
-        if len(known.get(name, ())) > TAGS_MAX:
-            violations.add_without_value(_path(name), length_at_most(TAGS_MAX))
+        violations.length_without_value(path_name(name), known.get(name), 0, TAGS_MAX)
     for number, tag in enumerate(known.get("Tags", ())[:TAGS_MAX], 1):
         for name, least, most in (
             ("Key", 1, TAG_KEY_CHARACTERS_MAX),
             ("Value", 0, TAG_VALUE_CHARACTERS_MAX),
         ):
-            path, text = f"tags.{number}.member.{_path(name)}", (tag or {}).get(name)
+            path, text = f"tags.{number}.member.{path_name(name)}", (tag or {}).get(name)
             violations.require(path, text)
             violations.length(path, text, least, most)
             if text and len(text) <= most and not _TAG.fullmatch(text):
                 pattern = _TAG_PATTERN + "*+"[least]
-                violations.add(path, text, f"satisfy regular expression pattern: {pattern}")
+                violations.add(path, text, match_pattern(pattern))
     request = _role_request(known, violations)
     _refuse_codes(body)
     return request
@@ -100,9 +100,7 @@ def assume_role_with_web_identity(body: Members) -> tuple[RoleRequest, str]:
     known, violations = _known(body, _WEB), Violations()
     token = known.get("WebIdentityToken")
     violations.require("webIdentityToken", token)
-    if token is not None and not 4 <= len(token) <= TOKEN_CHARACTERS_MAX:
-        rule = length_at_least(4) if len(token) < 4 else length_at_most(TOKEN_CHARACTERS_MAX)
-        violations.add_without_value("webIdentityToken", rule)
+    violations.length_without_value("webIdentityToken", token, 4, TOKEN_CHARACTERS_MAX)
     return _role_request(known, violations), str(token)
 
 
@@ -127,12 +125,12 @@ def _known(body: Members, shape: Structure) -> Members:
 
 def _role_request(known: Members, violations: Violations) -> RoleRequest:
     for name in ("RoleArn", "RoleSessionName"):
-        violations.require(_path(name), known.get(name))
+        violations.require(path_name(name), known.get(name))
     for name, (least, most, pattern) in _TEXTS.items():
         text = known.get(name)
-        violations.length(_path(name), text, least, most)
+        violations.length(path_name(name), text, least, most)
         if pattern and text and len(text) <= most and not re.fullmatch(pattern, text, re.ASCII):
-            violations.add(_path(name), text, f"satisfy regular expression pattern: {pattern}")
+            violations.add(path_name(name), text, match_pattern(pattern))
     seconds = known.get("DurationSeconds", ROLE_SECONDS)
     violations.range("durationSeconds", seconds, SECONDS_MIN, ROLE_SECONDS_MAX)
     violations.raise_any()
@@ -173,7 +171,3 @@ def _refuse_codes(body: Members) -> None:
             "MultiFactorAuthentication failed, unable to validate MFA code. "
             "Stator has no MFA devices."
         )
-
-
-def _path(member: str) -> str:
-    return member[0].lower() + member[1:]

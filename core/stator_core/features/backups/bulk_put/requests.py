@@ -13,13 +13,13 @@ from stator_core.errors import (
     ResourceInUseException,
     ValidationException,
 )
+from stator_core.features.backups.requests.members import invalid
 from stator_core.features.backups.transfers.lookups import check_page, page
 from stator_core.features.backups.transfers.members import (
     PREFIX_CHARACTERS_MAX,
     Members,
     collect_bucket,
     collect_token,
-    invalid,
     known,
 )
 from stator_core.model.tables import status

@@ -18,9 +18,10 @@ from stator_core.limits import (
     LIST_BACKUPS_LIMIT_MAX,
 )
 from stator_core.model.tables.arn import parse_dated_arn
+from stator_core.model.values.rules import INVALID
 from stator_core.requests.members.constraints import Violations
 from stator_core.requests.members.shapes import DOUBLE, INTEGER, STRING, Structure, check
-from stator_core.requests.tables.members import INVALID, read_table_name
+from stator_core.requests.tables.members import read_table_name
 
 SHAPE = Structure(
     "ListBackupsInput",

@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from typing import Any
 
 from stator_core.errors import TableNotFoundException, ValidationException
 from stator_core.model.tables.table import Table
+from stator_core.times import time_text
 
 Members = dict[str, Any]
 LAST_SECOND = 253_402_300_799  # of the year 9999
+_EPOCH = datetime.fromtimestamp(0, UTC)
 
 
 def invalid(text: str) -> ValidationException:
@@ -39,5 +41,4 @@ def in_milliseconds(seconds: float) -> int:
 
 def shown_time(seconds: float) -> str:
     """As in the text of an error (UNCONFIRMED)."""
-    whole, rest = divmod(in_milliseconds(seconds), 1000)
-    return f"{datetime.fromtimestamp(whole, UTC):%Y-%m-%dT%H:%M:%S}.{rest:03d}Z"
+    return time_text(_EPOCH + timedelta(milliseconds=in_milliseconds(seconds)), "milliseconds")

@@ -17,13 +17,13 @@ from stator_core.errors import (
     ValidationException,
 )
 from stator_core.features.backups.archive.timelines import Moment, Window
+from stator_core.features.backups.requests.members import invalid
 from stator_core.features.backups.requests.recovery import why_unsure
 from stator_core.features.backups.transfers.members import (
     PREFIX_CHARACTERS_MAX,
     Members,
     collect_bucket,
     collect_token,
-    invalid,
     known,
 )
 from stator_core.model.tables.table import Table

@@ -6,8 +6,9 @@ import re
 from typing import Any, Final
 
 from stator_core.errors import AccessDeniedException, ValidationException
+from stator_core.features.backups.requests.members import invalid
 from stator_core.limits import TABLE_ARN_CHARACTERS_MAX
-from stator_core.requests.members.constraints import TABLE_ARN, Violations
+from stator_core.requests.members.constraints import TABLE_ARN, Violations, match_pattern
 from stator_core.requests.members.shapes import List, Shape, Structure
 
 Members = dict[str, Any]
@@ -15,10 +16,6 @@ PREFIX_CHARACTERS_MAX: Final = 1024
 _BUCKET: Final = r"^[a-z0-9A-Z]+[\.\-\w]*[a-z0-9A-Z]+$"
 # The model's pattern takes cubic time. This one matches the same.
 _FASTER: Final = {_BUCKET: r"[a-z0-9A-Z][.\-\w]*[a-z0-9A-Z]"}
-
-
-def invalid(text: str) -> ValidationException:
-    return ValidationException(f"Invalid Request: {text}")
 
 
 def known(value: Any, shape: Shape) -> Any:
@@ -32,7 +29,7 @@ def known(value: Any, shape: Shape) -> Any:
 
 def collect_pattern(violations: Violations, path: str, text: str | None, pattern: str) -> None:
     if text is not None and not re.fullmatch(_FASTER.get(pattern, pattern), text, re.ASCII):
-        violations.add(path, text, f"satisfy regular expression pattern: {pattern}")
+        violations.add(path, text, match_pattern(pattern))
 
 
 def collect_token(violations: Violations, body: Members) -> None:

@@ -17,6 +17,7 @@ from stator_core.requests.members.shapes import (
     INTEGER,
     STRING,
     STRING_LIST,
+    TAG_LIST,
     List,
     Shape,
     Structure,
@@ -56,7 +57,7 @@ _SHAPES: Final[dict[str, Shape]] = {
     **dict.fromkeys(("ClusterNames", "ParameterGroupNames", "SubnetGroupNames"), STRING_LIST),
     **dict.fromkeys(("AvailabilityZones", "SecurityGroupIds", "SubnetIds"), STRING_LIST),
     **dict.fromkeys(("NodeIdsToRemove", "TagKeys"), STRING_LIST),
-    "Tags": List(Structure("Tag", {"Key": STRING, "Value": STRING})),
+    "Tags": TAG_LIST,
     "ParameterNameValues": List(
         Structure("ParameterNameValue", {"ParameterName": STRING, "ParameterValue": STRING})
     ),

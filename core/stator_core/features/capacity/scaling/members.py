@@ -13,7 +13,7 @@ from stator_core.limits import (
     TAG_KEY_CHARACTERS_MAX,
     TAG_VALUE_CHARACTERS_MAX,
 )
-from stator_core.requests.members.constraints import Violations
+from stator_core.requests.members.constraints import Violations, match_pattern, path_name
 from stator_core.requests.members.shapes import (
     BOOLEAN,
     DOUBLE,
@@ -135,7 +135,7 @@ def collect_text(violations: Violations, path: str, name: str, value: str) -> No
     if name in _LENGTHS:
         violations.length(path, value, *_LENGTHS[name])
     if name in PATTERNS and not PATTERNS[name][1].fullmatch(value):
-        violations.add(path, value, f"satisfy regular expression pattern: {PATTERNS[name][0]}")
+        violations.add(path, value, match_pattern(PATTERNS[name][0]))
 
 
 def key_of(body: Members) -> Key:
@@ -167,7 +167,7 @@ def _collect(
     violations: Violations, prefix: str, body: Members, shape: Structure, required: set[str]
 ) -> None:
     for name, inner in shape.members.items():
-        path, value = prefix + name[0].lower() + name[1:], body.get(name)
+        path, value = prefix + path_name(name), body.get(name)
         if value is None:
             if name in required:
                 violations.require(path, None)

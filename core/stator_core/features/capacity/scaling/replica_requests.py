@@ -21,9 +21,10 @@ from stator_core.features.capacity.scaling.targets import DIRECTIONS, Key, Membe
 from stator_core.features.global_tables.membership.membership import replica_status
 from stator_core.model.replicas.agreement import Agreement
 from stator_core.model.tables.table import Table
-from stator_core.requests.members.constraints import Violations
+from stator_core.model.values.rules import INVALID
+from stator_core.requests.members.constraints import Violations, path_name
 from stator_core.requests.members.shapes import BOOLEAN, LONG, STRING, List, Structure, check
-from stator_core.requests.tables.members import INVALID, read_table_name
+from stator_core.requests.tables.members import read_table_name
 
 WRITES, READS = (
     "ProvisionedWriteCapacityAutoScalingUpdate",
@@ -144,7 +145,7 @@ def described(table: Table, agreement: Agreement) -> Members:
 
 def _collect(violations: Violations, prefix: str, body: Members, shape: Structure) -> None:
     for name, inner in shape.members.items():
-        path, value = prefix + name[0].lower() + name[1:], body.get(name)
+        path, value = prefix + path_name(name), body.get(name)
         if value is None:
             if name in _REQUIRED:
                 violations.require(path, None)

@@ -10,13 +10,14 @@ from typing import Any, Final
 
 import orjson
 
-from stator_core.requests.members.constraints import Violations
+from stator_core.requests.members.constraints import Violations, path_name
 from stator_core.requests.members.shapes import (
     BOOLEAN,
     DOUBLE,
     INTEGER,
     STRING,
     STRING_LIST,
+    TAG_LIST,
     List,
     Shape,
     Structure,
@@ -52,7 +53,6 @@ _QUERIES: Final = List(
     )
 )
 _TIMES: Final[dict[str, Shape]] = {"StartTime": DOUBLE, "EndTime": DOUBLE}
-_TAGS: Final = List(Structure("Tag", _members("Key", "Value")))
 _WATCHED: Final = _METRIC | _members("Statistic", "ExtendedStatistic", "Unit") | {"Period": INTEGER}
 _NAMES: Final[dict[str, Shape]] = {"AlarmNames": STRING_LIST}
 
@@ -80,7 +80,7 @@ OPERATIONS: Final[dict[str, tuple[dict[str, Shape], str]]] = {
         | _WATCHED
         | _members(**dict.fromkeys(ACTIONS, STRING_LIST))
         | _members(EvaluationPeriods=INTEGER, DatapointsToAlarm=INTEGER, Threshold=DOUBLE)
-        | _members(ActionsEnabled=BOOLEAN, Metrics=_QUERIES, Tags=_TAGS)
+        | _members(ActionsEnabled=BOOLEAN, Metrics=_QUERIES, Tags=TAG_LIST)
         | _members("EvaluateLowSampleCountPercentile"),
         "AlarmName",
     ),
@@ -99,11 +99,11 @@ OPERATIONS: Final[dict[str, tuple[dict[str, Shape], str]]] = {
         _members("AlarmName", "StateValue", "StateReason", "StateReasonData"),
         "AlarmName StateValue StateReason",
     ),
-    "TagResource": ({"ResourceARN": STRING, "Tags": _TAGS}, "ResourceARN Tags"),
+    "TagResource": ({"ResourceARN": STRING, "Tags": TAG_LIST}, "ResourceARN Tags"),
     "UntagResource": ({"ResourceARN": STRING, "TagKeys": STRING_LIST}, "ResourceARN TagKeys"),
     "ListTagsForResource": (_members("ResourceARN"), "ResourceARN"),
     "PutInsightRule": (
-        _members("RuleName", "RuleState", "RuleDefinition") | {"Tags": _TAGS},
+        _members("RuleName", "RuleState", "RuleDefinition") | {"Tags": TAG_LIST},
         "RuleName RuleDefinition",
     ),
     "DescribeInsightRules": ({"NextToken": STRING, "MaxResults": INTEGER}, ""),
@@ -199,7 +199,7 @@ def _known(violations: Violations, path: str, name: str, value: Any, shape: Shap
         required, known = _REQUIRED_IN.get(shape.name, "").split(), {}
         for member, inner in shape.members.items():
             if member in value or member in required:
-                at = f"{path}{'.' if path else ''}{member[0].lower()}{member[1:]}"
+                at = f"{path}{'.' if path else ''}{path_name(member)}"
                 own = f"{shape.name}.{member}"
                 rule = own if own in _LENGTHS else member
                 known[member] = _known(violations, at, rule, value.get(member), inner)
