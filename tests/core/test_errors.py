@@ -10,8 +10,8 @@ from stator_core.errors import (
     SerializationException,
     ValidationException,
 )
-from stator_core.model.values.item import Family, ValueRefused
 from stator_core.model.values.number import NumberRefused
+from stator_core.model.values.rules import Family, ValueRefused
 
 
 @pytest.mark.parametrize(

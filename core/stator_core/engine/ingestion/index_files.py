@@ -38,6 +38,7 @@ from stator_core.engine.ingestion.item_batches import SizedItem
 from stator_core.model.feeds.indexes import projected
 from stator_core.model.formats import item_format
 from stator_core.model.keys import keys
+from stator_core.model.keys.rules import can_be_indexed
 from stator_core.model.tables.table import Index, Table
 from stator_core.model.values.item import item_size
 
@@ -84,7 +85,7 @@ def entries_of(
     is_same = index.projection.type == "ALL" and not table.vector_indexes
     for key, stored in found:
         payload, size = item_format.payload_and_size(key, stored)
-        if keys.can_be_indexed(schema, item := orjson.loads(payload)):
+        if can_be_indexed(schema, item := orjson.loads(payload)):
             if not is_same:
                 item = projected(table, index, item)
                 payload, size = orjson.dumps(item), item_size(item)

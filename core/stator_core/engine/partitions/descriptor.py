@@ -289,7 +289,11 @@ def from_json(stored: Any) -> PartitionDescriptor:
     """Read what `to_json` wrote. Raises DescriptorFromTheFuture or DescriptorRefused."""
     if not isinstance(stored, dict):
         raise DescriptorRefused("a partition descriptor is a JSON object")
-    check_version("a partition descriptor", stored.get("version"), DESCRIPTOR_VERSION)
+    version = stored.get("version")
+    if type(version) is not int or version < 1:
+        raise DescriptorRefused(f"a partition descriptor without a version: {version!r}")
+    if version > DESCRIPTOR_VERSION:
+        raise DescriptorFromTheFuture("a partition descriptor", version, DESCRIPTOR_VERSION)
     try:
         start, end = stored["range"]
         joint = stored["joint"]
@@ -315,14 +319,6 @@ def from_json(stored: Any) -> PartitionDescriptor:
         raise
     except (KeyError, TypeError, ValueError, IndexError) as error:
         raise DescriptorRefused(f"no partition descriptor: {error!r}") from error
-
-
-def check_version(what: str, version: object, known: int) -> None:
-    """Raise DescriptorFromTheFuture above `known`, and DescriptorRefused for no valid version."""
-    if type(version) is not int or version < 1:
-        raise DescriptorRefused(f"{what} without a version: {version!r}")
-    if version > known:
-        raise DescriptorFromTheFuture(what, version, known)
 
 
 def _integer(value: Any) -> int:

@@ -13,50 +13,13 @@ from __future__ import annotations
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
-from typing import Any
 
 from stator_core.engine.partitions.descriptor import (
-    ChangeRefused,
-    DescriptorFromTheFuture,
     DescriptorRefused,
-    Epochs,
-    Generation,
     HashRange,
-    Joint,
     PartitionDescriptor,
-    Replica,
-    Role,
-    check_version,
-    merge,
-    split,
 )
-from stator_core.engine.partitions.descriptor import from_json as descriptor_from_json
-from stator_core.engine.partitions.descriptor import to_json as descriptor_to_json
 from stator_core.model.keys.key_format import HASH_SPACE
-
-__all__ = [
-    "ChangeRefused",
-    "DescriptorFromTheFuture",
-    "DescriptorRefused",
-    "Epochs",
-    "Generation",
-    "HashRange",
-    "Joint",
-    "LeaderHint",
-    "LeaderHints",
-    "PartitionDescriptor",
-    "PartitionMap",
-    "PartitionReport",
-    "Replica",
-    "Role",
-    "from_json",
-    "from_reports",
-    "merge",
-    "split",
-    "to_json",
-]
-
-MAP_VERSION = 1
 
 
 @dataclass(frozen=True, slots=True)
@@ -262,30 +225,3 @@ def _segments(reports: list[PartitionReport]) -> tuple[Segment, ...]:
         if not any(segment.descriptor.range.overlaps(range_) for range_ in claimed):
             led = led.updated(segment.descriptor)
     return led.segments
-
-
-# ------------------------------------------------------------------------------------ the wire form
-
-
-def to_json(partition_map: PartitionMap) -> dict[str, Any]:
-    """Return version 1, which has only the descriptors: the segments follow from them."""
-    known = dict.fromkeys(segment.descriptor for segment in partition_map.segments)
-    return {
-        "version": MAP_VERSION,
-        "table_identifier": partition_map.table_identifier,
-        "partitions": [descriptor_to_json(descriptor) for descriptor in known],
-    }
-
-
-def from_json(stored: Any) -> PartitionMap:
-    """Read what `to_json` wrote. Raises DescriptorFromTheFuture or DescriptorRefused."""
-    if not isinstance(stored, dict):
-        raise DescriptorRefused("a partition map is a JSON object")
-    check_version("a partition map", stored.get("version"), MAP_VERSION)
-    identifier, partitions = stored.get("table_identifier"), stored.get("partitions")
-    if type(identifier) is not int or not isinstance(partitions, list):
-        raise DescriptorRefused("a partition map names its table and lists its partitions")
-    result = PartitionMap(identifier)
-    for partition in partitions:
-        result = result.updated(descriptor_from_json(partition))
-    return result

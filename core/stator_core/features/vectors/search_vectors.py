@@ -17,6 +17,7 @@ from stator_core.model.expressions.projection import compile_projection
 from stator_core.model.expressions.substitutions import NAMES, VALUES, Layer, Substitutions
 from stator_core.model.keys import keys
 from stator_core.model.keys.key_format import HASH_SPACE, hash_of
+from stator_core.model.keys.rules import check_key_value
 from stator_core.model.tables.table import Index, Table
 from stator_core.model.values.vector import ELEMENT_BYTES
 from stator_core.requests.members.constraints import table_name_of
@@ -48,7 +49,7 @@ class SearchVectors:
             )
         start, end = 0, HASH_SPACE
         if (value := condition.checked_hash_value(self.condition, index.vector)) is not None:
-            keys.check_key_value(index.key_schema.hash[0], value, is_hash=True)
+            check_key_value(index.key_schema.hash[0], value, is_hash=True)
             start = hash_of(keys.layout(table, index).collection((value,)))
             end = start + 1
         asked = self.vector, self.top_k, self.condition, self.projection, self.names

@@ -23,14 +23,8 @@ from stator_core.limits import (
 )
 from stator_core.model.expressions.cache import ExpressionCache
 from stator_core.model.expressions.translated import Translated
-from stator_core.model.values.item import (
-    EMPTY_NAME,
-    AttributeValue,
-    ValueRefused,
-    utf8_length,
-    validate_value,
-)
-from stator_core.model.values.rules import LONG_NAME
+from stator_core.model.values.item import AttributeValue, utf8_length, validate_value
+from stator_core.model.values.rules import EMPTY_NAME, LONG_NAME, ValueRefused
 
 ENVELOPE = "1 validation error detected: "
 NAMES = "ExpressionAttributeNames"

@@ -13,7 +13,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from stator_core.model.keys.keys import can_be_indexed, entry_key
+from stator_core.model.keys.keys import entry_key
+from stator_core.model.keys.rules import can_be_indexed
 from stator_core.model.tables.table import Index, Table
 from stator_core.model.values.item import Item, item_size, utf8_length
 from stator_core.model.values.vector import ELEMENT_BYTES, digits_of

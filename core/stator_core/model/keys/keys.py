@@ -24,47 +24,8 @@ from stator_core.model.keys.key_format import (
     segment_bounds,
     successor,
 )
-from stator_core.model.keys.key_format import segment_of as _segment_of_hash
-from stator_core.model.keys.rules import (
-    NO_MATCH,
-    can_be_indexed,
-    check_given_index_keys,
-    check_index_keys,
-    check_item_key,
-    check_key,
-    check_key_value,
-    check_updated_index_keys,
-    surely_fits,
-)
 from stator_core.model.tables.table import Index, Table
 from stator_core.model.values.item import AttributeValue, Item
-
-__all__ = [
-    "NO_MATCH",
-    "KeyCondition",
-    "bounds",
-    "can_be_indexed",
-    "check_given_index_keys",
-    "check_index_keys",
-    "check_item_key",
-    "check_key",
-    "check_key_value",
-    "check_updated_index_keys",
-    "entry_key",
-    "hash_place",
-    "is_entry_of",
-    "item_key",
-    "key_of",
-    "last_evaluated_key",
-    "layout",
-    "layouts",
-    "partition_bounds",
-    "position_after",
-    "scan_bounds",
-    "segment_of",
-    "stored_key_attributes",
-    "surely_fits",
-]
 
 Range: TypeAlias = tuple[bytes, bytes]
 
@@ -246,23 +207,9 @@ def _place_key(opening: bytes, place: int) -> bytes:
     return opening + place.to_bytes(HASH_BYTES, "big")
 
 
-def segment_of(table: Table, index: Index | None, key: Item, total_segments: int) -> int:
-    """The segment that an ExclusiveStartKey belongs to."""
-    return _segment_of_hash(hash_of(position_after(table, index, key)), total_segments)
-
-
 def position_after(table: Table, index: Index | None, exclusive_start_key: Item) -> bytes:
     """The stored key of an ExclusiveStartKey that fits the schema; it need not exist.
 
     A reader forward starts at it + 00; a reader backward ends before it.
     """
     return layout(table, index).key(exclusive_start_key)
-
-
-def last_evaluated_key(table: Table, index: Index | None, item: Item) -> Item:
-    """The LastEvaluatedKey for the last item read: the table's key, and the index's before it.
-
-    Source: AWS: Query, "Paginating table query results".
-    """
-    names = table.key_names if index is None else index.key_schema.names + table.key_names
-    return {name: item[name] for name in names}

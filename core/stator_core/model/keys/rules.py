@@ -1,8 +1,8 @@
 """Validates an item's key attributes against the table, with DynamoDB's error messages.
 
 In: a table and a canonical item or key (`item.py`). Out: nothing, or the ValidationException that
-DynamoDB answers. Called by the request modules (through `keys.py`) after the table is known, before
-anything is read. What passed here `keys.item_key` may encode.
+DynamoDB answers. Called by the request modules after the table is known, before anything is read.
+What passed here `keys.item_key` may encode.
 
 Put words its refusals by attribute; Get, Update and Delete answer one text for all of them.
 """

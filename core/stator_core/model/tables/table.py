@@ -269,7 +269,6 @@ class Table:
     key_attributes: tuple[KeyAttribute, ...] = field(init=False, compare=False, repr=False)
     key_names: tuple[str, ...] = field(init=False, compare=False, repr=False)
     hash_key: KeyAttribute = field(init=False, compare=False, repr=False)
-    range_key: KeyAttribute | None = field(init=False, compare=False, repr=False)
     stream_view: str | None = field(init=False, compare=False, repr=False)  # None: no stream
     # The attribute whose times the service deletes by; None: it deletes nothing.
     expires_by: str | None = field(init=False, compare=False, repr=False)
@@ -296,7 +295,6 @@ class Table:
         set_derived(self, "key_attributes", self.key_schema.attributes)
         set_derived(self, "key_names", self.key_schema.names)
         set_derived(self, "hash_key", self.key_schema.hash[0])
-        set_derived(self, "range_key", self.key_schema.range[0] if self.key_schema.range else None)
         stream = self.stream
         set_derived(self, "stream_view", stream.view_type if stream and stream.enabled else None)
         ttl = self.time_to_live
@@ -440,7 +438,8 @@ def from_json(stored: dict[str, Any]) -> Table:
     members["attribute_definitions"] = tuple(
         KeyAttribute(**attribute) for attribute in members["attribute_definitions"]
     )
-    vectors = orjson.loads(dict(stored["tags"]).get(VECTORS_TAG, "{}"))
+    by_key = dict(stored["tags"])
+    vectors = orjson.loads(by_key.pop(VECTORS_TAG, "{}"))
     for name in ("local_indexes", "global_indexes"):
         members[name] = tuple(_index(each, vectors.get(each["name"])) for each in members[name])
     members["throughput"] = Throughput(**members["throughput"])
@@ -450,37 +449,29 @@ def from_json(stored: dict[str, Any]) -> Table:
         members["stream"] = StreamSpecification(**members["stream"])
     if members["time_to_live"] is not None:
         members["time_to_live"] = TimeToLive(**members["time_to_live"])
-    tags = [each for each in stored["tags"] if each[0] != ARCHIVE_TAG]
-    if len(tags) != len(stored["tags"]):
-        days, members["archive_line"] = dict(stored["tags"])[ARCHIVE_TAG].split(" ")
+    if (archive := by_key.pop(ARCHIVE_TAG, None)) is not None:
+        days, members["archive_line"] = archive.split(" ")
         members["recovery_days"] = int(days)
-    if fill := dict(tags).get(FILL_TAG):
-        members["fill"] = Fill(**orjson.loads(fill), defers_indexes=DEFERRED_TAG in dict(tags))
-        tags = [each for each in tags if each[0] not in (FILL_TAG, DEFERRED_TAG)]
-    if replication := dict(tags).get(REPLICATION_TAG):
+    if fill := by_key.pop(FILL_TAG, None):
+        members["fill"] = Fill(**orjson.loads(fill), defers_indexes=DEFERRED_TAG in by_key)
+        by_key.pop(DEFERRED_TAG, None)
+    if replication := by_key.pop(REPLICATION_TAG, None):
         members["replication"] = replication_of(orjson.loads(replication))
-        tags = [each for each in tags if each[0] != REPLICATION_TAG]
-    if parted := dict(tags).get(PARTED_TAG):
+    if parted := by_key.pop(PARTED_TAG, None):
         members["parted"] = parted
-        tags = [each for each in tags if each[0] != PARTED_TAG]
-    if (key_name := dict(tags).get(KEY_TAG)) is not None:
+    if (key_name := by_key.pop(KEY_TAG, None)) is not None:
         members["key_name"] = key_name
-        tags = [each for each in tags if each[0] != KEY_TAG]
-    if history := dict(tags).get(HISTORY_TAG):
+    if history := by_key.pop(HISTORY_TAG, None):
         members["history"] = tuple((kind, time) for kind, time in orjson.loads(history))
-        tags = [each for each in tags if each[0] != HISTORY_TAG]
-    if insights := dict(tags).get(INSIGHTS_TAG):
+    if insights := by_key.pop(INSIGHTS_TAG, None):
         members["insights"] = tuple(Insight(**each) for each in orjson.loads(insights))
-        tags = [each for each in tags if each[0] != INSIGHTS_TAG]
-    if policies := dict(tags).get(POLICIES_TAG):
+    if policies := by_key.pop(POLICIES_TAG, None):
         members["policies"] = tuple(ResourcePolicy(**each) for each in orjson.loads(policies))
-        tags = [each for each in tags if each[0] != POLICIES_TAG]
-    if triggers := dict(tags).get(TRIGGERS_TAG):
+    if triggers := by_key.pop(TRIGGERS_TAG, None):
         members["triggers"] = tuple(TableTrigger(**each) for each in orjson.loads(triggers))
-        tags = [each for each in tags if each[0] != TRIGGERS_TAG]
     if revised := _WITH_REVISION.fullmatch(stored.get("resource_policy") or ""):
         members["access_revision"], members["resource_policy"] = int(revised[1]), revised[2]
-    tags = [each for each in tags if each[0] != VECTORS_TAG]
+    tags = [each for each in stored["tags"] if each[0] in by_key]  # those that clients set
     members["tags"] = tuple((key, value) for key, value in tags if not key.startswith(STREAM_TAG))
     members["stream_tags"] = tuple(
         (key.removeprefix(STREAM_TAG), value) for key, value in tags if key.startswith(STREAM_TAG)

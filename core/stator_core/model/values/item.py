@@ -20,36 +20,7 @@ from typing import Any, TypeAlias
 from stator_core.limits import ATTRIBUTE_NAME_BYTES_MAX, NESTING_LEVELS_MAX
 from stator_core.model.values import number
 from stator_core.model.values.number import NumberRefused, canonical
-from stator_core.model.values.rules import (
-    EMPTY_NAME,
-    EMPTY_VALUE,
-    Family,
-    ValueRefused,
-    check_names,
-    check_types,
-    check_value,
-    normalise,
-)
-
-__all__ = [
-    "EMPTY_NAME",
-    "EMPTY_VALUE",
-    "AttributeValue",
-    "Family",
-    "Item",
-    "ValueRefused",
-    "accept_item",
-    "check_names",
-    "check_types",
-    "compare",
-    "equal",
-    "item_size",
-    "type_of",
-    "utf8_length",
-    "validate_item",
-    "validate_value",
-    "value_size",
-]
+from stator_core.model.values.rules import check_names, check_types, check_value, normalise
 
 AttributeValue: TypeAlias = dict[str, Any]
 Item: TypeAlias = dict[str, AttributeValue]
@@ -297,14 +268,6 @@ _MEASURE: dict[str, Callable[[Any], int]] = {
     "NS": lambda members: sum(map(number.size_bytes, members)),
     "BS": lambda members: sum(map(binary_length, members)),
 }
-
-
-def equal(a: AttributeValue, b: AttributeValue) -> bool:
-    """Whether two canonical values are equal: same type, sets and maps unordered, deep.
-
-    Source: AWS: Comparison operator and function reference.
-    """
-    return a == b
 
 
 def compare(a: AttributeValue, b: AttributeValue) -> int | None:

@@ -24,9 +24,10 @@ from stator_core.model.expressions.projection import (
     compile_projection,
 )
 from stator_core.model.expressions.substitutions import Layer, Substitutions, refuse_empty_names
-from stator_core.model.keys import keys
+from stator_core.model.keys.rules import check_key
 from stator_core.model.tables.table import Table
-from stator_core.model.values.item import EMPTY_NAME, Item, ValueRefused, check_names, validate_item
+from stator_core.model.values.item import Item, validate_item
+from stator_core.model.values.rules import EMPTY_NAME, ValueRefused, check_names
 from stator_core.requests.items.batch_echo import echo_reads
 from stator_core.requests.items.batch_members import check_table_names
 from stator_core.requests.members.constraints import (
@@ -99,7 +100,7 @@ class TableKeys:
     def check(self, table: Table) -> None:
         """Every key against the schema, and the projection against nested use of keys."""
         for key in self.keys:
-            keys.check_key(table, key)
+            check_key(table, key)
         check_nested_keys(table, self.projection)
 
     def project(self, payload: bytes) -> bytes:

@@ -18,10 +18,10 @@ import orjson
 
 from stator_core.errors import DynamoDBError, ValidationException
 from stator_core.limits import BATCH_WRITE_REQUESTS_MAX, ITEM_SIZE_BYTES_MAX
-from stator_core.model.keys import keys
+from stator_core.model.keys.rules import check_item_key, check_key
 from stator_core.model.tables.table import Table
-from stator_core.model.values.item import TOO_LARGE, Item, ValueRefused, check_names, validate_item
-from stator_core.model.values.rules import EMPTY_VALUE, TWO_MEMBERS
+from stator_core.model.values.item import TOO_LARGE, Item, validate_item
+from stator_core.model.values.rules import EMPTY_VALUE, TWO_MEMBERS, ValueRefused, check_names
 from stator_core.requests.items.batch_echo import echo_writes
 from stator_core.requests.items.batch_members import add_map_violation, check_table_names
 from stator_core.requests.items.delete_item import DeleteItem
@@ -91,7 +91,7 @@ class TableWrites:
             if isinstance(write, PutItem):
                 _check_put(table, item)
             else:
-                keys.check_key(table, item)
+                check_key(table, item)
             # Canonical values are the same item's exactly if they are spelt the same.
             written.add(tuple([item[each.name][each.type] for each in attributes]))
         if len(written) < len(self.writes):
@@ -245,9 +245,9 @@ def _require_contents(violations: Violations, path: str, sent: dict[str, Any] | 
 def _check_put(table: Table, item: Item) -> None:
     """The keys of a put: where PutItem has a sentence for each misfit, a batch has one for all."""
     try:
-        keys.check_item_key(table, item)
+        check_item_key(table, item)
     except ValidationException:
-        keys.check_key(table, {name: item[name] for name in table.key_names if name in item})
+        check_key(table, {name: item[name] for name in table.key_names if name in item})
         raise  # Nothing is wrong with the table's key, so it is an index's.
 
 

@@ -13,7 +13,7 @@ from typing import Any
 from stator_core.errors import DynamoDBError
 from stator_core.model.expressions.evaluate import Condition, compile_condition
 from stator_core.model.expressions.substitutions import Layer, Substitutions
-from stator_core.model.keys import keys
+from stator_core.model.keys.rules import check_key
 from stator_core.model.tables.table import Table
 from stator_core.model.values.item import Item, validate_item
 from stator_core.requests.items.evaluated import Evaluated
@@ -50,7 +50,7 @@ class DeleteItem:
 
     def check(self, table: Table) -> None:
         """The key against the table's schema. Raises ValidationException."""
-        keys.check_key(table, self.key)
+        check_key(table, self.key)
         if self.condition is not None and self.condition.nested_names:
             check_nested_keys(table, self.condition)
 

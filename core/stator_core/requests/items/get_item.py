@@ -17,7 +17,7 @@ from stator_core.model.expressions.projection import (
     compile_projection,
 )
 from stator_core.model.expressions.substitutions import Layer, Substitutions
-from stator_core.model.keys import keys
+from stator_core.model.keys.rules import check_key
 from stator_core.model.tables.table import Table
 from stator_core.model.values.item import Item, validate_item
 from stator_core.requests.members.constraints import (
@@ -66,7 +66,7 @@ class GetItem:
 
     def check(self, table: Table) -> None:
         """The key against the table's schema. Raises ValidationException."""
-        keys.check_key(table, self.key)
+        check_key(table, self.key)
         if self.projection is not None and self.projection.nested_names:
             check_nested_keys(table, self.projection)
 

@@ -18,7 +18,7 @@ from stator_core.errors import DynamoDBError, ValidationException
 from stator_core.limits import ITEM_SIZE_BYTES_MAX
 from stator_core.model.expressions.evaluate import Condition, compile_condition
 from stator_core.model.expressions.substitutions import Layer, Substitutions
-from stator_core.model.keys import keys
+from stator_core.model.keys.rules import check_item_key
 from stator_core.model.tables.table import Table
 from stator_core.model.values.item import TOO_LARGE, Item, accept_item
 from stator_core.requests.items.evaluated import Evaluated, is_too_large
@@ -56,7 +56,7 @@ class PutItem:
 
     def check(self, table: Table) -> None:
         """The item against the keys of the table, then its size. Raises ValidationException."""
-        keys.check_item_key(table, self.item)
+        check_item_key(table, self.item)
         size = self.item_size
         if size > ITEM_SIZE_BYTES_MAX or (
             table.local_indexes and is_too_large(table, self.item, size)

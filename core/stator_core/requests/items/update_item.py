@@ -18,7 +18,7 @@ from stator_core.model.expressions.evaluate import Condition, compile_condition
 from stator_core.model.expressions.legacy import compile_attribute_updates
 from stator_core.model.expressions.substitutions import Layer, Substitutions
 from stator_core.model.expressions.update import Update, compile_update, known_update
-from stator_core.model.keys import keys
+from stator_core.model.keys.rules import check_given_index_keys, check_key, check_updated_index_keys
 from stator_core.model.tables.table import Table
 from stator_core.model.values.item import (
     UPDATE_TOO_LARGE,
@@ -99,12 +99,12 @@ class UpdateItem:
 
         Raises ValidationException.
         """
-        keys.check_key(table, self.key)
+        check_key(table, self.key)
         update, condition = self.update, self.condition
         if update is not None:
             update.check_keys(table.key_names)
             if table.indexes and not update.target_names.isdisjoint(table.index_key_names):
-                keys.check_given_index_keys(table, update.given())
+                check_given_index_keys(table, update.given())
             if update.nested_names:
                 check_nested_keys(table, update)
         if condition is not None and condition.nested_names:
@@ -147,7 +147,7 @@ class UpdateItem:
         if size > ITEM_SIZE_BYTES_MAX or (table.local_indexes and is_too_large(table, after, size)):
             raise ValidationException(UPDATE_TOO_LARGE)
         if table.indexes and not update.target_names.isdisjoint(table.indexed_names):
-            keys.check_updated_index_keys(table, before, after)
+            check_updated_index_keys(table, before, after)
         if self.return_values == NONE:
             return Evaluated(after, size)
         return Evaluated(after, size, self._attributes(before, after))

@@ -16,7 +16,8 @@ from typing import Any, Final, ParamSpec, TypeVar
 
 from stator_core.errors import ValidationException
 from stator_core.model.expressions.substitutions import Layer, Substitutions, refuse_empty_names
-from stator_core.model.values.item import EMPTY_NAME, ValueRefused, check_names, validate_item
+from stator_core.model.values.item import validate_item
+from stator_core.model.values.rules import EMPTY_NAME, ValueRefused, check_names
 from stator_core.requests.members.constraints import CONDITIONAL_OPERATOR
 from stator_core.requests.members.return_values import NONE, Options
 from stator_core.requests.members.rules import Operation, check_members, is_read_by_old_layer

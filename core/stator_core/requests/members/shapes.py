@@ -18,7 +18,6 @@ from typing import Any, Protocol
 
 from stator_core.errors import SerializationException
 from stator_core.limits import OLD_LAYER_NESTING_LEVELS
-from stator_core.model.values.item import check_types
 from stator_core.model.values.rules import (
     MODEL,
     TYPES,
@@ -26,6 +25,7 @@ from stator_core.model.values.rules import (
     UNEXPECTED_STRUCTURE,
     UNEXPECTED_VALUE,
     boolean_of,
+    check_types,
     wrong_scalar,
 )
 

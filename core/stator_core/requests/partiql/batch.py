@@ -14,6 +14,7 @@ import orjson
 from stator_core import capacity
 from stator_core.errors import DynamoDBError, ResourceNotFoundException, ValidationException
 from stator_core.model.keys import keys
+from stator_core.model.keys.rules import check_key
 from stator_core.model.values.item import item_size
 from stator_core.requests.members.return_values import ALL_OLD, NONE
 from stator_core.requests.partiql import members
@@ -124,6 +125,6 @@ def _request(asked: members.StatementRequest, plans: Plans) -> Request:
     if asked.capacity != NONE:
         body["ReturnConsumedCapacity"] = asked.capacity
     key = body.get("Key") or keys.key_of(table, body["Item"])
-    keys.check_key(table, key)
+    check_key(table, key)
     response = {"TableName": table.name}
     return Request(operation, body, keys.item_key(table, key), plan, asked, response)

@@ -13,7 +13,7 @@ import orjson
 
 from stator_core.errors import DynamoDBError, ResourceNotFoundException, ValidationException
 from stator_core.model.keys import keys
-from stator_core.model.keys.rules import NO_MATCH
+from stator_core.model.keys.rules import NO_MATCH, check_key
 from stator_core.model.tables.table import Table
 from stator_core.requests.members.return_values import NONE
 from stator_core.requests.partiql import members
@@ -109,7 +109,7 @@ class Transaction:
             raise ValidationException(NO_KEY)
         key = reads[0].body(values)["Key"]
         try:
-            keys.check_key(plan.table, key)
+            check_key(plan.table, key)
         except ValidationException as error:
             return reason_of(error)
         self.items.append((plan.table, keys.item_key(plan.table, key)))

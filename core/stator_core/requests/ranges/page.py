@@ -28,9 +28,6 @@ from stator_core.model.keys import keys
 from stator_core.model.values.item import Item
 from stator_core.requests.ranges.read import RangeRead
 
-# An entry as the shell hands it in: stored key, item JSON, size in bytes as DynamoDB counts it.
-Entry = tuple[bytes, bytes, int]
-
 _ITEMS = b'"Items":['
 
 
@@ -172,15 +169,6 @@ class PageReader:
         self._fetched_bytes += base_size
         self._fetched_units += capacity.read_units(base_size, self._range_read.consistent_read)
         return self.feed(key, base_payload, entry_size)
-
-    def stop(self) -> None:
-        """End the page here, as if it were full: the caller gets a LastEvaluatedKey.
-
-        For a shell that has run out of time or throughput. A page on which nothing was read has no
-        position to continue from, so it is an error to stop it.
-        """
-        assert self.scanned_count > 0
-        self.full = True
 
     def last_evaluated_key(self) -> Item | None:
         """Where the next page starts, or None at the true end of the range."""

@@ -28,6 +28,7 @@ from stator_core.model.expressions.projection import Projection, compile_project
 from stator_core.model.expressions.substitutions import Layer, Substitutions
 from stator_core.model.expressions.translated import PAGE_BYTES, Translated
 from stator_core.model.keys import keys
+from stator_core.model.keys.rules import surely_fits
 from stator_core.model.tables.table import Index, Table
 from stator_core.model.values.item import AttributeValue, Item, validate_item
 from stator_core.requests.members.constraints import is_table_name, table_name_of
@@ -187,7 +188,7 @@ class PartitionQuery:
     def bind(self, table: Table) -> RangeRead:
         """As `Query.bind`."""
         value = self.value
-        if self.attribute != table.hash_key.name or not keys.surely_fits(table.hash_key, value):
+        if self.attribute != table.hash_key.name or not surely_fits(table.hash_key, value):
             clauses = {self.attribute: Clause("=", (value,))}
             return Query(self.table_name, KeyConditionClauses(clauses)).bind(table)
         bounds = keys.partition_bounds(table, value)

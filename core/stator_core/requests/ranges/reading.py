@@ -20,8 +20,8 @@ from stator_core.model.expressions.projection import (
     compile_projection,
 )
 from stator_core.model.expressions.substitutions import Layer, Substitutions, refuse_empty_names
-from stator_core.model.values.item import Item, check_names
-from stator_core.model.values.rules import EMPTY_NAME
+from stator_core.model.values.item import Item
+from stator_core.model.values.rules import EMPTY_NAME, check_names
 from stator_core.requests.members.layers import SlowPath, mixing_text
 from stator_core.requests.members.shapes import Structure, check
 from stator_core.requests.ranges import selection, start_key

@@ -12,7 +12,8 @@ from typing import Literal
 from stator_core.errors import ValidationException
 from stator_core.model.keys.rules import check_key_value, empty_index_key, index_key_mismatch
 from stator_core.model.tables.table import Index, Table
-from stator_core.model.values.item import Family, Item, ValueRefused, validate_value
+from stator_core.model.values.item import Item, validate_value
+from stator_core.model.values.rules import Family, ValueRefused
 
 INVALID_START = "The provided starting key is invalid"
 

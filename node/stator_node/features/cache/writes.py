@@ -16,6 +16,7 @@ from stator_core.errors import DynamoDBError
 from stator_core.features.cache.contents import Contents, Fill
 from stator_core.features.cache.item_answers import ABSENT, answer_of
 from stator_core.model.keys import keys
+from stator_core.model.keys.rules import check_key
 from stator_core.model.tables.table import Table
 from stator_core.requests.items import batch_write_item, delete_item, put_item, update_item
 from stator_core.requests.items.put_item import PutItem
@@ -141,7 +142,7 @@ class Writes:
     def _of_update(self, body: Body) -> list[Written]:
         request = update_item.parse(body)
         table = self._serving(request.table_name)
-        keys.check_key(table, request.key)
+        check_key(table, request.key)
         return [(table, keys.item_key(table, request.key), None)]
 
     def _of_one(self, request: batch_write_item.Write) -> Written:

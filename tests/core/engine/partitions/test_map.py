@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import random
 from dataclasses import replace
 
@@ -12,23 +11,20 @@ from hypothesis import strategies as st
 
 from stator_core.engine.partitions.descriptor import (
     WHOLE_SPACE,
+    DescriptorRefused,
+    HashRange,
+    PartitionDescriptor,
+    merge,
     new_partition,
+    split,
     with_learner,
 )
 from stator_core.engine.partitions.map import (
-    DescriptorFromTheFuture,
-    DescriptorRefused,
-    HashRange,
     LeaderHint,
     LeaderHints,
-    PartitionDescriptor,
     PartitionMap,
     PartitionReport,
-    from_json,
     from_reports,
-    merge,
-    split,
-    to_json,
 )
 from stator_core.model.keys.key_format import HASH_SPACE
 from support.member_changes import entering_joint, leaving_joint
@@ -139,38 +135,9 @@ def test_each_hash_has_the_newest_of_what_was_told(seed: int, steps: int, data) 
         assert known.partition_of(place) == newest
 
 
-@settings(max_examples=30)
-@given(st.integers(0, 10_000), st.integers(0, 14), st.data())
-def test_a_map_is_read_back_as_written_with_its_outdated_parts(seed: int, steps, data) -> None:
-    ever, _ = history(seed, steps)
-    known = told(data.draw(st.lists(st.sampled_from(ever))))
-
-    assert from_json(json.loads(json.dumps(to_json(known)))) == known
-
-
 def test_a_map_takes_no_partition_of_another_table() -> None:
     with pytest.raises(DescriptorRefused, match="is of table 4"):
         EMPTY.updated(replace(MUSIC, table_identifier=4))
-
-
-def test_a_map_from_the_future_is_refused_by_name() -> None:
-    with pytest.raises(DescriptorFromTheFuture, match="a partition map of version 9"):
-        from_json(to_json(EMPTY) | {"version": 9})
-
-
-@pytest.mark.parametrize(
-    "broken",
-    [
-        None,
-        {},
-        {"version": 1},
-        to_json(EMPTY) | {"partitions": 7},
-        {"version": 1, "partitions": []},
-    ],
-)
-def test_bytes_that_are_no_map_are_refused(broken: object) -> None:
-    with pytest.raises(DescriptorRefused):
-        from_json(broken)
 
 
 def test_a_leader_hint_gives_way_to_a_later_term_only() -> None:

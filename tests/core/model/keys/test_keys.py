@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from stator_core.model.keys.key_format import hash_of
+from stator_core.model.keys.key_format import hash_of, segment_of
 from stator_core.model.keys.keys import (
     KeyCondition,
     bounds,
@@ -19,11 +19,9 @@ from stator_core.model.keys.keys import (
     is_entry_of,
     item_key,
     key_of,
-    last_evaluated_key,
     layouts,
     position_after,
     scan_bounds,
-    segment_of,
     stored_key_attributes,
 )
 from stator_core.model.tables.table import Index, KeySchema, Table
@@ -139,7 +137,7 @@ def test_each_item_is_read_by_one_segment_of_a_scan(drawn, data) -> None:
     (made,) = drawn_items(data, indexed, 1)
     key = stored_key(indexed, index, made)
     total = data.draw(st.sampled_from([1, 2, 3, 10, 1_000_000]))
-    own = segment_of(indexed, index, made, total)
+    own = segment_of(hash_of(key), total)
 
     assert 0 <= own < total
     for segment in {0, own, max(0, own - 1), min(total - 1, own + 1)}:
@@ -153,7 +151,7 @@ def test_each_item_is_read_by_one_segment_of_a_scan(drawn, data) -> None:
 def test_a_stored_key_gives_back_what_a_last_evaluated_key_shows(drawn, data) -> None:
     indexed, index = drawn
     (made,) = drawn_items(data, indexed, 1)
-    shown = last_evaluated_key(indexed, index, {**made, "other": {"S": "x"}})
+    shown = {name: made[name] for name in (index or indexed).key_schema.names + indexed.key_names}
     key = stored_key(indexed, index, made)
 
     assert stored_key_attributes(indexed, index, key) == shown

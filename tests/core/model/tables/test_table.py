@@ -81,7 +81,7 @@ def test_a_descriptor_is_read_back_as_it_was_stored(table: Table) -> None:
 
     assert read == table
     assert read.indexes == table.indexes
-    assert (read.hash_key, read.range_key) == (table.hash_key, table.range_key)
+    assert (read.hash_key, read.key_attributes) == (table.hash_key, table.key_attributes)
 
 
 def test_a_full_descriptor_leaves_no_field_at_its_default() -> None:

@@ -10,11 +10,8 @@ from hypothesis import given
 
 from stator_core.errors import SerializationException
 from stator_core.model.values.item import (
-    Family,
-    ValueRefused,
     accept_item,
     compare,
-    equal,
     item_size,
     type_of,
     utf8_length,
@@ -22,6 +19,7 @@ from stator_core.model.values.item import (
     validate_value,
     value_size,
 )
+from stator_core.model.values.rules import Family, ValueRefused
 from support.sample_values import base64, items, values
 
 ATTRIBUTE_VALUE = "com.amazonaws.dynamodb.v20120810.AttributeValue"
@@ -171,14 +169,11 @@ def test_a_refused_item_keeps_what_the_refusal_depends_on() -> None:
         assert item["a"] == {"BOOL": "true"}
 
 
-@given(values, values)
-def test_equality_is_reflexive_and_a_type_is_one_of_ten(first, second) -> None:
-    validate_value(first)
-    validate_value(second)
+@given(values)
+def test_a_type_is_one_of_ten(value) -> None:
+    validate_value(value)
 
-    assert equal(first, copy.deepcopy(first))
-    assert equal(first, second) == equal(second, first)
-    assert type_of(first) in {"S", "N", "B", "BOOL", "NULL", "L", "M", "SS", "NS", "BS"}
+    assert type_of(value) in {"S", "N", "B", "BOOL", "NULL", "L", "M", "SS", "NS", "BS"}
 
 
 def test_sets_are_equal_in_any_order_also_inside_lists() -> None:
@@ -187,9 +182,12 @@ def test_sets_are_equal_in_any_order_also_inside_lists() -> None:
     validate_value(first)
     validate_value(second)
 
-    assert equal(first, second)
-    assert not equal({"S": "1"}, {"N": "1"})
-    assert not equal({"L": [{"S": "a"}, {"S": "b"}]}, {"L": [{"S": "b"}, {"S": "a"}]})
+    assert first == second
+    others = [{"S": "1"}, {"N": "1"}, *({"L": [{"S": a}, {"S": b}]} for a, b in ("ab", "ba"))]
+    for each in others:
+        validate_value(each)
+    assert others[0] != others[1]
+    assert others[2] != others[3]
 
 
 @pytest.mark.parametrize(

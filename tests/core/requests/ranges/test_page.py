@@ -15,12 +15,13 @@ from stator_core.model.keys import keys
 from stator_core.model.tables.table import IndexProjection
 from stator_core.model.values.item import Item, item_size, validate_item
 from stator_core.requests.ranges import query
-from stator_core.requests.ranges.page import Entry, PageReader, whole_page
+from stator_core.requests.ranges.page import PageReader, whole_page
 from stator_core.requests.ranges.read import RangeRead
 from support.sample_values import items, local_index, schema, table
 
 TABLE = table("S", "N")
 KEYS_ONLY = IndexProjection("KEYS_ONLY")
+Entry = tuple[bytes, bytes, int]  # stored key, item JSON, size as DynamoDB counts it
 
 
 def read(**members: Any) -> RangeRead:
@@ -123,19 +124,6 @@ def test_capacity_sums_the_page_then_rounds_once() -> None:
         "CapacityUnits": 3.0,
         "Table": {"CapacityUnits": 3.0},
     }
-
-
-def test_a_page_stopped_early_can_be_continued() -> None:
-    page = PageReader(read())
-    page.feed_stored(as_stored(entries(2)))
-    page.stop()
-
-    assert answer(page)["LastEvaluatedKey"]["r"] == {"N": "1"}
-
-
-def test_an_empty_page_cannot_be_stopped() -> None:
-    with pytest.raises(AssertionError):
-        PageReader(read()).stop()
 
 
 def test_stored_entries_are_read_and_verified() -> None:
