@@ -134,11 +134,8 @@ def compile_key_conditions(key_conditions: Mapping[str, dict[str, Any]]) -> KeyC
     return KeyConditionClauses(clauses)
 
 
-def compile_attribute_updates(attribute_updates: Mapping[str, dict[str, Any]]) -> Update:
-    """Compile AttributeUpdates. Raises ValueRefused or ValidationException, before the lookup.
-
-    Without any update the item is made, with its key alone, if it is absent.
-    """
+def check_attribute_updates(attribute_updates: Mapping[str, dict[str, Any]]) -> None:
+    """Check the values, then the actions. Raises ValueRefused or ValidationException."""
     for entry in attribute_updates.values():
         if "Value" in entry:
             validate_value(entry["Value"])
@@ -148,6 +145,14 @@ def compile_attribute_updates(attribute_updates: Mapping[str, dict[str, Any]]) -
             raise ValidationException(
                 "Member must satisfy enum value set: [ADD, DELETE, PUT]' for Action"
             )
+
+
+def compile_attribute_updates(attribute_updates: Mapping[str, dict[str, Any]]) -> Update:
+    """Compile AttributeUpdates. Raises ValueRefused or ValidationException, before the lookup.
+
+    Without any update the item is made, with its key alone, if it is absent.
+    """
+    check_attribute_updates(attribute_updates)
     constants = _Constants()
     actions = []
     for name, entry in attribute_updates.items():

@@ -8,7 +8,7 @@ answers, captured 2026-10). Times are epoch seconds, rounded to milliseconds.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -17,6 +17,7 @@ from stator_core.model.tables.encryption import INACCESSIBLE, key_arn
 from stator_core.model.tables.table import (
     Index,
     IndexProjection,
+    KeyAttribute,
     KeySchema,
     OnDemandThroughput,
     Table,
@@ -61,10 +62,7 @@ def description(
     stored count is shown.
     """
     shown: dict[str, Any] = {
-        "AttributeDefinitions": [
-            {"AttributeName": attribute.name, "AttributeType": attribute.type}
-            for attribute in table.attribute_definitions
-        ],
+        "AttributeDefinitions": definition_members(table.attribute_definitions),
         "TableName": table.name,
         "KeySchema": key_schema_members(table.key_schema),
         "TableStatus": table.shown_status,
@@ -111,6 +109,10 @@ def key_schema_members(schema: KeySchema) -> list[dict[str, str]]:
     return [{"AttributeName": attribute.name, "KeyType": "HASH"} for attribute in schema.hash] + [
         {"AttributeName": attribute.name, "KeyType": "RANGE"} for attribute in schema.range
     ]
+
+
+def definition_members(attributes: Iterable[KeyAttribute]) -> list[dict[str, str]]:
+    return [{"AttributeName": each.name, "AttributeType": each.type} for each in attributes]
 
 
 def index_members(index: Index) -> dict[str, Any]:

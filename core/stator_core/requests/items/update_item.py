@@ -15,7 +15,7 @@ from typing import Any
 from stator_core.errors import DynamoDBError, ValidationException
 from stator_core.limits import ITEM_SIZE_BYTES_MAX, SUBSTITUTIONS_TOTAL_BYTES_MAX
 from stator_core.model.expressions.evaluate import Condition, compile_condition
-from stator_core.model.expressions.legacy import compile_attribute_updates
+from stator_core.model.expressions.legacy import check_attribute_updates, compile_attribute_updates
 from stator_core.model.expressions.substitutions import Layer, Substitutions
 from stator_core.model.expressions.update import Update, compile_update, known_update
 from stator_core.model.keys.rules import check_given_index_keys, check_key, check_updated_index_keys
@@ -27,7 +27,6 @@ from stator_core.model.values.item import (
     item_size,
     utf8_length,
     validate_item,
-    validate_value,
     value_size,
 )
 from stator_core.model.values.vector import may_be_vector
@@ -66,9 +65,6 @@ SHAPE = Structure(
         "UpdateExpression": STRING,
     },
 )
-ACTIONS = frozenset(("ADD", "DELETE", "PUT"))
-# Sic: the stray quote is DynamoDB's.
-UNKNOWN_ACTION = "Member must satisfy enum value set: [ADD, DELETE, PUT]' for Action"
 _LEGACY = frozenset(("AttributeUpdates", "Expected", "ConditionalOperator"))
 _USUAL = SHAPE.members.keys() - _LEGACY
 
@@ -290,10 +286,5 @@ def _attribute_updates(reading: Reading) -> Update | None:
     updates = reading.body.get("AttributeUpdates")
     if not updates:
         return None
-    for update in updates.values():
-        if "Value" in update:
-            reading.step(validate_value, update["Value"])
-    for update in updates.values():
-        if update.get("Action", "PUT") not in ACTIONS:
-            raise reading.refused(UNKNOWN_ACTION)
+    reading.step(check_attribute_updates, updates)
     return compile_attribute_updates(updates)

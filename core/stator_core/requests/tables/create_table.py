@@ -17,12 +17,7 @@ from typing import Any
 from stator_core.errors import ValidationException
 from stator_core.limits import TABLE_KEY_ATTRIBUTES_MAX
 from stator_core.model.tables.arn import table_arn
-from stator_core.model.tables.description import (
-    NOTHING_COUNTED,
-    description,
-    effective_warm_throughput,
-    stream_label,
-)
+from stator_core.model.tables.description import NOTHING_COUNTED, description, stream_label
 from stator_core.model.tables.table import (
     Index,
     KeyAttribute,
@@ -79,6 +74,7 @@ from stator_core.requests.tables.throughput import (
     check_initial_warm,
     check_on_demand_mode,
     check_on_demand_range,
+    initial_warm_throughput,
     parse_on_demand,
     parse_units,
     parse_warm,
@@ -208,12 +204,6 @@ def parse(body: dict[str, Any]) -> CreateTable:
         tags=tags_of(body.get("Tags")),
         resource_policy=policy_of(body.get("ResourcePolicy")),
     )
-
-
-def initial_warm_throughput(billing_mode: str, units: Units | None) -> tuple[int, int]:
-    """What a new table or index is ready for without being told, in units per second."""
-    units = units or Units(0, 0)
-    return effective_warm_throughput(billing_mode, Throughput(units.read, units.write), None)
 
 
 def _check_members(body: dict[str, Any]) -> None:

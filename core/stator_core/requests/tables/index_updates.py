@@ -25,7 +25,7 @@ from stator_core.model.tables.status import (
     global_index_of,
     with_index,
 )
-from stator_core.model.tables.table import Index, OnDemandThroughput, Table, Throughput
+from stator_core.model.tables.table import Index, OnDemandThroughput, Table
 from stator_core.model.values.rules import INVALID
 from stator_core.requests.members.constraints import Violations
 from stator_core.requests.members.shapes import STRING, List, Structure
@@ -55,10 +55,12 @@ from stator_core.requests.tables.throughput import (
     check_on_demand_mode,
     check_on_demand_range,
     check_warm_increase,
+    initial_warm_throughput,
     merged_caps,
     parse_on_demand,
     parse_units,
     parse_warm,
+    raised_warm,
 )
 from stator_core.requests.tables.vector_index import (
     VECTOR_INDEX_MEMBERS,
@@ -332,10 +334,7 @@ def _with_new_index(table: Table, definition: IndexDefinition, identifier: int) 
             f"index: {name} when BillingMode is PAY_PER_REQUEST"
         )
     _check_caps(table.billing_mode, name, definition.on_demand_throughput, removable=False)
-    units = definition.throughput or Units(0, 0)
-    begins_with = effective_warm_throughput(
-        table.billing_mode, Throughput(units.read, units.write), None
-    )
+    begins_with = initial_warm_throughput(table.billing_mode, definition.throughput)
     warm = definition.warm_throughput
     check_initial_warm(warm, begins_with, table.billing_mode, f"index {name}")
     check_projected_count((definition, *table.indexes))
@@ -374,10 +373,7 @@ def _changed_index(table: Table, update: UpdateIndex, now: float, mode_before: s
         else:
             check_changes(throughput, update.throughput, f"index {update.name}")
             throughput = changed_throughput(throughput, update.throughput, now)
-        warm = (
-            max(ready_for[0], update.throughput.read),
-            max(ready_for[1], update.throughput.write),
-        )
+        warm = raised_warm(ready_for, update.throughput)
     if update.warm_throughput is not None:
         check_warm_increase(update.warm_throughput, ready_for, f"index {update.name}")
         warm = update.warm_throughput.over(warm or ready_for)

@@ -14,7 +14,7 @@ from typing import Any
 
 from stator_core.errors import LimitExceededException, ValidationException
 from stator_core.limits import THROUGHPUT_DECREASES_AT_ONCE_MAX, THROUGHPUT_UNITS_VALUE_MAX
-from stator_core.model.tables.description import decreases_today
+from stator_core.model.tables.description import decreases_today, effective_warm_throughput
 from stator_core.model.tables.table import OnDemandThroughput, Throughput
 from stator_core.model.values.rules import INVALID
 
@@ -83,6 +83,17 @@ def parse_warm(members: dict[str, Any] | None) -> WarmUnits | None:
         return None
     units = WarmUnits(members.get("ReadUnitsPerSecond"), members.get("WriteUnitsPerSecond"))
     return None if units == WarmUnits(None, None) else units
+
+
+def initial_warm_throughput(billing_mode: str, units: Units | None) -> tuple[int, int]:
+    """What a new table or index is ready for without being told, in units per second."""
+    units = units or Units(0, 0)
+    return effective_warm_throughput(billing_mode, Throughput(units.read, units.write), None)
+
+
+def raised_warm(ready_for: tuple[int, int], units: Units) -> tuple[int, int]:
+    """Warm units after a change: they only go up."""
+    return max(ready_for[0], units.read), max(ready_for[1], units.write)
 
 
 def check_on_demand_mode(

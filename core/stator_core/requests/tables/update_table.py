@@ -96,6 +96,7 @@ from stator_core.requests.tables.throughput import (
     parse_on_demand,
     parse_units,
     parse_warm,
+    raised_warm,
 )
 from stator_core.requests.tables.vector_index import check_vector_indexes
 
@@ -149,7 +150,7 @@ class UpdateTable:
             table, self.index_updates, identifiers, now, mode_before=before.billing_mode
         )
         table = self._with_settings(table, now)
-        if table == before or not self._takes_time(before, table):
+        if table == before or not self._takes_time(table):
             return table
         return table.changed(status=TABLE_TRANSITIONS[table.status, "change begun"])
 
@@ -216,7 +217,7 @@ class UpdateTable:
     def _switches(self, table: Table) -> bool:
         return self.billing_mode is not None and self.billing_mode != table.billing_mode
 
-    def _takes_time(self, before: Table, after: Table) -> bool:
+    def _takes_time(self, after: Table) -> bool:
         """Whether the table itself is UPDATING for a while; some changes are there at once."""
         return holding_change(after) is not None or creates_or_deletes(self.index_updates) > 0
 
@@ -231,7 +232,7 @@ class UpdateTable:
             check_changes(table.throughput, self.throughput, "the table")
             table = table.changed(
                 throughput=changed_throughput(table.throughput, self.throughput, now),
-                warm_throughput=_higher(ready_for, self.throughput),
+                warm_throughput=raised_warm(ready_for, self.throughput),
                 change_under_way="THROUGHPUT",
             )
         if self.on_demand_throughput is not None:
@@ -252,7 +253,7 @@ class UpdateTable:
                 throughput=_no_units(table.throughput),
                 on_demand_throughput=self.on_demand_throughput
                 and caps_in_force(self.on_demand_throughput),
-                warm_throughput=_higher(ready_for, ON_DEMAND_START),
+                warm_throughput=raised_warm(ready_for, ON_DEMAND_START),
                 global_indexes=indexes,
                 change_under_way="BILLING_MODE",
             )
@@ -274,7 +275,7 @@ class UpdateTable:
                 table.throughput, read_capacity_units=units.read, write_capacity_units=units.write
             ),
             on_demand_throughput=None,
-            warm_throughput=_higher(ready_for, units),
+            warm_throughput=raised_warm(ready_for, units),
             global_indexes=tuple(
                 replace(index, on_demand_throughput=None) for index in table.global_indexes
             ),
@@ -374,18 +375,13 @@ def _billed_units(body: dict[str, Any], billing_mode: str | None) -> Units | Non
     return parse_units(members)
 
 
-def _higher(ready_for: tuple[int, int], units: Units) -> tuple[int, int]:
-    """Warm units after a change: they only go up."""
-    return max(ready_for[0], units.read), max(ready_for[1], units.write)
-
-
 def _on_demand_index(index: Index) -> Index:
     """An index as its table becomes PAY_PER_REQUEST."""
     ready_for = effective_warm_throughput("PROVISIONED", index.throughput, index.warm_throughput)
     return replace(
         index,
         throughput=_no_units(index.throughput),
-        warm_throughput=_higher(ready_for, ON_DEMAND_START),
+        warm_throughput=raised_warm(ready_for, ON_DEMAND_START),
     )
 
 

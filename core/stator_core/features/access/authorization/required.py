@@ -206,6 +206,16 @@ def request_tags(tags: Tags) -> Keys:
     return tag_keys(REQUEST_TAG, dict(tags)) | {TAG_KEYS: tuple(dict(tags))}
 
 
+def tagging_keys(asked: Body) -> Keys:
+    """The keys of another service's checked request. Some have tags as a map, others as a list."""
+    if "TagKeys" in asked:
+        return {TAG_KEYS: tuple(asked["TagKeys"])}
+    tags = asked.get("Tags") or {}
+    if isinstance(tags, list):
+        tags = {each.get("Key", ""): each.get("Value", "") for each in tags}
+    return request_tags(tuple(tags.items()))
+
+
 def copied(body: Body) -> Body:
     """For a parser that would wipe out how values were written, which the next one must see."""
     try:

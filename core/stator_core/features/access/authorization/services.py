@@ -13,20 +13,14 @@ from stator_core.features.access.authorization.required import (
     ALARM,
     TARGET,
     Body,
-    Keys,
     Permission,
     Reader,
     TableLookup,
-    request_tags,
+    tagging_keys,
 )
 from stator_core.features.capacity.scaling import members as scaling
 from stator_core.features.monitoring.cloudwatch import members as monitoring
-from stator_core.model.policies.context import (
-    ALARM_ACTIONS,
-    SCALABLE_DIMENSION,
-    SERVICE_NAMESPACE,
-    TAG_KEYS,
-)
+from stator_core.model.policies.context import ALARM_ACTIONS, SCALABLE_DIMENSION, SERVICE_NAMESPACE
 from stator_core.model.tables import encryption
 from stator_core.model.tables.arn import kms_key_arn
 from stator_core.services import KMS, MONITORING, SCALING
@@ -38,7 +32,7 @@ def _monitoring(operation: str, body: Body, table_lookup: TableLookup) -> list[P
     known = monitoring.checked(
         "DeleteInsightRules" if operation in _LIKE_DELETION else operation, body
     )
-    action, keys = f"cloudwatch:{operation}", _tag_keys(known)
+    action, keys = f"cloudwatch:{operation}", tagging_keys(known)
     if actions := tuple(each for name in monitoring.ACTIONS for each in known.get(name, ())):
         keys[ALARM_ACTIONS] = actions
     partition = table_lookup.arn("*").split(":")[1]
@@ -61,7 +55,7 @@ def _scaling(operation: str, body: Body, table_lookup: TableLookup) -> list[Perm
     scaling.check_members(operation, body)
     action, members = f"{SCALING}:{operation}", scaling.MEMBERS[operation]
     known = {name: body[name] for name in members if name in body}
-    keys = _tag_keys(known)
+    keys = tagging_keys(known)
     if "ServiceNamespace" in known:
         keys[SERVICE_NAMESPACE] = known["ServiceNamespace"]
     if "ScalableDimension" in known:
@@ -92,16 +86,6 @@ def _describe_key(body: Body, table_lookup: TableLookup) -> list[Permission]:
 
 def _names(known: Body, member: str) -> list[str]:
     return [known[member]] if member in known else list(known.get(f"{member}s", ()))
-
-
-def _tag_keys(known: Body) -> Keys:
-    """Auto scaling has its tags as a map, and CloudWatch as a list."""
-    if "TagKeys" in known:
-        return {TAG_KEYS: tuple(known["TagKeys"])}
-    tags = known.get("Tags") or {}
-    if isinstance(tags, list):
-        tags = {each["Key"]: each["Value"] for each in tags}
-    return request_tags(tuple(tags.items()))
 
 
 def _with_tagging(

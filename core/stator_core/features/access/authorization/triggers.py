@@ -25,12 +25,12 @@ from stator_core.features.access.authorization.required import (
     Reader,
     TableLookup,
     implied,
-    request_tags,
+    tagging_keys,
 )
 from stator_core.features.access.authorization.tables import on_named_or_each
 from stator_core.features.triggers import mappings, members
 from stator_core.features.triggers.trigger import MESSAGE_PROTOCOLS
-from stator_core.model.policies.context import FUNCTION_ARN, TAG_KEYS
+from stator_core.model.policies.context import FUNCTION_ARN
 from stator_core.model.tables.arn import stream_arn
 from stator_core.services import LAMBDA
 
@@ -39,7 +39,7 @@ _READING: Final = ("DescribeStream", "GetShardIterator", "GetRecords")
 
 def _create(operation: str, body: Body, table_lookup: TableLookup) -> list[Permission]:
     asked = members.checked(operation, body)
-    source, keys = mappings.source_of(asked), _tag_keys(asked)
+    source, keys = mappings.source_of(asked), tagging_keys(asked)
     table = table_lookup.arn(source.table_name)
     function, _ = members.function_of(asked["FunctionName"])
     keys[FUNCTION_ARN] = members.function_arn(table, function)
@@ -68,8 +68,8 @@ def _on_tags(operation: str, body: Body, table_lookup: TableLookup) -> list[Perm
     is_function, name = members.resource_of(asked["Resource"])
     if is_function:
         arn = members.function_arn(table_lookup.arn(EVERY), name)
-        return [Permission(operation, arn, _tag_keys(asked))]
-    return [_mapping(operation, name, _tag_keys(asked), table_lookup)]
+        return [Permission(operation, arn, tagging_keys(asked))]
+    return [_mapping(operation, name, tagging_keys(asked), table_lookup)]
 
 
 def _on_function(operation: str, body: Body, table_lookup: TableLookup) -> list[Permission]:
@@ -125,12 +125,6 @@ def _sending(
 def _scan(name: str, table_lookup: TableLookup) -> list[Permission]:
     """With the keys of a Scan of all attributes, for policies that allow only some."""
     return OF_ITEMS["Scan"]({"TableName": name}, table_lookup)
-
-
-def _tag_keys(asked: Body) -> Keys:
-    if "TagKeys" in asked:
-        return {TAG_KEYS: tuple(asked["TagKeys"])}
-    return request_tags(tuple(asked.get("Tags", {}).items()))
 
 
 READERS: Final[dict[str, Reader]] = {

@@ -13,7 +13,7 @@ from stator_core.errors import (
     ResourceInUseException,
     ValidationException,
 )
-from stator_core.features.backups.requests.members import invalid
+from stator_core.features.backups.requests.members import invalid, required_arn
 from stator_core.features.backups.transfers.lookups import check_page, page
 from stator_core.features.backups.transfers.members import (
     PREFIX_CHARACTERS_MAX,
@@ -134,11 +134,7 @@ def description(asked: Members, table: Table, now: float) -> Members:
 
 def named_arn(body: Members, account: str) -> DatedArn:
     check(body, NAMED)
-    violations = Violations()
-    violations.require("bulkOperationArn", text := body.get("BulkOperationArn"))
-    violations.length("bulkOperationArn", text, 37, 1024)
-    violations.raise_any()
-    arn = parse_dated_arn(body["BulkOperationArn"], KIND)
+    arn = parse_dated_arn(required_arn(body, "BulkOperationArn"), KIND)
     if arn is None:
         raise status.bulk_operation_not_found(body["BulkOperationArn"])
     if arn.account != account:

@@ -15,12 +15,14 @@ from xxhash import xxh3_128_hexdigest
 
 from stator_core.errors import AccessDeniedException, BackupNotFoundException, ValidationException
 from stator_core.features.backups.archive.timelines import RetainedPoint
-from stator_core.features.backups.requests.members import Members, invalid, only, shown_time
-from stator_core.limits import (
-    BACKUP_ARN_CHARACTERS_MAX,
-    BACKUP_ARN_CHARACTERS_MIN,
-    SYSTEM_BACKUP_SECONDS,
+from stator_core.features.backups.requests.members import (
+    Members,
+    invalid,
+    only,
+    required_arn,
+    shown_time,
 )
+from stator_core.limits import SYSTEM_BACKUP_SECONDS
 from stator_core.model.tables.arn import dated_arn, parse_dated_arn
 from stator_core.model.tables.description import (
     TableStatistics,
@@ -101,13 +103,7 @@ def parse_create(body: Members) -> tuple[str, str]:
 
 def parse_arn(body: Members) -> str:
     check(body, ARN_SHAPE)
-    violations = Violations()
-    violations.require("backupArn", body.get("BackupArn"))
-    violations.length(
-        "backupArn", body.get("BackupArn"), BACKUP_ARN_CHARACTERS_MIN, BACKUP_ARN_CHARACTERS_MAX
-    )
-    violations.raise_any()
-    if parse_dated_arn(body["BackupArn"], "backup") is None:
+    if parse_dated_arn(required_arn(body, "BackupArn"), "backup") is None:
         raise ValidationException("Invalid Backup ARN")
     return str(body["BackupArn"])
 

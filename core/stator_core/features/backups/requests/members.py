@@ -7,7 +7,9 @@ from datetime import UTC, datetime, timedelta
 from typing import Any
 
 from stator_core.errors import TableNotFoundException, ValidationException
+from stator_core.limits import BACKUP_ARN_CHARACTERS_MAX, BACKUP_ARN_CHARACTERS_MIN
 from stator_core.model.tables.table import Table
+from stator_core.requests.members.constraints import Violations, path_name
 from stator_core.times import time_text
 
 Members = dict[str, Any]
@@ -28,6 +30,15 @@ def source_table(tables: Mapping[str, Table], name: str) -> Table:
     if table is None or table.is_witness or table.shown_status == "CREATING":
         raise not_found(name)
     return table
+
+
+def required_arn(body: Members, member: str) -> str:
+    """The ARN of a backup or a job, checked for its length alone. Raises ValidationException."""
+    path, arn, violations = path_name(member), body.get(member), Violations()
+    violations.require(path, arn)
+    violations.length(path, arn, BACKUP_ARN_CHARACTERS_MIN, BACKUP_ARN_CHARACTERS_MAX)
+    violations.raise_any()
+    return str(arn)
 
 
 def only(members: Members, *names: str) -> Members:

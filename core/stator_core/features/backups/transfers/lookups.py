@@ -12,7 +12,7 @@ from typing import Final
 from xxhash import xxh3_64_digest
 
 from stator_core.errors import AccessDeniedException, ValidationException
-from stator_core.features.backups.requests.members import invalid
+from stator_core.features.backups.requests.members import invalid, only, required_arn
 from stator_core.features.backups.transfers.members import Members, collect_pattern, table_name_in
 from stator_core.model.tables.arn import parse_dated_arn
 from stator_core.model.tables.table import Table
@@ -39,12 +39,7 @@ _OF_IMPORT: Final = (
 def described_arn(body: Members, kind: str, account: str) -> str:
     """`kind` is export or import."""
     check(body, DESCRIBE_EXPORT if kind == "export" else DESCRIBE_IMPORT)
-    member = f"{kind.title()}Arn"
-    violations = Violations()
-    violations.require(f"{kind}Arn", body.get(member))
-    violations.length(f"{kind}Arn", body.get(member), 37, 1024)
-    violations.raise_any()
-    arn = parse_dated_arn(body[member], kind)
+    arn = parse_dated_arn(required_arn(body, f"{kind.title()}Arn"), kind)
     if arn is None or not arn.is_valid:
         raise ValidationException(f"Invalid {kind.title()} ARN")
     if arn.account != account:
@@ -101,7 +96,7 @@ def page(
     last = None if token is None else _place(token)
     rest = sorted((place for place in placed if last is None or place < last), reverse=True)
     some = rest[: size or PAGE_ENTRIES]
-    entries = [{name: placed[at][name] for name in shown if name in placed[at]} for at in some]
+    entries = [only(placed[at], *shown) for at in some]
     return {member: entries, **({} if some == rest else {"NextToken": _token(some[-1])})}
 
 

@@ -12,16 +12,14 @@ from typing import Final
 from stator_core.features.access.authorization.required import (
     EVERY,
     Body,
-    Keys,
     Permission,
     Reader,
     TableLookup,
     implied,
-    request_tags,
+    tagging_keys,
 )
 from stator_core.features.cache.clusters import cluster_operations, members
 from stator_core.features.cache.rules import cache_arn
-from stator_core.model.policies.context import TAG_KEYS
 from stator_core.model.tables.arn import region_in_arns
 from stator_core.services import DAX
 
@@ -30,7 +28,7 @@ CACHE: Final = "cache"  # the kind of resource that is looked up
 
 def _on_clusters(operation: str, body: Body, table_lookup: TableLookup) -> list[Permission]:
     asked = members.checked(operation, body)
-    action, keys = f"{DAX}:{operation}", _tag_keys(asked)
+    action, keys = f"{DAX}:{operation}", tagging_keys(asked)
     arn = partial(cache_arn, region_in_arns(table_lookup.region), table_lookup.account)
     needs = [
         table_lookup.looked_up(Permission(action, arn(name), keys), CACHE, name)
@@ -43,13 +41,6 @@ def _on_clusters(operation: str, body: Body, table_lookup: TableLookup) -> list[
 
 def _on_all(operation: str, _body: Body, _table_lookup: TableLookup) -> list[Permission]:
     return [Permission(f"{DAX}:{operation}", "*")]
-
-
-def _tag_keys(asked: Body) -> Keys:
-    if "TagKeys" in asked:
-        return {TAG_KEYS: tuple(asked["TagKeys"])}
-    tags = asked.get("Tags", ())
-    return request_tags(tuple((it.get("Key") or "", it.get("Value") or "") for it in tags))
 
 
 READERS: Final[dict[str, Reader]] = {

@@ -16,7 +16,11 @@ from stator_core.errors import ValidationException
 from stator_core.features.capacity.scaling import specs
 from stator_core.features.capacity.scaling.targets import DIRECTIONS, Key
 from stator_core.features.operator_api.specs import settings
-from stator_core.model.tables.description import index_members, key_schema_members
+from stator_core.model.tables.description import (
+    definition_members,
+    index_members,
+    key_schema_members,
+)
 from stator_core.model.tables.table import Index, Table, Throughput
 from stator_core.requests.tables import create_table
 from stator_core.requests.tables.create_table import CreateTable
@@ -185,11 +189,7 @@ def _definitions(table: Table, indexes: list[Index]) -> list[Members]:
     used = {*table.key_names}
     for index in (*table.local_indexes, *indexes):
         used.update(each.name for each in index.defined_attributes)
-    return [
-        {"AttributeName": each.name, "AttributeType": each.type}
-        for each in table.attribute_definitions
-        if each.name in used
-    ]
+    return definition_members(each for each in table.attribute_definitions if each.name in used)
 
 
 def _units(table: Table, throughput: Throughput) -> Members:

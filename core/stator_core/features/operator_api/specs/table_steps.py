@@ -16,6 +16,7 @@ from typing import Any
 
 from stator_core.features.operator_api.specs import settings
 from stator_core.features.operator_api.specs.desired_table import DesiredTable
+from stator_core.model.tables.description import definition_members
 from stator_core.model.tables.table import Index, IndexProjection, Table, Throughput
 from stator_core.requests.tables.index_definition import IndexDefinition
 from stator_core.requests.tables.throughput import Units
@@ -212,10 +213,7 @@ def _created_index(desired: DesiredTable, present: Table) -> Step | None:
         members = next(
             each for each in desired.body[f"{kind}Indexes"] if each["IndexName"] == definition.name
         )
-        attributes = [
-            {"AttributeName": each.name, "AttributeType": each.type}
-            for each in definition.defined_attributes
-        ]
+        attributes = definition_members(definition.defined_attributes)
         updates = [{"Create": members}]
         return _update(
             present, {"AttributeDefinitions": attributes, f"{kind}IndexUpdates": updates}
