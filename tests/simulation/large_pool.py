@@ -305,12 +305,12 @@ class LargePool:
             ControlLink(remote.operation, remote),
         )
         operations = remote.operations(features.names())
-        role = GatewayRole(settings, view, control, operations, calls, Sources(), clock)
+        role = GatewayRole(settings, view, control, operations, Sources(), clock)
         pods = self._look_for(self._first_leaders, links, view.met)
         for each in (pods, self._look_for(SUPERVISORS, links, remote.joined), view):
             node.loop.create_task(each.run())
         for feature in features.all:
-            feature.gateway(role)
+            feature.cluster_gateway(role, calls)
         role.assemble(router := ClusterRouter(view, calls, role.operations))
         await role.start()
         await pods.look()

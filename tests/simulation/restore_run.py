@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+from functools import partial
 
 import orjson
 
@@ -23,6 +24,7 @@ from stator_node.engine.supervisor.table_work import ClusterTableWork
 from stator_node.engine.tables.lifecycle import TableLifecycle
 from stator_node.features.backups.jobs.item_sinks import ClusterSink
 from stator_node.features.backups.jobs.service import BackupService
+from stator_node.features.backups.jobs.workers import NodeWorkers
 from stator_node.features.encryption.key_layout import ENCRYPTED
 from stator_node.pending import wait
 from support.memory_store import MemoryStore, at_once
@@ -48,8 +50,17 @@ class RestoreRun:
             ClusterSink(PartitionCalls(view, clock, lambda: 0.5)),
             self.archived.archive_manager,
         )
+        workers = partial(NodeWorkers, view)
         self.service = BackupService(
-            node.disk, catalog, life, sink, archive_manager, store, clock, None, view=view
+            node.disk,
+            catalog,
+            life,
+            sink,
+            archive_manager,
+            store,
+            clock,
+            None,
+            make_workers=workers,
         )
         if COPY in catalog.tables:
             node.loop.call_soon(life.resume)

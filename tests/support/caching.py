@@ -40,8 +40,8 @@ class CacheOf:
         self.view = view
         self.node = GatewayCache(CacheSettings(CacheRules(**rules), None, 0), "", is_tls=False)
         calls, link = PartitionCalls(view, clock, chance), ControlLink(lambda _: None)
-        self.role = GatewayRole(SETTINGS, view, link, {}, calls, Sources(), clock)
-        self.node.attach(self.role, None, None)
+        self.role = GatewayRole(SETTINGS, view, link, {}, Sources(), clock)
+        self.node.attach_to_cluster(self.role, None, calls)
         self.role.assemble(router)
         self.counters, self.entries = self.node.counters, self.node.contents.entries
 

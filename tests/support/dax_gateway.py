@@ -48,7 +48,7 @@ class Gateway:
         self.define = self.lists.define
         link = ControlLink(lambda _: lambda body, caller: self.define(body, caller))
         settings = SimpleNamespace(account=ACCOUNT)
-        role = GatewayRole(settings, world.catalog, link, {}, None, Sources(), self.clock)
+        role = GatewayRole(settings, world.catalog, link, {}, Sources(), self.clock)
         self.contents = contents = Contents(CacheRules())
         freshness = OneProcess(world.executor.commit, contents)
         role.add_stage("cache", partial(CacheStage, role, contents, freshness, self.counters))

@@ -14,6 +14,7 @@ import random
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Any
 
 import orjson
@@ -42,6 +43,7 @@ from stator_node.features.backups.archive.remote import RemotePartitions
 from stator_node.features.backups.archive.wiring import make_archive_manager
 from stator_node.features.backups.jobs.item_sinks import ClusterSink
 from stator_node.features.backups.jobs.service import BackupService
+from stator_node.features.backups.jobs.workers import NodeWorkers
 from stator_node.features.global_tables.node_requests import ReplicationRequests
 from stator_node.interfaces import Caller
 from stator_node.memory import MemoryItemStore
@@ -187,7 +189,8 @@ class SmallCluster:
             self.archive_manager,
         )
         scan = lambda body, caller: self.router.execute("Scan", body, caller)
-        self.backups = BackupService(*parts, self.object_store, clock, scan, view=self.view)
+        workers = partial(NodeWorkers, self.view)
+        self.backups = BackupService(*parts, self.object_store, clock, scan, make_workers=workers)
         self.backing_up = asyncio.get_running_loop().create_task(self.backups.run())
         operations |= self.backups.operations()
         self.router = ClusterRouter(self.view, self.partition_calls, operations)

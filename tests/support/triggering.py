@@ -6,6 +6,7 @@ import asyncio
 import inspect
 import itertools
 from dataclasses import replace
+from functools import partial
 from types import SimpleNamespace
 
 import orjson
@@ -15,9 +16,10 @@ from stator_core.features.triggers import outcomes
 from stator_core.features.triggers.trigger import Settings, Target, Trigger
 from stator_core.model.tables.table import TableTrigger
 from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.system_partition.leadership import Leadership
 from stator_node.features.triggers import api, wiring
 from stator_node.pending import wait
-from stator_node.roles.control import ClusterData, ControlRole, LocalData
+from stator_node.roles.control import ClusterData, ControlRole, LocalData, NoStorageNodes
 from support import virtual_hosts
 from support.one_node import Node, item, table_body
 from support.scripted_links import LoopClock
@@ -25,7 +27,9 @@ from support.small_cluster import SmallCluster
 
 STREAM = {"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"}
 AWAY = object()
-SETTINGS = SimpleNamespace(pool_key=None, account="111122223333", region="us-east-1", of={}.get)
+SETTINGS = SimpleNamespace(
+    pool_key=None, account="111122223333", region="us-east-1", strict=False, of={}.get
+)
 
 
 class Function:
@@ -104,8 +108,15 @@ def trigger_on(table, uuid, now, *, start=None, groups=1, has_items=False, **set
 
 def control_role(store, catalog, life, data, clock, call):
     """With only triggers, and the function `f`. It has not started."""
-    role = ControlRole(SETTINGS, store, catalog, life, data, clock)
-    kept = wiring.control(role, call, lambda: Target("http://kinesis", "kinesis"))
+    if isinstance(data, LocalData):
+        delivery, parts = wiring.local_delivery, (NoStorageNodes(), Leadership(store))
+    else:
+        delivery = wiring.cluster_delivery
+        parts = data.view, data.supervisor.leadership, data.view.problems
+    role = ControlRole(SETTINGS, store, catalog, life, clock, *parts)
+    kept = wiring.control(
+        role, partial(delivery, data), call, lambda: Target("http://kinesis", "kinesis")
+    )
     kept.functions.of_flags["f"] = Target("http://f")
     api.serve(role, kept)
     return role, kept

@@ -5,5 +5,6 @@ gateway.py                 gateway
 storage.py                 storage
 supervisor.py              control
 
-Every gateway role is served by `serving.py`, and every control role is made by `control.py`.
+Every gateway role is served by `serving.py`, and a cluster's control role is made by `control.py`.
+Only this package decides between one process and a cluster (`roles/feature.py`).
 """

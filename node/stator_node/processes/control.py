@@ -1,28 +1,30 @@
-"""Makes the control role of a process, with all features: over local items, or over a cluster."""
+"""Makes a cluster's control role, with all features. `local.py` makes that of one process."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
 from random import Random
-from typing import TYPE_CHECKING
 
-from stator_core.features.capacity.strict.rules import EASY, STRICT
+from stator_core.engine.placement.types import Configuration
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.cluster_client.partition_call import PartitionCalls
+from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.operations.streams import StreamOperation
+from stator_node.engine.supervisor.pool_problems import of_ended_nodes
+from stator_node.engine.supervisor.requests import SupervisorRequests
+from stator_node.engine.supervisor.supervisor import Supervisor
+from stator_node.engine.supervisor.table_work import ClusterTableWork
 from stator_node.engine.system_partition.leadership import Leadership
 from stator_node.engine.tables.catalog import Catalog
-from stator_node.engine.tables.lifecycle import TableLifecycle, TableWork
+from stator_node.engine.transport.server import FrameServer
+from stator_node.engine.transport.tls_files import for_listening
+from stator_node.engine.transport.tls_renewal import Renewal
 from stator_node.engine.usage.delivery import PUSH_DELTAS
-from stator_node.interfaces import Clock, ItemStore
+from stator_node.interfaces import Clock
 from stator_node.processes.features import Features
-from stator_node.processes.preloading import must_preload
 from stator_node.processes.tracing import trace_partition_calls
-from stator_node.roles.control import ClusterData, ControlRole, LocalData
+from stator_node.roles.control import ClusterData, ControlRole, table_lifecycle
 from stator_node.roles.settings import LocalSettings, SupervisorSettings
-
-if TYPE_CHECKING:
-    from stator_core.engine.placement.types import Configuration
-    from stator_node.engine.cluster_client.view import ClusterView
-    from stator_node.engine.transport.server import FrameServer
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,30 +41,6 @@ class ClusterControl:
     internal: dict[str, StreamOperation]
 
 
-def control_role(
-    settings: LocalSettings | SupervisorSettings,
-    features: Features,
-    store: ItemStore,
-    catalog: Catalog,
-    work: TableWork,
-    data: LocalData | ClusterData,
-    clock: Clock,
-) -> ControlRole:
-    """Raises CannotStart, and what reading the store raises."""
-    rules = STRICT if isinstance(settings, LocalSettings) and settings.strict else EASY
-    delay = settings.table_delay_seconds
-    life = TableLifecycle(
-        catalog, work, clock, delay_seconds=delay, account=settings.account, rules=rules
-    )
-    role = ControlRole(settings, store, catalog, life, data, clock)
-    if isinstance(settings, LocalSettings) and isinstance(data, LocalData):
-        if not must_preload(settings, features, store, catalog):
-            role.deferred.defer()
-    for feature in features.all:
-        feature.control(role)
-    return role
-
-
 def cluster_control(
     settings: LocalSettings | SupervisorSettings,
     features: Features,
@@ -71,16 +49,10 @@ def cluster_control(
     configuration: Configuration,
     clock: Clock,
 ) -> ClusterControl:
-    """`clock` is that of tables, which tests may move. Raises as `control_role`, and TlsRefused."""
-    from stator_node.engine.cluster_client.operation_codes import OperationCode
-    from stator_node.engine.cluster_client.partition_call import PartitionCalls
-    from stator_node.engine.supervisor.pool_problems import of_ended_nodes
-    from stator_node.engine.supervisor.requests import SupervisorRequests
-    from stator_node.engine.supervisor.supervisor import Supervisor
-    from stator_node.engine.supervisor.table_work import ClusterTableWork
-    from stator_node.engine.transport.server import FrameServer
-    from stator_node.engine.transport.tls_files import for_listening
-    from stator_node.engine.transport.tls_renewal import Renewal
+    """`clock` is that of tables, which tests may move.
+
+    Raises CannotStart, TlsRefused, and what reading the store raises.
+    """
 
     store, is_pod = leadership.store, isinstance(settings, SupervisorSettings)
     catalog, hello = Catalog(store), replace(view.links.hello, epoch=leadership.epoch)
@@ -90,7 +62,10 @@ def cluster_control(
         trace_partition_calls(settings.telemetry, partition_calls)  # Its gateway uses them too.
     data = ClusterData(view, partition_calls, supervisor, lambda: server.senders())
     work = ClusterTableWork(catalog, view, supervisor, other_gateways=is_pod)
-    role = control_role(settings, features, store, catalog, work, data, clock)
+    life = table_lifecycle(settings, catalog, work, clock)
+    role = ControlRole(settings, store, catalog, life, clock, view, leadership, view.problems)
+    for feature in features.all:
+        feature.cluster_control(role, data)
     of_clients, internal = (
         {name: leadership.confirmed(each) for name, each in operations.items()}
         for operations in (role.operations, role.internal)

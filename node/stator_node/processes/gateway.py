@@ -10,17 +10,18 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import random
-from collections.abc import Mapping
+from collections.abc import Iterator
 from functools import partial
 
+from stator_core.exposition import Family, one
 from stator_node.clock import SystemClock
 from stator_node.engine.cluster_client.agreed_clock import AgreedClock
 from stator_node.engine.cluster_client.partition_call import PartitionCalls
 from stator_node.engine.cluster_client.view import ClusterView
-from stator_node.engine.operations.streams import StreamOperation, StreamOperations
+from stator_node.engine.operations.streams import StreamOperations
 from stator_node.engine.routing.remote_tables import RemoteTables
 from stator_node.engine.routing.router import ClusterRouter
-from stator_node.engine.routing.streams import ClusterStreams
+from stator_node.engine.routing.streams import ClusterStreams, KnownTables
 from stator_node.engine.tables.describing import TableReading
 from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.link_cuts import LinkCuts
@@ -29,7 +30,7 @@ from stator_node.engine.transport.seeds import Seeds
 from stator_node.engine.transport.tls_files import TlsRefused, for_connecting
 from stator_node.engine.transport.tls_renewal import renewing
 from stator_node.engine.usage.deltas import Sources
-from stator_node.interfaces import Executor
+from stator_node.interfaces import Clock, Executor
 from stator_node.processes import process
 from stator_node.processes.features import Features
 from stator_node.processes.serving import serving
@@ -45,6 +46,23 @@ TIME_SECONDS_MAX = 1.0
 def run(settings: GatewaySettings) -> int:
     """Serve until told to stop. Returns the exit code."""
     return process.run(_serve(settings))
+
+
+def cluster_router(
+    features: Features, calls: PartitionCalls, known: KnownTables, clock: Clock, role: GatewayRole
+) -> Executor:
+    """Let the features add to a cluster's gateway, and make its router."""
+    view = calls.view
+    role.add_metrics(partial(_old_read_families, view))
+    for feature in features.all:
+        feature.cluster_gateway(role, calls)
+    streams = StreamOperations(ClusterStreams(view, calls, known), clock)
+    return ClusterRouter(view, calls, {**role.operations, **streams.operations()})
+
+
+def _old_read_families(view: ClusterView) -> Iterator[Family]:
+    said = "eventual reads that may be over five seconds old: no current replica answered"
+    yield Family("stator_gateway_old_reads_total", "counter", said, one(view.old_reads))
 
 
 async def _serve(settings: GatewaySettings) -> int:
@@ -66,14 +84,8 @@ async def _serve(settings: GatewaySettings) -> int:
         settings.telemetry, PartitionCalls(view, clock, chance.random)
     )
     control, operations = ControlLink(remote.operation, remote), remote.operations(features.names())
-    role = GatewayRole(
-        settings, view, control, operations, partition_calls, Sources(), clock, view.problems
-    )
-
-    def router(of_control: Mapping[str, StreamOperation]) -> Executor:
-        streams = StreamOperations(ClusterStreams(view, partition_calls, view), clock)
-        return ClusterRouter(view, partition_calls, {**of_control, **streams.operations()})
-
+    role = GatewayRole(settings, view, control, operations, Sources(), clock, view.problems)
+    router = partial(cluster_router, features, partition_calls, view, clock)
     seeds = partial(Seeds, hello=hello, is_linked=links.is_direct, tls=lambda: links.tls)
     pods = seeds(settings.seeds, joined=view.met)
     supervisor = seeds(

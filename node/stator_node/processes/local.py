@@ -12,7 +12,6 @@ from __future__ import annotations
 import asyncio
 import importlib
 import logging
-from collections.abc import Mapping
 from functools import partial
 
 from stator_core.engine.scheduling import Clients
@@ -27,7 +26,7 @@ from stator_node.engine.local.expiries import LocalExpiries
 from stator_node.engine.local.router import Router
 from stator_node.engine.local.streams import LocalStreams
 from stator_node.engine.local.table_work import LocalTableWork
-from stator_node.engine.operations.streams import StreamOperation, StreamOperations
+from stator_node.engine.operations.streams import StreamOperations
 from stator_node.engine.storage.folder import DataFolder, FolderRefused
 from stator_node.engine.storage.memory_budget import MemoryBudget, allowance
 from stator_node.engine.storage.rocks_misses import RocksMisses
@@ -37,6 +36,7 @@ from stator_node.engine.storage.staged_files.folder_staging import FolderStaging
 from stator_node.engine.storage.volume import Volume
 from stator_node.engine.storage.worker.range_walks import Walker
 from stator_node.engine.storage.worker.worker_walks import WorkerWalker
+from stator_node.engine.system_partition.leadership import Leadership
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.statistics import TableCounter
 from stator_node.engine.transactions import memo_sweep
@@ -44,11 +44,12 @@ from stator_node.engine.usage.meters import Meters
 from stator_node.interfaces import DiskStore, Executor, StorageFailed
 from stator_node.movable_clock import MovableClock
 from stator_node.processes import damaged_files, process
-from stator_node.processes.control import control_role
 from stator_node.processes.features import Features
-from stator_node.processes.serving import serve_locally
+from stator_node.processes.preloading import must_preload
+from stator_node.processes.serving import gateway_beside, serve_locally
 from stator_node.processes.tracing import trace_commit
-from stator_node.roles.control import ControlRole, LocalData
+from stator_node.roles.control import ControlRole, LocalData, NoStorageNodes, table_lifecycle
+from stator_node.roles.gateway import GatewayRole
 from stator_node.roles.role import CannotStart
 from stator_node.roles.settings import LocalSettings
 from stator_node.scheduler import scheduler_of
@@ -96,8 +97,12 @@ async def _serve(settings: LocalSettings) -> int:
         watch = SpaceWatch(data.volume, below, control.problems, tell)
         watch.look()
         control.run(watch.run)
-        router = partial(_router, control, data)
-        await serve_locally(settings, features, control, router, asyncio.Event())
+        gateway = gateway_beside(
+            settings, control, control.operations, control.internal, SystemClock()
+        )
+        router = partial(_router, features, control, data)
+        unsynced = None if settings.sync else data.commit.store
+        await serve_locally(settings, features, control, gateway, router, asyncio.Event(), unsynced)
         disk_reads.close()  # No write that has waited for a read may begin from here on.
         await _flush(data.commit, store)
         return 0
@@ -124,7 +129,14 @@ def local_control(
     volume = Volume(settings.folder, settings.disk_reserve)
     data = LocalData(commit, executor, streams, meters, settings.folder, volume, walker)
     work = LocalTableWork(catalog, executor, counter)
-    role = control_role(settings, features, store, catalog, work, data, of_tables)
+    life = table_lifecycle(settings, catalog, work, of_tables)
+    role = ControlRole(
+        settings, store, catalog, life, of_tables, NoStorageNodes(), Leadership(store)
+    )
+    if not must_preload(settings, features, store, catalog):
+        role.deferred.defer()
+    for feature in features.all:
+        feature.local_control(role, data)
     role.operations |= role.life.answered_when_done(role.operations.copy())
     expiries = LocalExpiries(catalog, executor, of_tables, round_seconds=settings.ttl_round_seconds)
     if isinstance(of_tables, MovableClock):
@@ -139,10 +151,12 @@ def local_control(
 
 
 def _router(
-    control: ControlRole, data: LocalData, operations: Mapping[str, StreamOperation]
+    features: Features, control: ControlRole, data: LocalData, role: GatewayRole
 ) -> Executor:
+    for feature in features.all:
+        feature.local_gateway(role, data)
     streams = StreamOperations(data.streams, control.clock, data.executor)
-    return Router(control.catalog, data.executor, control.life, streams, operations)
+    return Router(control.catalog, data.executor, control.life, streams, role.operations)
 
 
 async def _flush(commit: GroupCommit, store: DiskStore) -> None:

@@ -14,7 +14,6 @@ import contextlib
 import logging
 import os
 import random
-from collections.abc import Mapping
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -27,10 +26,7 @@ from stator_node.engine.cluster_client.agreed_clock import AgreedClock
 from stator_node.engine.cluster_client.clock import ClusterClock
 from stator_node.engine.cluster_client.partition_call import PartitionCalls
 from stator_node.engine.cluster_client.view import ClusterView
-from stator_node.engine.operations.streams import StreamOperation, StreamOperations
 from stator_node.engine.routing.own_tables import waiting_for_store
-from stator_node.engine.routing.router import ClusterRouter
-from stator_node.engine.routing.streams import ClusterStreams
 from stator_node.engine.storage import node_identity
 from stator_node.engine.storage.control_store import ControlStore
 from stator_node.engine.storage.folder import DataFolder, FolderRefused, make_private
@@ -52,9 +48,10 @@ from stator_node.processes import cluster_file, damaged_files, process
 from stator_node.processes.cluster_file import ClusterFile, ClusterFileRefused, Place
 from stator_node.processes.control import cluster_control
 from stator_node.processes.features import Features
+from stator_node.processes.gateway import cluster_router
 from stator_node.processes.node_flags import node_flags
 from stator_node.processes.node_processes import HOST, NodeProcesses, folder_of
-from stator_node.processes.serving import serve_locally
+from stator_node.processes.serving import gateway_beside, serve_locally
 from stator_node.roles.control import ClusterData
 from stator_node.roles.role import CannotStart
 from stator_node.roles.settings import LocalSettings
@@ -281,14 +278,11 @@ async def _serve_clients(
     role.at_start(partial(record.serve, control.server))
     if isinstance(clock, MovableClock):
         role.run(ClusterClock(clock, view).run)
-
-    def router(operations: Mapping[str, StreamOperation]) -> ClusterRouter:
-        streams = StreamOperations(ClusterStreams(view, partition_calls, role.catalog), clock)
-        return ClusterRouter(view, partition_calls, {**operations, **streams.operations()})
-
+    router = partial(cluster_router, features, partition_calls, role.catalog, clock)
     asked = waiting_for_store(control.operations), waiting_for_store(control.internal)
+    gateway = gateway_beside(settings, role, *asked, view.links.clock)
     try:
-        await serve_locally(settings, features, role, router, stopped, asked)
+        await serve_locally(settings, features, role, gateway, router, stopped, view=view)
         return 1 if leadership.ended.is_set() else 0
     finally:
         await leadership.stop()

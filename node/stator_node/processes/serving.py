@@ -11,26 +11,29 @@ import logging
 from collections.abc import AsyncIterator, Callable, Mapping
 from contextlib import AsyncExitStack, asynccontextmanager
 from functools import partial
+from typing import TYPE_CHECKING
 
 from stator_node.api.http.clock_endpoint import extra_endpoints
 from stator_node.api.http.request import ExtraEndpoint
-from stator_node.clock import SystemClock
 from stator_node.engine.operations.streams import StreamOperation
 from stator_node.health import Health, HealthServer
-from stator_node.interfaces import Executor, ItemStore
+from stator_node.interfaces import Clock, Executor, ItemStore
 from stator_node.printing import host_and_port
 from stator_node.processes import process
 from stator_node.processes.client_servers import DRAIN_SECONDS, ClientServers
 from stator_node.processes.features import Features
-from stator_node.roles.control import ClusterData, ControlRole
+from stator_node.roles.control import ControlRole
 from stator_node.roles.gateway import ControlLink, GatewayRole
 from stator_node.roles.role import CannotStart
 from stator_node.roles.settings import LocalSettings
 
+if TYPE_CHECKING:
+    from stator_node.engine.cluster_client.view import ClusterView
+
 logger = logging.getLogger(__name__)
 
 Operations = Mapping[str, StreamOperation]
-MakeRouter = Callable[[Operations], Executor]  # of the control operations
+MakeRouter = Callable[[GatewayRole], Executor]  # It first lets the features add to the role.
 
 
 @asynccontextmanager
@@ -43,9 +46,7 @@ async def serving(
     """Clients are served within. `more` are further HTTP paths. Raises CannotStart."""
     async with AsyncExitStack() as stack:
         stack.push_async_callback(role.stop)
-        for feature in features.all:
-            feature.gateway(role)
-        role.assemble(router(role.operations))
+        role.assemble(router(role))
         await role.start()
         keys, directory = features.access.keys, features.access.directory
         paths = {**role.endpoints, **(more or {})}
@@ -66,38 +67,39 @@ async def serving(
         logger.info("stopping: no new requests are taken")
 
 
+def gateway_beside(
+    settings: LocalSettings,
+    control: ControlRole,
+    operations: Operations,
+    internal: Operations,
+    clock: Clock,
+) -> GatewayRole:
+    """Make the gateway of `stator local`, which calls these operations of its own control role."""
+    link, catalog = ControlLink(internal.__getitem__), control.catalog
+    return GatewayRole(
+        settings, catalog, link, operations, control.sources, clock, control.problems
+    )
+
+
 async def serve_locally(
     settings: LocalSettings,
     features: Features,
     control: ControlRole,
+    gateway: GatewayRole,
     router: MakeRouter,
     stopped: asyncio.Event,
-    asked: tuple[Operations, Operations] | None = None,
+    unsynced: ItemStore | None = None,
+    view: ClusterView | None = None,
 ) -> None:
-    """`stator local`: a gateway beside the control role. Raises CannotStart.
+    """Run both roles of `stator local`. Raises CannotStart.
 
-    `asked` takes the place of that role's own operations, and of its internal ones.
+    `unsynced` is the store, if writes do not wait for it. `view` has the nodes of `--zones 3`.
     """
-    operations, internal = asked or (control.operations, control.internal)
-    partition_calls = (
-        control.data.partition_calls if isinstance(control.data, ClusterData) else None
-    )
-    link = ControlLink(internal.__getitem__)
-    gateway = GatewayRole(
-        settings,
-        control.catalog,
-        link,
-        operations,
-        partition_calls,
-        control.sources,
-        SystemClock() if control.view is None else control.view.links.clock,
-        control.problems,
-    )
     health = process.new_health(settings.telemetry, control.problems)
-    if control.view is not None:
+    if view is not None:
         from stator_node.engine.cluster_client import metrics
 
-        health.metrics.of_others = partial(metrics.fetch, control.view)
+        health.metrics.of_others = partial(metrics.fetch, view)
     async with AsyncExitStack() as stack:
         stack.push_async_callback(control.stop)
         await control.start()
@@ -109,7 +111,7 @@ async def serve_locally(
             if settings.steps:
                 from stator_node.roles.steps import OwnClient, run_steps
 
-                client = OwnClient(gateway.front, control.caller, _unsynced(settings, control))
+                client = OwnClient(gateway.front, control.caller, unsynced)
                 await process.unless(stopped, run_steps(settings.steps, client))
                 if stopped.is_set():
                     return  # It has never been ready.
@@ -123,11 +125,6 @@ async def serve_locally(
 
                 await console_child.keep(settings, servers.own_url, stopped)
             await stopped.wait()
-
-
-def _unsynced(settings: LocalSettings, control: ControlRole) -> ItemStore | None:
-    data = control.data
-    return None if settings.sync or isinstance(data, ClusterData) else data.commit.store
 
 
 async def _metrics_server(settings: LocalSettings, health: Health) -> HealthServer:

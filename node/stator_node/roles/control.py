@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Collection, Iterable
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Protocol
 
 from stator_core.features.access.authorization.lookups import Resource
+from stator_core.features.capacity.strict.rules import EASY, STRICT
 from stator_node.engine.commit.group_commit import GroupCommit
 from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.local.streams import LocalStreams
@@ -17,18 +18,21 @@ from stator_node.engine.storage.volume import Volume
 from stator_node.engine.storage.worker.range_walks import Walker
 from stator_node.engine.system_partition.leadership import Leadership
 from stator_node.engine.tables.catalog import Catalog
-from stator_node.engine.tables.lifecycle import TableLifecycle
+from stator_node.engine.tables.lifecycle import TableLifecycle, TableWork
 from stator_node.engine.usage.deltas import Sinks, Sources
 from stator_node.engine.usage.meters import Meters
 from stator_node.interfaces import AskRegion, Caller, Clock, ItemStore, RegionListener
+from stator_node.problems import Problems
 from stator_node.roles.archived_records import ArchivedRecords
 from stator_node.roles.deferred import DeferredParts
 from stator_node.roles.role import CannotStart, Role, Work
 from stator_node.roles.settings import LocalSettings, SupervisorSettings
 
 if TYPE_CHECKING:
+    from stator_core.engine.partitions.descriptor import PartitionDescriptor
     from stator_node.engine.cluster_client.partition_call import PartitionCalls
-    from stator_node.engine.cluster_client.view import ClusterView
+    from stator_node.engine.cluster_client.reports import ReportedReplica
+    from stator_node.engine.cluster_client.view import ClusterView, NodeView
     from stator_node.engine.supervisor.supervisor import Supervisor
 
 
@@ -44,12 +48,6 @@ class LocalData:
     volume: Volume
     walker: Walker | None = None
 
-    def free_bytes(self) -> int:
-        return self.volume.free_bytes()
-
-    def room_bytes(self) -> int:
-        return self.volume.room_bytes()
-
 
 @dataclass(frozen=True, slots=True)
 class ClusterData:
@@ -59,6 +57,38 @@ class ClusterData:
     partition_calls: PartitionCalls
     supervisor: Supervisor
     connected: Callable[[], set[str]]
+
+
+class StorageNodes(Protocol):
+    """What the storage nodes have reported. `ClusterView` implements and explains it."""
+
+    @property
+    def nodes(self) -> Collection[str]: ...
+    def fresh(self) -> list[NodeView]: ...
+    def all_know(self, member: str) -> bool: ...
+    def partitions_of(self, identifier: int, start: int, end: int) -> list[PartitionDescriptor]: ...
+    def replicas_of(self, identifier: int) -> list[ReportedReplica]: ...
+    def leaders_of(self, identifier: int) -> list[ReportedReplica]: ...
+
+
+class NoStorageNodes:
+    """The `StorageNodes` of one process. There are none, so none is older or behind."""
+
+    nodes = ()
+
+    def all_know(self, member: str) -> bool:
+        return True
+
+    def fresh(self) -> list[NodeView]:
+        return []
+
+    def partitions_of(self, identifier: int, start: int, end: int) -> list[PartitionDescriptor]:
+        return []
+
+    def replicas_of(self, identifier: int) -> list[ReportedReplica]:
+        return []
+
+    leaders_of = replicas_of
 
 
 class ControlRole(Role):
@@ -74,19 +104,18 @@ class ControlRole(Role):
         store: ItemStore,
         catalog: Catalog,
         life: TableLifecycle,
-        data: LocalData | ClusterData,
         clock: Clock,
+        view: StorageNodes,
+        leadership: Leadership,
+        problems: Problems | None = None,
     ) -> None:
-        super().__init__(data.view.problems if isinstance(data, ClusterData) else None)
+        super().__init__(problems)
         self.settings = settings
         self.store = store
         self.catalog = catalog
         self.life = life
-        self.data = data
-        self.leadership = (
-            data.supervisor.leadership if isinstance(data, ClusterData) else Leadership(store)
-        )
-        self.view = data.view if isinstance(data, ClusterData) else None
+        self.leadership = leadership
+        self.view = view
         self.clock = clock
         try:
             self.pool_key = PoolKey(settings.pool_key)
@@ -104,9 +133,7 @@ class ControlRole(Role):
         self.sources, self.sinks = Sources(), Sinks()  # what this process counts; who keeps counts
         self.archived: dict[str, ArchivedRecords] = {}  # by kind
         self.ask_region: AskRegion | None = None  # where there are Regions
-        self.listeners: dict[
-            str, RegionListener
-        ] = {}  # of other Regions' messages, by their member
+        self.listeners: dict[str, RegionListener] = {}  # by the member of a Region's message
 
     def run_with_minutes(self, work: Work) -> None:
         """`run`, for what would take CloudWatch's minutes for missing while they are loaded."""
@@ -121,3 +148,12 @@ class ControlRole(Role):
         self.at_stop(self.life.stop)
         await super().start()
         self.life.resume()
+
+
+def table_lifecycle(
+    settings: LocalSettings | SupervisorSettings, catalog: Catalog, work: TableWork, clock: Clock
+) -> TableLifecycle:
+    rules, delay = STRICT if settings.strict else EASY, settings.table_delay_seconds
+    return TableLifecycle(
+        catalog, work, clock, delay_seconds=delay, account=settings.account, rules=rules
+    )

@@ -1,6 +1,10 @@
 """What a feature adds to each role. Each has one subclass, in its `feature.py`.
 
 A method imports what its role needs, so a process loads nothing of the roles that it does not play.
+
+A feature never asks whether the items are in its process or on storage nodes. Most need not know,
+and implement `control` and `gateway`. One that reaches the items in two ways overrides the methods
+`local_…` and `cluster_…`, and the process calls those that fit it.
 """
 
 from __future__ import annotations
@@ -11,7 +15,8 @@ from typing import TYPE_CHECKING, TypeVar
 if TYPE_CHECKING:
     from stator_core.features.access.authorization.required import Readers
     from stator_core.model.tables.table import Table
-    from stator_node.roles.control import ControlRole
+    from stator_node.engine.cluster_client.partition_call import PartitionCalls
+    from stator_node.roles.control import ClusterData, ControlRole, LocalData
     from stator_node.roles.gateway import GatewayRole
     from stator_node.roles.settings import LocalSettings, ServerSettings
     from stator_node.roles.storage import StorageRole
@@ -51,3 +56,19 @@ class Feature:
     def gateway(self, role: GatewayRole) -> None: ...
 
     def storage(self, role: StorageRole) -> None: ...
+
+    def local_control(self, role: ControlRole, data: LocalData) -> None:
+        """Add to a control role whose process holds all items."""
+        self.control(role)
+
+    def cluster_control(self, role: ControlRole, data: ClusterData) -> None:
+        """Add to a control role whose items are on storage nodes."""
+        self.control(role)
+
+    def local_gateway(self, role: GatewayRole, data: LocalData) -> None:
+        """Add to a gateway whose process holds all items."""
+        self.gateway(role)
+
+    def cluster_gateway(self, role: GatewayRole, calls: PartitionCalls) -> None:
+        """Add to a gateway whose items are on storage nodes."""
+        self.gateway(role)

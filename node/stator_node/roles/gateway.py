@@ -22,7 +22,6 @@ if TYPE_CHECKING:
     from stator_node.api.access_keys import AccessKeys
     from stator_node.api.http.request import ExtraEndpoint
     from stator_node.api.http.server import HttpServer
-    from stator_node.engine.cluster_client.partition_call import PartitionCalls
     from stator_node.engine.routing.remote_tables import RemoteTables
 
 # In the order in which a request passes them. A stage that no feature adds costs nothing.
@@ -96,8 +95,6 @@ class ControlLink:
 
 
 class GatewayRole(Role):
-    """`partition_calls` is None where the items are in this process."""
-
     front: Executor  # what the servers ask, once it has started
 
     def __init__(
@@ -106,7 +103,6 @@ class GatewayRole(Role):
         known: KnownTables,
         control: ControlLink,
         operations: Mapping[str, StreamOperation],
-        partition_calls: PartitionCalls | None,
         sources: Sources,
         clock: Clock,
         problems: Problems | None = None,
@@ -117,7 +113,6 @@ class GatewayRole(Role):
         self.known = known
         self.control = control
         self.operations = dict(operations)
-        self.partition_calls = partition_calls
         self.sources = sources
         self.clock = clock
         self.turned_away: RefusalCallback = ignore_refusal
@@ -129,7 +124,6 @@ class GatewayRole(Role):
         self.ports: list[FurtherPorts] = []
         self.queues: list[RequestQueue] = []
         self.add_metrics(self._queue_families)
-        self.add_metrics(self._old_read_families)
 
     def add_stage(self, name: str, stage: Stage) -> None:
         if name not in STAGES or name in self._stages:
@@ -151,12 +145,6 @@ class GatewayRole(Role):
         shed = one(sum(queue.shed for queue in self.queues))
         said = "requests that were refused because they would have waited too long"
         yield Family("stator_gateway_shed_requests_total", "counter", said, shed)
-
-    def _old_read_families(self) -> Iterator[Family]:
-        if self.partition_calls is not None:
-            count = one(self.partition_calls.view.old_reads)
-            said = "eventual reads that may be over five seconds old: no current replica answered"
-            yield Family("stator_gateway_old_reads_total", "counter", said, count)
 
     def _counting(self, executor: Executor) -> Executor:
         counted = CountedExecutor(executor, self.clock, lambda: self.known.tables)

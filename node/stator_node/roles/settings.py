@@ -54,6 +54,7 @@ class ServerSettings:
     tls: TlsFiles | None = None
     regions: RegionSettings | None = None
     enforce_capacity: bool = False
+    strict: bool = False  # Only `stator local` has the flag.
     telemetry: TelemetrySettings = field(default_factory=TelemetrySettings)
     features: dict[type, Any] = field(default_factory=dict)
 
@@ -88,7 +89,6 @@ class LocalSettings(ServerSettings):
     deduplicate_retries: bool = False
     cors_origins: tuple[str, ...] | None = None  # None: any, and the first foreign one is logged
     metrics_port: int | None = None  # None: nobody scrapes
-    strict: bool = False
     store: StoreSettings | None = None
     prices: Path | None = None  # None: those that come with Stator
     access: Path | None = None

@@ -58,9 +58,10 @@ def test_a_start_that_fails_begins_no_work_and_closes_what_is_open():
 
 
 def gateway(*flags):
-    known, link = SimpleNamespace(tables={}, with_policies=set()), ControlLink(lambda _: None)
+    known = SimpleNamespace(tables={}, with_policies=set(), serving=None)
+    link = ControlLink(lambda _: None)
     settings = parse(["gateway", "--cluster-id=c", "--seeds=a:1", *flags])
-    return GatewayRole(settings, known, link, {}, None, Sources(), ManualClock())
+    return GatewayRole(settings, known, link, {}, Sources(), ManualClock())
 
 
 def executor(execute):
@@ -93,7 +94,7 @@ def test_where_units_are_not_enforced_nothing_stands_before_the_router(is_on):
     async def story():
         for feature in Features().all:
             if type(feature).__name__ != "Access":
-                feature.gateway(role)
+                feature.cluster_gateway(role, None)
         role.assemble(router)
 
     virtual_time.run(story())

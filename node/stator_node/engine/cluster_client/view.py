@@ -386,6 +386,13 @@ class ClusterView:
             if node.heard_at is not None and now - node.heard_at <= REPORT_AGE_SECONDS_MAX
         ]
 
+    async def ask(
+        self, node_id: str, code: OperationCode, body: bytes, seconds: float, partition_id: int = 0
+    ) -> Any:
+        """Send one request to a node. Return its result as parsed JSON, or None without one."""
+        answer = await wait(self.links.request(node_id, partition_id, code, 0, body, seconds))
+        return orjson.loads(answer.body) if answer.status is Status.RESULT else None
+
     async def _ask(self, node: NodeView, *, with_members: bool) -> None:
         """Fetch one report. `with_members` shows whether a silent pod has since been removed."""
         book = node.book

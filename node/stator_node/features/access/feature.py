@@ -17,10 +17,11 @@ from stator_node.roles.settings import GatewaySettings, LocalSettings, ServerSet
 if TYPE_CHECKING:
     from stator_core.features.access.authorization.required import Readers
     from stator_node.api.access_keys import AccessKeys
+    from stator_node.engine.cluster_client.partition_call import PartitionCalls
     from stator_node.features.access.accounts.account_cache import AccountCache
     from stator_node.features.access.accounts.account_store import AccountStore
     from stator_node.features.access.manifests.local_access import LocalAccess
-    from stator_node.roles.control import ControlRole
+    from stator_node.roles.control import ClusterData, ControlRole
     from stator_node.roles.gateway import GatewayRole
 
 
@@ -69,8 +70,6 @@ class Access(Feature):
         parts = role.store, role.life.storage_failed, role.clock, role.settings.account
         self.account = account = AccountStore(*parts, directory=self.directory)
         self.directory = account.directory
-        if role.view is not None:
-            role.run(account.keep_secret)
         role.operations |= account.operations()
         role.requests[OperationCode.ACCOUNT] = account.tell
         role.archived["account"] = archived_account(account)
@@ -85,11 +84,20 @@ class Access(Feature):
         role.internal[LOOK_UP] = role.deferred.before(resources.look_up)  # They add finders.
         role.listeners[MESSAGE] = resources.receive
 
+    def cluster_control(self, role: ControlRole, data: ClusterData) -> None:
+        self.control(role)
+        role.run(self.account.keep_secret)
+
+    def cluster_gateway(self, role: GatewayRole, calls: PartitionCalls) -> None:
+        self.directory = self.directory or _fetched(role, calls)
+        self.gateway(role)
+
     def gateway(self, role: GatewayRole) -> None:
         from stator_node.features.access.sessions.keys import SessionKeys
         from stator_node.features.access.sessions.service import TokenService
 
-        directory = self.directory = self.directory or _fetched(role)
+        directory = self.directory
+        assert directory is not None
         self.keys.join(directory)
         sessions = SessionKeys(self.keys, role.clock)
         directory.sessions = sessions.find
@@ -103,7 +111,7 @@ class Access(Feature):
             role.add_stage("audit", partial(auditor, role, audit))
 
 
-def _fetched(role: GatewayRole) -> AccountCache:
+def _fetched(role: GatewayRole, calls: PartitionCalls) -> AccountCache:
     """The account of a gateway whose control role is another process."""
     from stator_node.engine.storage.pool_key import PoolKey, PoolKeyRefused
     from stator_node.engine.system_partition.client import SystemClient
@@ -111,8 +119,8 @@ def _fetched(role: GatewayRole) -> AccountCache:
     from stator_node.features.access.accounts.account_sync import AccountSync
     from stator_node.features.access.accounts.replica_account import ReplicaAccount
 
-    settings, remote, calls = role.settings, role.control.remote, role.partition_calls
-    assert isinstance(settings, GatewaySettings) and remote is not None and calls is not None
+    settings, remote = role.settings, role.control.remote
+    assert isinstance(settings, GatewaySettings) and remote is not None
     directory = AccountCache(role.clock, settings.account_patience_seconds)
     try:
         pool_key = PoolKey(settings.pool_key)
@@ -139,8 +147,7 @@ def _authorization(
 
     settings, regions = role.settings, role.settings.regions
     others = frozenset(regions.endpoints) - {regions.own} if regions else None
-    is_strict = isinstance(settings, LocalSettings) and settings.strict
-    place = Place(settings.account, settings.region, others, is_strict)
+    place = Place(settings.account, settings.region, others, settings.strict)
     look_up = role.control.operation(LOOK_UP)
     parts = role.known, directory, place, role.clock, readers
     return Authorizer(inner, *parts, role.turned_away, look_up)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -50,17 +50,24 @@ class Backups(Feature):
         is_named = settings.store is not None and not settings.store.makes_keys
         return is_named or any(it.archive_line or it.recovery_days or it.fill for it in tables)
 
-    def control(self, role: ControlRole) -> None:
-        role.deferred.add(partial(self._add_service, role), OPERATIONS)
+    def local_control(self, role: ControlRole, data: LocalData) -> None:
+        make = partial(_of_one_process, role, data)
+        role.deferred.add(partial(self._add_service, role, make), OPERATIONS)
 
-    def _add_service(self, role: ControlRole) -> None:
+    def cluster_control(self, role: ControlRole, data: ClusterData) -> None:
+        self._add_service(role, partial(_of_cluster, role, data))
+
+    def _add_service(
+        self,
+        role: ControlRole,
+        make: Callable[[Store | None, Path], tuple[ArchiveManager, BackupService]],
+    ) -> None:
         import tempfile
 
         from stator_node.engine.object_store.store import open_store
         from stator_node.engine.system_partition.confirmed_objects import ConfirmedStore
         from stator_node.features.backups.archive.problems import WatchedStore
         from stator_node.features.backups.jobs.task_requests import SCRATCH
-        from stator_node.roles.control import LocalData
 
         settings, objects = role.settings, open_store(role.settings.store)
         objects = objects and ConfirmedStore(WatchedStore(objects, role.problems), role.leadership)
@@ -68,10 +75,7 @@ class Backups(Feature):
         if isinstance(settings, SupervisorSettings) and settings.tables_by_operator:
             # A pod's volume is small, and a large restore must not fill the disk of the catalog.
             scratch = Path(tempfile.gettempdir()) / f"{SCRATCH}-{settings.cluster_id}"
-        if isinstance(role.data, LocalData):
-            archive, self.service = _of_one_process(role, role.data, objects, scratch)
-        else:
-            archive, self.service = _of_cluster(role, role.data, objects, scratch)
+        archive, self.service = make(objects, scratch)
         self.archive = archive if objects else None
         if settings.store is not None:
             self._add_pool_records(role, archive, is_named=not settings.store.makes_keys)
@@ -135,15 +139,16 @@ def _of_one_process(
     catalog, clock, walker, consumed = role.catalog, role.clock, data.walker, data.meters.consumed
     archive = objects.archive if objects else NoArchive()
     partitions = LocalPartitions(
-        catalog, data.commit, data.streams, archive, clock, data.free_bytes, walker
+        catalog, data.commit, data.streams, archive, clock, data.volume.free_bytes, walker
     )
     manager = make_archive_manager(role.store, catalog, partitions, archive, clock)
     manager.pool_problems = partial(of_process, "local", "", role.problems)
     scan = ItemOperations(catalog.serving, data.executor).by_name()["Scan"]
-    sink, file_sink = LocalSink(data.executor, data.room_bytes, catalog.serving), None
+    room_bytes = data.volume.room_bytes
+    sink, file_sink = LocalSink(data.executor, room_bytes, catalog.serving), None
     if walker is not None:
         files = walker.staging, FileMaker(walker, Clients(consumed))
-        file_sink = LocalFileSink(data.executor, *files, data.room_bytes, catalog.tables.get)
+        file_sink = LocalFileSink(data.executor, *files, room_bytes, catalog.tables.get)
     parts = role.store, catalog, role.life, sink, manager, objects, clock, lambda it, _: scan(it)
     return manager, BackupService(
         *parts, scratch, consumed=consumed, walker=walker, file_sink=file_sink
@@ -161,6 +166,7 @@ def _of_cluster(
     from stator_node.features.backups.archive.wiring import make_archive_manager
     from stator_node.features.backups.jobs.item_sinks import ClusterSink
     from stator_node.features.backups.jobs.service import BackupService
+    from stator_node.features.backups.jobs.workers import NodeWorkers
 
     catalog, clock, view, calls = role.catalog, role.clock, data.view, data.partition_calls
     archive = objects.archive if objects else NoArchive()
@@ -170,4 +176,5 @@ def _of_cluster(
     manager.pool_problems = partial(pool_problems, view)
     scan = partial(ClusterRouter(view, calls, {}).execute, "Scan")
     parts = role.store, catalog, role.life, ClusterSink(calls), manager, objects, clock, scan
-    return manager, BackupService(*parts, scratch, view=view, file_sink=ClusterFileSink(calls))
+    workers, file_sink = partial(NodeWorkers, view), ClusterFileSink(calls)
+    return manager, BackupService(*parts, scratch, make_workers=workers, file_sink=file_sink)

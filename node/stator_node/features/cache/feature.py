@@ -21,9 +21,10 @@ from stator_node.roles.settings import (
 if TYPE_CHECKING:
     from stator_core.features.access.authorization.required import Readers
     from stator_core.model.tables.table import Table
-    from stator_node.engine.commit.group_commit import GroupCommit
+    from stator_node.engine.cluster_client.partition_call import PartitionCalls
+    from stator_node.features.access.accounts.account_cache import AccountCache
     from stator_node.features.cache.node import GatewayCache
-    from stator_node.roles.control import ControlRole
+    from stator_node.roles.control import ControlRole, LocalData
     from stator_node.roles.gateway import GatewayRole
     from stator_node.roles.storage import StorageRole
 
@@ -33,7 +34,6 @@ class Cache(Feature):
 
     def __init__(self) -> None:
         self.node: GatewayCache | None = None  # where flags ask for one
-        self._commit: GroupCommit | None = None  # where the items are in this process
 
     def prepare(self, settings: ServerSettings) -> None:
         own = settings.of(CacheSettings)
@@ -54,11 +54,7 @@ class Cache(Feature):
         return READERS
 
     def control(self, role: ControlRole) -> None:
-        from stator_node.roles.control import LocalData
-
         role.deferred.add(partial(self._add_records, role), OPERATIONS)
-        if isinstance(role.data, LocalData):
-            self._commit = role.data.commit
 
     def _add_records(self, role: ControlRole) -> None:
         from stator_node.features.cache import attribute_lists, clusters
@@ -74,11 +70,18 @@ class Cache(Feature):
             handlers["PUT", "caches", 1] = partial(put_caches, kept)
             handlers["GET", "caches", 1] = partial(wait_for_changes, kept)
 
-    def gateway(self, role: GatewayRole) -> None:
+    def local_gateway(self, role: GatewayRole, data: LocalData) -> None:
         if self.node is not None:
-            directory = self.find(Access).directory
-            assert directory is not None
-            self.node.attach(role, directory, self._commit)
+            self.node.attach_local(role, self._directory(), data.commit)
+
+    def cluster_gateway(self, role: GatewayRole, calls: PartitionCalls) -> None:
+        if self.node is not None:
+            self.node.attach_to_cluster(role, self._directory(), calls)
+
+    def _directory(self) -> AccountCache:
+        directory = self.find(Access).directory
+        assert directory is not None
+        return directory
 
     def storage(self, role: StorageRole) -> None:
         from stator_node.features.cache.subscribers import Subscribers

@@ -15,15 +15,18 @@ from stator_core.features.cache.messages import Member
 from stator_core.features.cache.rules import CacheNode, CacheRules, cache_arn
 from stator_node.api.access_keys import AccessKeys
 from stator_node.api.http.server import HttpServer
+from stator_node.engine.cluster_client.partition_call import PartitionCalls
 from stator_node.engine.commit.group_commit import GroupCommit
+from stator_node.engine.routing.router import ClusterRouter
 from stator_node.features.access.accounts.account_cache import AccountCache
 from stator_node.features.cache.authorization import DaxAuthorizer
 from stator_node.features.cache.counters import Counters
 from stator_node.features.cache.flags import CacheSettings
 from stator_node.features.cache.freshness import Freshness, OneProcess
 from stator_node.features.cache.metrics import CacheMetrics
-from stator_node.features.cache.stage import CacheStage
+from stator_node.features.cache.stage import CacheStage, LeaderCalls
 from stator_node.features.cache.subscription import Subscription
+from stator_node.interfaces import Executor
 from stator_node.listening import reachable
 from stator_node.printing import host_and_port
 from stator_node.roles.gateway import GatewayRole
@@ -34,7 +37,7 @@ if TYPE_CHECKING:
 
 
 class GatewayCache:
-    """`rules` are those of the flags. It can be configured before it has `attach`ed."""
+    """`rules` are those of the flags. It can be configured before it is attached."""
 
     _role: GatewayRole
     _freshness: Freshness
@@ -52,21 +55,27 @@ class GatewayCache:
         self._http: HttpServer | None = None
         self._own = CacheNode(0, "", "", 0)
 
-    def attach(
-        self, role: GatewayRole, directory: AccountCache, commit: GroupCommit | None
+    def attach_local(self, role: GatewayRole, directory: AccountCache, commit: GroupCommit) -> None:
+        self._own = CacheNode(secrets.randbits(31), "zone-1", "", 0)
+        self._freshness = OneProcess(commit, self.contents)
+        self._attach(role, directory)
+
+    def attach_to_cluster(
+        self, role: GatewayRole, directory: AccountCache, calls: PartitionCalls
     ) -> None:
-        """`commit` is there where the items are in this process."""
-        self._role, calls = role, role.partition_calls
-        if calls is None:
-            assert commit is not None
-            self._own = CacheNode(secrets.randbits(31), "zone-1", "", 0)
-            self._freshness = OneProcess(commit, self.contents)
-        else:
-            self._own = CacheNode(int(calls.chance() * 2**31), calls.view.links.hello.zone, "", 0)
-            parts = calls.view, role.clock, self.contents, self.counters
-            self._freshness = self._subscription = Subscription(*parts, self._member())
-            role.run(self._subscription.run)
-        stage = partial(CacheStage, role, self.contents, self._freshness, self.counters)
+        self._own = CacheNode(int(calls.chance() * 2**31), calls.view.links.hello.zone, "", 0)
+        parts = calls.view, role.clock, self.contents, self.counters
+        self._freshness = self._subscription = Subscription(*parts, self._member())
+        role.run(self._subscription.run)
+        self._attach(role, directory, ClusterRouter(calls.view, LeaderCalls(calls), {}))
+
+    def _attach(
+        self, role: GatewayRole, directory: AccountCache, at_leaders: Executor | None = None
+    ) -> None:
+        self._role = role
+        stage = partial(
+            CacheStage, role, self.contents, self._freshness, self.counters, at_leaders=at_leaders
+        )
         role.add_stage("cache", stage)
         role.ports.append(self)
         if self._settings.dax_port is not None:

@@ -16,7 +16,6 @@ from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import TOTAL_SECONDS_MAX, PartitionCalls
 from stator_node.engine.operations.items import Answer
 from stator_node.engine.operations.statements import StatementOperations
-from stator_node.engine.routing.router import ClusterRouter
 from stator_node.features.cache.counters import Counters
 from stator_node.features.cache.freshness import Freshness
 from stator_node.features.cache.reads import Reads
@@ -38,13 +37,13 @@ class CacheStage:
         freshness: Freshness,
         counters: Counters,
         router: Executor,
+        at_leaders: Executor | None = None,
     ) -> None:
+        """`at_leaders` reads the misses, if `router` might ask a replica that is behind."""
         self.operations = router.operations
         self._execute = router.execute
         self._counters = counters
-        serving, calls, at_leaders = role.known.serving, role.partition_calls, router
-        if calls is not None:
-            at_leaders = ClusterRouter(calls.view, LeaderCalls(calls), {})
+        serving, at_leaders = role.known.serving, at_leaders or router
         reads = Reads(contents, freshness, serving, at_leaders.execute, counters, role.clock)
         writes = Writes(contents, freshness, serving, router.execute, role.clock)
         self._cached = reads.by_name() | writes.by_name()

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from stator_core.model.tables.table import Table
     from stator_node.engine.commit.group_commit import GroupCommit
     from stator_node.features.capacity.scaling.objects import ObjectScaling
-    from stator_node.roles.control import ControlRole
+    from stator_node.roles.control import ClusterData, ControlRole, LocalData
     from stator_node.roles.gateway import GatewayRole
     from stator_node.roles.storage import StorageRole
 
@@ -41,9 +41,6 @@ class Capacity(Feature):
     object_scaling: ObjectScaling  # of a supervisor's present control role
     _clock: Clock  # of its tables, which tests may move
 
-    def __init__(self) -> None:
-        self._commit: GroupCommit | None = None  # where the items are in this process
-
     def prepare(self, settings: ServerSettings) -> None:
         """A supervisor with a bad price file runs all the same, and logs it."""
         if isinstance(settings, LocalSettings) and settings.prices is not None:
@@ -58,10 +55,8 @@ class Capacity(Feature):
         return settings.strict  # It asks auto scaling for its policies, and cannot wait.
 
     def control(self, role: ControlRole) -> None:
-        from stator_node.clock import SystemClock
         from stator_node.features.capacity.cost.watched import WATCHED, WatchedSeconds
         from stator_node.features.capacity.throttling.warm_throughput import WarmThroughputRaiser
-        from stator_node.roles.control import LocalData
 
         self._clock = role.clock
         # A topic apart: it is no metric to show.
@@ -73,12 +68,13 @@ class Capacity(Feature):
         role.sinks.add_samples(warming.take)
         role.run(warming.run)
         role.add_metrics(warming.families)
-        if isinstance(role.data, LocalData):
-            self._commit = role.data.commit
-        else:
-            from stator_node.features.capacity.throttling.sharing import Sharing
 
-            role.run(Sharing(role.data.view, SystemClock()).run)
+    def cluster_control(self, role: ControlRole, data: ClusterData) -> None:
+        from stator_node.clock import SystemClock
+        from stator_node.features.capacity.throttling.sharing import Sharing
+
+        self.control(role)
+        role.run(Sharing(data.view, SystemClock()).run)
 
     def _add_costs(self, role: ControlRole) -> None:
         from stator_node.features.capacity.cost.costs import Costs
@@ -112,11 +108,15 @@ class Capacity(Feature):
         )
         role.add_metrics(scaler.families)
 
-    def gateway(self, role: GatewayRole) -> None:
+    def local_gateway(self, role: GatewayRole, data: LocalData) -> None:
+        self.gateway(role, data.commit)
+
+    def gateway(self, role: GatewayRole, commit: GroupCommit | None = None) -> None:
+        """`commit` is told whether several tables share the gateway."""
         settings, tables = role.settings, role.known.tables
         if settings.enforce_capacity:
-            role.add_stage("fairness", partial(self._fairness, role))
-        if isinstance(settings, LocalSettings) and settings.strict:
+            role.add_stage("fairness", partial(self._fairness, role, commit))
+        if settings.strict:
             from stator_node.features.capacity.strict.executor import StrictExecutor
             from stator_node.features.capacity.strict.region_isolation import RegionIsolation
 
@@ -127,13 +127,15 @@ class Capacity(Feature):
                 apart = partial(RegionIsolation, tables=tables, account=settings.account)
                 role.add_stage("own Region", apart)
 
-    def _fairness(self, role: GatewayRole, executor: Executor) -> Executor:
+    def _fairness(
+        self, role: GatewayRole, commit: GroupCommit | None, executor: Executor
+    ) -> Executor:
         from stator_node.features.capacity.throttling.fairness import FairExecutor
 
         fair = FairExecutor(executor, role.clock)
         role.queues.append(fair)
-        if self._commit is not None:
-            self._commit.is_shared = fair.is_shared
+        if commit is not None:
+            commit.is_shared = fair.is_shared
         return fair
 
     def storage(self, role: StorageRole) -> None:

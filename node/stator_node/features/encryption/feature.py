@@ -21,7 +21,7 @@ from stator_node.roles.settings import (
 
 if TYPE_CHECKING:
     from stator_node.features.encryption.key_manager import KeyManager
-    from stator_node.roles.control import ControlRole
+    from stator_node.roles.control import ClusterData, ControlRole
     from stator_node.roles.storage import StorageRole
 
 DESCRIBE_KEY: Final = f"{KMS}:DescribeKey"
@@ -72,15 +72,20 @@ class EncryptionAtRest(Feature):
         role.operations[DESCRIBE_KEY] = partial(describe_key, role.life)
         if (keys := self._keys) is not None:
             self._add_table_keys(role, keys)
-            if self._shares_secrets:
-                _draw_first_secrets(role)
+
+    def cluster_control(self, role: ControlRole, data: ClusterData) -> None:
+        self.control(role)
+        if self._keys is not None and self._shares_secrets:
+            from stator_node.features.encryption.first_secrets import FirstSecrets
+
+            data.supervisor.actions.first_secret = FirstSecrets().of
 
     def _add_table_keys(self, role: ControlRole, keys: KeyManager) -> None:
         from stator_node.engine.storage.records import Records
         from stator_node.features.encryption.table_keys import AWAY, TableKeys
 
         def nodes() -> dict[str, status.EncryptionStatus | None]:
-            fresh = () if role.view is None else role.view.fresh()
+            fresh = role.view.fresh()
             return {f"{it.pod} ({it.node_id[:8]})": it.report.get(status.REPORTED) for it in fresh}
 
         own = partial(status.encryption_status_of, keys)
@@ -102,11 +107,3 @@ class EncryptionAtRest(Feature):
                 status.encryption_status_of, keys
             )
             role.add_metrics(lambda: status.families(status.encryption_status_of(keys)))
-
-
-def _draw_first_secrets(role: ControlRole) -> None:
-    from stator_node.features.encryption.first_secrets import FirstSecrets
-    from stator_node.roles.control import ClusterData
-
-    if isinstance(role.data, ClusterData):
-        role.data.supervisor.actions.first_secret = FirstSecrets().of

@@ -6,7 +6,7 @@ Storage nodes send items, gateways listen for other Regions, and control agrees 
 from __future__ import annotations
 
 import logging
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
@@ -22,12 +22,17 @@ from stator_node.roles.settings import LocalSettings, RegionSettings
 
 if TYPE_CHECKING:
     from stator_core.model.tables.table import Table
+    from stator_node.engine.cluster_client.partition_call import PartitionCalls
     from stator_node.features.global_tables.links.calls import RegionCalls
     from stator_node.features.global_tables.membership import service
+    from stator_node.features.global_tables.region_health import StorageFaults
     from stator_node.features.global_tables.replication.local import LocalReplication
-    from stator_node.roles.control import ControlRole
+    from stator_node.features.global_tables.replication.progress import ReplicationInterface
+    from stator_node.roles.control import ClusterData, ControlRole, LocalData
     from stator_node.roles.gateway import GatewayRole
     from stator_node.roles.storage import StorageRole
+
+    MakeItems = Callable[[RegionCalls], ReplicationInterface]
 
 logger = logging.getLogger(__name__)
 
@@ -35,9 +40,10 @@ RECEIVE: Final = "HearRegion"  # a gateway passes another Region's message to th
 
 
 class GlobalTables(Feature):
+    _local: LocalReplication  # of `local_control`, if there are Regions
+
     def __init__(self) -> None:
         self.service: service.GlobalTables | None = None  # of the present control role
-        self._local: LocalReplication | None = None  # where the items are in this process
 
     def node_flags(self, settings: LocalSettings) -> list[str]:
         if (regions := settings.regions) is None:
@@ -48,14 +54,36 @@ class GlobalTables(Feature):
     def must_preload(self, settings: LocalSettings, tables: Iterable[Table]) -> bool:
         return settings.regions is not None or any(each.replication for each in tables)
 
-    def control(self, role: ControlRole) -> None:
+    def local_control(self, role: ControlRole, data: LocalData) -> None:
+        def items(calls: RegionCalls) -> ReplicationInterface:
+            from stator_node.features.global_tables.replication.local import LocalReplication
+
+            parts = role.catalog, data.executor, data.streams, calls.carry, role.clock
+            self._local = local = LocalReplication(*parts, data.walker, data.volume.room_bytes)
+            role.run(local.run)
+            role.add_metrics(local.families)
+            role.sources.add_samples(local.samples)
+            return local
+
+        self._add_control(role, items)
+
+    def cluster_control(self, role: ControlRole, data: ClusterData) -> None:
+        def items(_: RegionCalls) -> ReplicationInterface:
+            from stator_node.features.global_tables.replication.remote import ClusterReplication
+
+            return ClusterReplication(data.partition_calls)
+
+        self._add_control(role, items)
+
+    def _add_control(self, role: ControlRole, items: MakeItems) -> None:
         regions, tasks = role.settings.regions, Tasks()
         why_not = _wrong_name(role)
         if why_not and isinstance(role.settings, LocalSettings):
             raise CannotStart(why_not)
         if why_not:  # A supervisor runs all the same: the pool needs its repairs.
             logger.error("global tables are not kept: %s", why_not)
-        self.service = own = self._service(role, regions) if regions and not why_not else None
+        own = self._service(role, regions, items) if regions and not why_not else None
+        self.service = own
 
         async def answer(message: dict[str, Any], sender: str) -> bytes:
             if own is None:
@@ -68,26 +96,15 @@ class GlobalTables(Feature):
         role.internal[RECEIVE] = receive
         role.at_stop(tasks.cancel)
 
-    def _service(self, role: ControlRole, regions: RegionSettings) -> service.GlobalTables:
+    def _service(
+        self, role: ControlRole, regions: RegionSettings, make_items: MakeItems
+    ) -> service.GlobalTables:
         from stator_node.engine.system_partition.client import StoreAway
         from stator_node.features.global_tables.links.link import RegionUnreachable
         from stator_node.features.global_tables.membership import service
-        from stator_node.features.global_tables.replication.local import LocalReplication
-        from stator_node.features.global_tables.replication.progress import ReplicationInterface
-        from stator_node.features.global_tables.replication.remote import ClusterReplication
-        from stator_node.roles.control import LocalData
 
-        data, calls = role.data, _calls(role, regions)
-        if isinstance(data, LocalData):
-            parts = role.catalog, data.executor, data.streams
-            local = LocalReplication(*parts, calls.carry, role.clock, data.walker, data.room_bytes)
-            self._local = local
-            role.run(local.run)
-            role.add_metrics(local.families)
-            role.sources.add_samples(local.samples)
-            items: ReplicationInterface = local
-        else:
-            items = ClusterReplication(data.partition_calls)
+        calls = _calls(role, regions)
+        items = make_items(calls)
 
         async def ask(region: str, endpoint: str, members: dict[str, Any]) -> dict[str, Any]:
             try:
@@ -106,20 +123,45 @@ class GlobalTables(Feature):
         role.sources.add_samples(made.samples)
         return made
 
-    def gateway(self, role: GatewayRole) -> None:
+    def local_gateway(self, role: GatewayRole, data: LocalData) -> None:
         if (regions := role.settings.regions) is not None:
-            from stator_node.engine.operations.own_region import OwnRegion
+            from stator_node.features.global_tables.region_health import faults_of_process
 
-            tables, account = lambda: role.known.tables, role.settings.account
-            role.add_stage("own Region", partial(OwnRegion, tables=tables, account=account))
-            role.add_stage("forwarding", partial(self._forwarding, role, regions))
+            self._add_stages(role, regions, self._local, partial(faults_of_process, role.problems))
 
-    def _forwarding(self, role: GatewayRole, regions: RegionSettings, inner: Executor) -> Executor:
+    def cluster_gateway(self, role: GatewayRole, calls: PartitionCalls) -> None:
+        if (regions := role.settings.regions) is not None:
+            from stator_node.features.global_tables.region_health import faults_of_cluster
+            from stator_node.features.global_tables.replication.remote import ClusterReplication
+
+            items = ClusterReplication(calls, lambda: role.answered())
+            self._add_stages(role, regions, items, partial(faults_of_cluster, calls.view))
+
+    def _add_stages(
+        self,
+        role: GatewayRole,
+        regions: RegionSettings,
+        items: ReplicationInterface,
+        faults: StorageFaults,
+    ) -> None:
+        from stator_node.engine.operations.own_region import OwnRegion
+
+        tables, account = lambda: role.known.tables, role.settings.account
+        role.add_stage("own Region", partial(OwnRegion, tables=tables, account=account))
+        role.add_stage("forwarding", partial(self._forwarding, role, regions, items, faults))
+
+    def _forwarding(
+        self,
+        role: GatewayRole,
+        regions: RegionSettings,
+        items: ReplicationInterface,
+        faults: StorageFaults,
+        inner: Executor,
+    ) -> Executor:
         from stator_node.features.global_tables import region_health
         from stator_node.features.global_tables.links import listening
         from stator_node.features.global_tables.links.forwarding import Forwarding
         from stator_node.features.global_tables.links.server import RegionServer
-        from stator_node.features.global_tables.replication.remote import ClusterReplication
 
         async def receive(sender: str, message: dict[str, Any]) -> dict[str, Any]:
             if region_health.QUESTION in message:
@@ -129,16 +171,10 @@ class GlobalTables(Feature):
             return dict(orjson.loads(encoded))
 
         settings, calls = role.settings, _calls(role, regions)
-        cluster, served = role.partition_calls, lambda: role.answered()
-        items = ClusterReplication(cluster, served) if cluster else self._local
-        assert items is not None
-        view = role.partition_calls.view if role.partition_calls else None
-        parts = role.known, view, role.problems, items, calls.ask, role.clock
-        health = region_health.RegionHealth(*parts)
+        health = region_health.RegionHealth(role.known, faults, items, calls.ask, role.clock)
         role.endpoints[region_health.PATH] = health.answer
         role.at_stop(health.stop)
-        is_local = isinstance(settings, LocalSettings)
-        is_strict = isinstance(settings, LocalSettings) and settings.strict
+        is_local, is_strict = isinstance(settings, LocalSettings), settings.strict
         forwarding = Forwarding(
             inner, regions.own, settings.account, regions.endpoints, calls, is_strict=is_strict
         )

@@ -19,7 +19,7 @@ import asyncio
 import logging
 import math
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import replace
 from typing import Final
@@ -57,22 +57,20 @@ _NO_STORE: Final = b"Cache-Control: no-store\r\n"
 _DROPPED: Final = Backlog(rules.BEHIND_SECONDS + 1, 2**53)
 
 Replicas = list[tuple[Table, Agreement]]
+StorageFaults = Callable[[list[Table]], Iterator[Fault]]  # of what stores these tables
 
 
 class RegionHealth:
     def __init__(
         self,
         known: KnownTables,
-        view: ClusterView | None,
-        problems: Problems,
+        storage_faults: StorageFaults,
         items: ReplicationInterface,
         ask: Ask,
         clock: Clock,
     ) -> None:
-        """`view` is None where the items are in this process, whose `problems` then count."""
         self._known = known
-        self._view = view
-        self._problems = problems
+        self._storage_faults = storage_faults
         self._items = items
         self._ask = ask
         self._clock = clock
@@ -171,10 +169,7 @@ class RegionHealth:
         served = [table for table, _ in replicas if table.is_served]
         if not served:
             yield from _filling(replicas)
-        if self._view is not None:
-            yield from _faults_of_cluster(self._view, served)
-        elif reason := rules.of_disk(each.cause for each in self._problems):
-            yield Fault(reason, "this process")
+        yield from self._storage_faults(served)
 
     async def _faults_of_logs(self, replicas: Replicas) -> list[Fault]:
         strong = (table for table, it in replicas if table.strong and it.me.state is State.ACTIVE)
@@ -242,7 +237,12 @@ def _filling(replicas: Replicas) -> list[Fault]:
     return [Fault(Reason.FILLING, f"table {name}") for name in names]
 
 
-def _faults_of_cluster(view: ClusterView, tables: list[Table]) -> Iterator[Fault]:
+def faults_of_process(problems: Problems, _tables: list[Table]) -> Iterator[Fault]:
+    if reason := rules.of_disk(each.cause for each in problems):
+        yield Fault(reason, "this process")
+
+
+def faults_of_cluster(view: ClusterView, tables: list[Table]) -> Iterator[Fault]:
     heard = {it.node_id: rules.of_disk(each.cause for each in it.problems) for it in view.fresh()}
     try:
         view.check_informed()

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from stator_node.features.monitoring.cloudwatch.alarms import Alarms
     from stator_node.features.monitoring.insights.hot_keys import HotKeys
     from stator_node.features.monitoring.usage.collector import Collector
-    from stator_node.roles.control import ControlRole
+    from stator_node.roles.control import ClusterData, ControlRole, LocalData
     from stator_node.roles.gateway import GatewayRole
     from stator_node.roles.storage import StorageRole
 
@@ -41,15 +41,13 @@ class Monitoring(Feature):
         from stator_core.features.monitoring.cloudwatch.levels import Levels
         from stator_core.features.monitoring.usage.totals import Totals
         from stator_node.engine.usage import delivery
-        from stator_node.features.monitoring.insights import key_counters
         from stator_node.features.monitoring.usage.collector import Collector
         from stator_node.features.monitoring.usage.history import History
-        from stator_node.roles.control import LocalData
 
         tables, clock, totals = role.catalog.tables, role.clock, Totals()
         history = History(role.store, clock, role.life.storage_failed)
         loaded = role.leadership.minutes_loaded
-        self.collector = Collector(history, role.sources, role.sinks, role.view, clock, loaded)
+        self.collector = Collector(history, role.sources, role.sinks, clock, loaded)
         role.internal[delivery.PUSH_DELTAS] = self.collector.receive
         role.run(self.collector.run)
         role.at_stop(self.collector.close)
@@ -59,14 +57,25 @@ class Monitoring(Feature):
         role.sources.add_samples(lambda: levels.due(tables, clock.now()))
         role.deferred.add(partial(self._add_cloudwatch, role), (*METRICS, *ALARMS))
         self._add_hot_keys(role)
-        self._add_overview(role)
-        if isinstance(role.data, LocalData):
-            meters = role.data.meters
-            role.sources.add_samples(
-                lambda: meters.samples({each.identifier for each in tables.values()})
-            )
-            role.add_metrics(meters.families)
-            key_counters.attach(meters, role.sources)
+
+    def local_control(self, role: ControlRole, data: LocalData) -> None:
+        from stator_node.features.monitoring.insights import key_counters
+
+        self.control(role)
+        role.operations["StatorDescribePool"] = _describe_one_process
+        meters, tables = data.meters, role.catalog.tables
+        role.sources.add_samples(lambda: meters.samples({it.identifier for it in tables.values()}))
+        role.add_metrics(meters.families)
+        key_counters.attach(meters, role.sources)
+
+    def cluster_control(self, role: ControlRole, data: ClusterData) -> None:
+        from stator_node.engine.usage import delivery
+        from stator_node.features.monitoring.pool_overview import PoolOverview
+
+        self.control(role)
+        self.collector.fetches.append(partial(delivery.fetch, data.view))
+        overview = PoolOverview(data.view, data.supervisor, role.clock)
+        role.operations["StatorDescribePool"] = overview.describe
 
     def _add_cloudwatch(self, role: ControlRole) -> None:
         from stator_core.features.access.authorization.required import ALARM
@@ -105,17 +114,6 @@ class Monitoring(Feature):
         role.archived["insight-rules"] = ArchivedRecords(
             rules.archived, rules.restore, lambda them: {"insight rules": len(them)}
         )
-
-    def _add_overview(self, role: ControlRole) -> None:
-        from stator_node.roles.control import ClusterData
-
-        if isinstance(data := role.data, ClusterData):
-            from stator_node.features.monitoring.pool_overview import PoolOverview
-
-            overview = PoolOverview(data.view, data.supervisor, role.clock)
-            role.operations["StatorDescribePool"] = overview.describe
-        else:
-            role.operations["StatorDescribePool"] = _describe_one_process
 
     def gateway(self, role: GatewayRole) -> None:
         from stator_node.engine.usage import delivery

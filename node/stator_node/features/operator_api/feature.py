@@ -28,6 +28,7 @@ class OperatorApi(Feature):
     """It builds on the features that custom resources say something of."""
 
     operations = ("StatorDescribeOwners",)
+    _owners: Owners  # of the present control role
 
     def __init__(self) -> None:
         self.handlers: Handlers = {}  # that features before it add, for the present control role
@@ -35,8 +36,12 @@ class OperatorApi(Feature):
     def control(self, role: ControlRole) -> None:
         from stator_node.features.operator_api.owners import Owners
 
-        settings, data, owners = role.settings, role.data, Owners()
-        role.operations["StatorDescribeOwners"] = owners.describe
+        self._owners = Owners()
+        role.operations["StatorDescribeOwners"] = self._owners.describe
+
+    def cluster_control(self, role: ControlRole, data: ClusterData) -> None:
+        self.control(role)
+        settings, owners = role.settings, self._owners
         if not isinstance(settings, SupervisorSettings) or settings.operator_port is None:
             return
         from stator_node.engine.routing.router import ClusterRouter
@@ -47,9 +52,7 @@ class OperatorApi(Feature):
         from stator_node.features.operator_api.requests import OperatorRequests
         from stator_node.features.operator_api.server import OperatorServer
         from stator_node.features.operator_api.triggers import OperatorTriggers
-        from stator_node.roles.control import ClusterData
 
-        assert isinstance(data, ClusterData)
         address, regions = (settings.host, settings.operator_port), self.find(GlobalTables).service
         operations = self.find(Backups).service.operations()
         backups = OperatorBackups(operations, self.find(Backups).archive, role.caller)

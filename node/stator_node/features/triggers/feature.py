@@ -19,8 +19,8 @@ if TYPE_CHECKING:
     from stator_node.engine.object_store.bucket import Store
     from stator_node.features.triggers.delivery.context import Call
     from stator_node.features.triggers.local_functions.serving import LocalFunctions
-    from stator_node.features.triggers.wiring import Control
-    from stator_node.roles.control import ControlRole
+    from stator_node.features.triggers.wiring import Control, MakeDelivery
+    from stator_node.roles.control import ClusterData, ControlRole, LocalData
     from stator_node.roles.role import Role
     from stator_node.roles.storage import StorageRole
 
@@ -48,10 +48,20 @@ class Triggers(Feature):
         targets = targets_of(settings)
         return bool(targets.functions or targets.kinesis_endpoint)
 
-    def control(self, role: ControlRole) -> None:
-        role.deferred.add(partial(self._add_service, role), self.operations)
+    def local_control(self, role: ControlRole, data: LocalData) -> None:
+        def attach() -> None:
+            from stator_node.features.triggers.wiring import local_delivery
 
-    def _add_service(self, role: ControlRole) -> None:
+            self._add_service(role, partial(local_delivery, data))
+
+        role.deferred.add(attach, self.operations)
+
+    def cluster_control(self, role: ControlRole, data: ClusterData) -> None:
+        from stator_node.features.triggers.wiring import cluster_delivery
+
+        self._add_service(role, partial(cluster_delivery, data))
+
+    def _add_service(self, role: ControlRole, delivery: MakeDelivery) -> None:
         from stator_node.engine.object_store.store import open_store
         from stator_node.features.triggers import (
             alarm_actions,
@@ -62,7 +72,7 @@ class Triggers(Feature):
         )
 
         call = self._call(role, open_store(role.settings.store))
-        self.kept = wiring.control(role, call, self._kinesis)
+        self.kept = wiring.control(role, delivery, call, self._kinesis)
         api.serve(role, self.kept)
         of_kinesis = destinations.attach(role, self.kept, self._kinesis)
         archived_triggers.attach(role, self.kept.service, of_kinesis)

@@ -19,7 +19,6 @@ from stator_node.features.triggers.service import Status
 from stator_node.features.triggers.wiring import Control
 from stator_node.interfaces import Caller
 from stator_node.roles.control import ControlRole
-from stator_node.roles.settings import LocalSettings
 
 PAGE_MAX: Final = 100
 
@@ -31,7 +30,7 @@ class TriggerOperations:
         self._role = role
         self._service = kept.service
         self._functions = kept.functions
-        self._is_strict = isinstance(role.settings, LocalSettings) and role.settings.strict
+        self._is_strict = role.settings.strict
         self._under_way: dict[str, str] = {}  # by UUID: its State until the last change settles
 
     def handlers(self) -> dict[str, Handler]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass, replace
+from functools import partial
 
 from stator_core.features.triggers import mappings
 from stator_core.features.triggers.trigger import Json, Target, Trigger
@@ -25,7 +26,10 @@ from stator_node.features.triggers.turns.keeper import TURNS, MemoryKeeper
 from stator_node.features.triggers.turns.taking import Turns
 from stator_node.pending import as_pending, wait
 from stator_node.roles.archived_records import ArchivedRecords
-from stator_node.roles.control import ControlRole, LocalData
+from stator_node.roles.control import ClusterData, ControlRole, LocalData
+
+Delivery = tuple[Leaders, DeadLetterTables, Turns]
+MakeDelivery = Callable[[ControlRole, Call], Delivery]
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,7 +43,7 @@ class Control:
 
 
 def control(
-    role: ControlRole, call: Call, kinesis: Callable[[], Target | None] = lambda: None
+    role: ControlRole, delivery: MakeDelivery, call: Call, kinesis: Callable[[], Target | None]
 ) -> Control:
     """`kinesis` gives the target of all Kinesis destinations."""
 
@@ -58,10 +62,7 @@ def control(
         arn = mappings.destination_of(trigger.shown)
         return bound[name] if arn and (name := bound.bound_to(arn)) else None
 
-    def are_turns_kept() -> bool:
-        return role.view is None or role.view.all_know(TURNS)
-
-    leaders, tables, turns = _by_data(role, call)
+    leaders, tables, turns = delivery(role, call)
     bound = Functions(records(functions.KIND), records(functions.KIND_WITH_SCHEME), role.pool_key)
     keeping = DeadLetterKeeping(
         records(dead_letter_keeping.KIND),
@@ -80,7 +81,7 @@ def control(
     bound.on_changed = made.news.set
     role.run(made.run)
     role.at_stop(turns.stop)
-    own_call = in_turns(call, turns, are_turns_kept, role.leadership.confirm)
+    own_call = in_turns(call, turns, partial(role.view.all_know, TURNS), role.leadership.confirm)
     return Control(made, bound, tables, own_call)
 
 
@@ -112,17 +113,18 @@ def _bind_with_credentials(role: ControlRole, function: FunctionSettings, to: Fu
     role.run(renew)
 
 
-def _by_data(role: ControlRole, call: Call) -> tuple[Leaders, DeadLetterTables, Turns]:
-    data = role.data
-    if not isinstance(data, LocalData):
-        from stator_node.engine.routing.router import ClusterRouter
-        from stator_node.features.triggers.turns.cluster_keeper import ClusterKeeper
+def cluster_delivery(data: ClusterData, role: ControlRole, _call: Call) -> Delivery:
+    from stator_node.engine.routing.router import ClusterRouter
+    from stator_node.features.triggers.turns.cluster_keeper import ClusterKeeper
 
-        router = ClusterRouter(data.view, data.partition_calls, {})
-        execute = lambda operation, body: router.execute(operation, body, role.caller)
-        process = f"{data.view.links.hello.sender_id} {role.clock.now()}"
-        turns = Turns(ClusterKeeper(data.partition_calls), process)
-        return ClusterLeaders(data.view), DeadLetterTables(execute, role.clock), turns
+    router = ClusterRouter(data.view, data.partition_calls, {})
+    execute = lambda operation, body: router.execute(operation, body, role.caller)
+    process = f"{data.view.links.hello.sender_id} {role.clock.now()}"
+    turns = Turns(ClusterKeeper(data.partition_calls), process)
+    return ClusterLeaders(data.view), DeadLetterTables(execute, role.clock), turns
+
+
+def local_delivery(data: LocalData, role: ControlRole, call: Call) -> Delivery:
     items = ItemOperations(role.catalog.serving, data.executor).by_name()
     tables = DeadLetterTables(lambda operation, body: items[operation](body), role.clock)
     turns = Turns(MemoryKeeper(), "local")

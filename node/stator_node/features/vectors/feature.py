@@ -23,8 +23,9 @@ from stator_node.roles.settings import LocalSettings, NodeSettings, ServerSettin
 if TYPE_CHECKING:
     from stator_core.features.access.authorization.required import Readers
     from stator_core.model.tables.table import Table
+    from stator_node.engine.cluster_client.partition_call import PartitionCalls
     from stator_node.engine.operations.streams import StreamOperation
-    from stator_node.roles.control import ControlRole, LocalData
+    from stator_node.roles.control import ClusterData, ControlRole, LocalData
     from stator_node.roles.gateway import GatewayRole
     from stator_node.roles.storage import StorageRole
 
@@ -33,11 +34,11 @@ OLDER_NODES: Final = "A vector index can be made once all storage nodes run this
 
 
 class Vectors(Feature):
+    _search: StreamOperation  # of `local_control`
     _local: StreamOperation  # what `_search` asks, once it is attached
 
     def __init__(self) -> None:
         self._memory: int | None = None  # `--memory`
-        self._search: StreamOperation | None = None  # where the items are in this process
 
     def prepare(self, settings: ServerSettings) -> None:
         if isinstance(settings, LocalSettings | NodeSettings):
@@ -52,16 +53,12 @@ class Vectors(Feature):
 
         return {"SearchVectors": of_search}
 
-    def control(self, role: ControlRole) -> None:
-        from stator_node.roles.control import LocalData
+    def local_control(self, role: ControlRole, data: LocalData) -> None:
+        role.deferred.add(partial(self._add_local, role, data), ())
+        role.life.check_vectors = role.deferred.require
+        self._search = role.deferred.before(lambda body, by: self._local(body, by))
 
-        data = role.data
-        if isinstance(data, LocalData):
-            role.deferred.add(partial(self._add_local, role, data), ())
-            role.life.check_vectors = role.deferred.require
-            self._search = role.deferred.before(lambda body, by: self._local(body, by))
-            return
-
+    def cluster_control(self, role: ControlRole, data: ClusterData) -> None:
         def check() -> None:
             if not data.view.all_know(VECTORS):
                 raise ServiceUnavailable(OLDER_NODES)
@@ -75,13 +72,13 @@ class Vectors(Feature):
         indexes = LocalIndexes(role, data, vector_allowance(self._memory))
         self._local = Searches(role.catalog.serving, indexes.find)
 
-    def gateway(self, role: GatewayRole) -> None:
-        if (calls := role.partition_calls) is not None:
-            from stator_node.features.vectors.searches import Searches, in_partitions
+    def local_gateway(self, role: GatewayRole, data: LocalData) -> None:
+        role.operations["SearchVectors"] = self._search
 
-            role.operations["SearchVectors"] = Searches(role.known.serving, in_partitions(calls))
-        elif self._search is not None:
-            role.operations["SearchVectors"] = self._search
+    def cluster_gateway(self, role: GatewayRole, calls: PartitionCalls) -> None:
+        from stator_node.features.vectors.searches import Searches, in_partitions
+
+        role.operations["SearchVectors"] = Searches(role.known.serving, in_partitions(calls))
 
     def storage(self, role: StorageRole) -> None:
         from stator_node.features.vectors.hosted import HostedIndexes

@@ -1,6 +1,7 @@
 """What a load balancer hears of Regions and of a cluster, in virtual time."""
 
 import asyncio
+from functools import partial
 from types import SimpleNamespace
 
 import orjson
@@ -10,7 +11,11 @@ from stator_core.features.global_tables.membership import membership
 from stator_core.model.replicas.agreement import Member, State
 from stator_core.problems import Cause
 from stator_node.features.global_tables.links.calls import RegionUnreachable
-from stator_node.features.global_tables.region_health import RegionHealth
+from stator_node.features.global_tables.region_health import (
+    RegionHealth,
+    faults_of_cluster,
+    faults_of_process,
+)
 from stator_node.pending import Pending, as_pending, wait
 from stator_node.problems import Problems
 from support.one_node import item, table_body
@@ -30,7 +35,8 @@ def start_gateway(region):
         return orjson.loads(orjson.dumps(await other.health.tell(region.name)))
 
     region.troubles, region.asked = Problems(), 0
-    parts = region.node.catalog, None, region.troubles, region.plane, ask, region
+    faults = partial(faults_of_process, region.troubles)
+    parts = region.node.catalog, faults, region.plane, ask, region
     region.health = RegionHealth(*parts)
 
 
@@ -253,7 +259,8 @@ def test_a_cluster_outlives_a_zone_and_its_supervisor_but_not_two_zones():
             agreement = membership.founded(table, "w", "west", "west:1", 0)
             agreement.add(Member("e", "east", "east:1", "id", "w", False, 0, State.ACTIVE))
             known = SimpleNamespace(tables={"Music": membership.described(table, agreement, {}, 0)})
-            parts = known, cluster.view, Problems(), SimpleNamespace(progress=no_links), nobody
+            faults = partial(faults_of_cluster, cluster.view)
+            parts = known, faults, SimpleNamespace(progress=no_links), nobody
             region = SimpleNamespace(health=RegionHealth(*parts, cluster.clock))
             cluster.supervising.cancel()
             polling = asyncio.create_task(cluster.view.run())

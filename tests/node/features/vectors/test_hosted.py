@@ -316,8 +316,8 @@ def test_saved_graphs_are_kept_while_the_key_is_away_and_go_with_their_index(mon
 def test_no_vector_index_is_made_while_a_node_would_not_know_it():
     async def main():
         async with Things() as cluster:
-            role = SimpleNamespace(data=SimpleNamespace(view=cluster.view), life=cluster.tables)
-            feature.Vectors().control(role)
+            role = SimpleNamespace(life=cluster.tables)
+            feature.Vectors().cluster_control(role, SimpleNamespace(view=cluster.view))
             told = cluster.pods[1].node.requests.reported.pop(feature.VECTORS)
             await cluster.create_table("Plain")
             with pytest.raises(ServiceUnavailable, match="once all storage nodes run this release"):

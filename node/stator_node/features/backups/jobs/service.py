@@ -45,7 +45,6 @@ from stator_node.interfaces import (
 from stator_node.pending import Pending, Tasks
 
 if TYPE_CHECKING:
-    from stator_node.engine.cluster_client.view import ClusterView
     from stator_node.features.backups.archive.interface import ArchiveInterface
     from stator_node.features.backups.jobs.restore.restores import Restores
 
@@ -67,15 +66,14 @@ class BackupService:
         scan: StreamOperation,
         scratch: Path | None = None,
         *,
-        view: ClusterView | None = None,
+        make_workers: Callable[[TaskRunner], Workers] = Workers,
         consumed: Callable[[], float] = float,
         walker: Walker | None = None,
         file_sink: FileSink | None = None,
     ) -> None:
         """Before `TableLifecycle.resume`. `records` holds the catalog. `store` None: no archive.
 
-        `view` has the storage nodes that take tasks. Tasks that run here give way to the clients
-        whose units `consumed` counts.
+        Tasks that run here give way to the clients whose units `consumed` counts.
         """
         self._lifecycle = lifecycle
         self._scan = scan
@@ -93,7 +91,7 @@ class BackupService:
             reader = reader_of(store, scratch, records)
             clients, walker = Clients(consumed), walker or Walker(records)
             context = TaskContext(store, reader, sink, walker, clients, clients, file_sink)
-            workers = Workers(TaskRunner(context, self._works), view)
+            workers = make_workers(TaskRunner(context, self._works))
             working = self.jobs, TableLoader(catalog, lifecycle, sink, workers), workers
             parts = catalog, lifecycle, archive_manager, store, reader, *working, clock
             self._context, self._sink = BackupContext(*parts), sink
@@ -102,7 +100,7 @@ class BackupService:
             self._of_backups = self._backups.operations()
             self._operations |= self._of_backups
             self._chores += (self.jobs.end_overdue, self._backups.end_overdue, self._backups.expire)
-            if view is not None or self._may_have_jobs(self._context):
+            if workers.preloads or self._may_have_jobs(self._context):
                 self._with_jobs(self._context)
 
     def _may_have_jobs(self, context: BackupContext) -> bool:

@@ -81,12 +81,7 @@ class TableLoader:
         if table is not None and table.fill is not None and not table.fill.partitions:
             fill = replace(table.fill, partitions=partitions_for(items, size, workers))
             deferring = table.changed(fill=replace(fill, defers_indexes=True))
-            # One process writes the entries with their item.
-            defers = (
-                table.indexes
-                and self._workers.view is not None
-                and self._workers.suit_files(deferring, size)
-            )
+            defers = table.indexes and self._workers.defer_indexes(deferring, size)
             self._lifecycle.save(deferring if defers else table.changed(fill=fill))
         return shares_for(items, size, workers)
 

@@ -20,7 +20,6 @@ from stator_core.engine.full_disk import SPARED_MEBIBYTES
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.ingestion import file_sinks
-from stator_node.engine.transport.frame_format import Status
 from stator_node.features.backups.archive.reading.reader import Reader
 from stator_node.features.backups.jobs.facts import (
     TaskFacts,
@@ -28,7 +27,6 @@ from stator_node.features.backups.jobs.facts import (
 from stator_node.features.backups.jobs.item_sinks import TASKS
 from stator_node.features.backups.jobs.jobs import FOR_TURN, AnyJob
 from stator_node.features.backups.jobs.tasks import ANSWER_SECONDS, Json, Step, TaskRunner
-from stator_node.pending import wait
 
 if TYPE_CHECKING:
     from stator_node.engine.cluster_client.view import ClusterView, NodeView
@@ -60,31 +58,44 @@ class Task:
 
 
 class Workers:
-    """`view` None: one process."""
+    """Runs every task in this process, which holds the items."""
 
-    def __init__(self, own: TaskRunner, view: ClusterView | None) -> None:
+    preloads = False  # whether the modules of jobs are loaded before the first job
+
+    def __init__(self, own: TaskRunner) -> None:
         self.own = own
-        self.view = view
-        self.tasks: Counter[str] = Counter()  # by node
         self._waits: dict[tuple[str, str], dict[int, str]] = {}  # by job and share
 
     @property
     def count(self) -> int:
         """Into how many shares a large job is worth dividing."""
-        from stator_core.engine.placement.first_partitions import WRITERS_MIN
+        return 1
 
-        return 1 if self.view is None else max(WRITERS_MIN, len(self.view.nodes))
+    def partitions_of(self, table: Table) -> int:
+        """Return how many partitions a new table gets."""
+        return 1
+
+    def all_know(self, member: str) -> bool:
+        """Return whether all storage nodes have this member in their reports."""
+        return True
 
     def suit_files(self, table: Table, size: int) -> bool:
         """Whether about so many bytes should fill a new table as table files (`file_sinks.py`)."""
-        is_known = self.view is None or self.view.all_know(file_sinks.RUNS)
+        is_known = self.all_know(file_sinks.RUNS)
         return is_known and table.is_plain and size >= file_sinks.TABLE_BYTES_MIN
+
+    def defer_indexes(self, table: Table, size: int) -> bool:
+        """Return whether a new table's indexes should be filled after its items."""
+        return False  # One process writes the entries with their item.
+
+    def _assignment(self, job: AnyJob, task: Task) -> _OwnAssignment:
+        return _OwnAssignment(self.own, job, task)
 
     async def run(
         self, job: AnyJob, task: Task, progress: Json, note: Callable[[Step], Awaitable[None]]
     ) -> None:
         """To its end. `note` saves each step before the next begins. Raises what ends the task."""
-        assignment = _Assignment(self, job, task)
+        assignment = self._assignment(job, task)
         try:
             while not progress["is_done"]:
                 answer = await assignment.ask(progress)
@@ -93,7 +104,7 @@ class Workers:
                     progress = answer["progress"]
                     await note(Step(**answer))
         finally:
-            assignment.give_to(None)
+            assignment.end()
             self._show(job, task.share, None)
 
     def _show(self, job: AnyJob, share: int, waits_for: str | None) -> None:
@@ -108,38 +119,87 @@ class Workers:
             self._waits[job.kind, job.name] = waits
 
 
-class _Assignment:
-    """Which process has one task."""
+class NodeWorkers(Workers):
+    """Gives tasks to the storage nodes of a cluster."""
 
-    def __init__(self, workers: Workers, job: AnyJob, task: Task) -> None:
-        self._workers = workers
+    preloads = True
+
+    def __init__(self, view: ClusterView, own: TaskRunner) -> None:
+        super().__init__(own)
+        self.view = view
+        self.tasks: Counter[str] = Counter()  # by node
+
+    @property
+    def count(self) -> int:
+        from stator_core.engine.placement.first_partitions import WRITERS_MIN
+
+        return max(WRITERS_MIN, len(self.view.nodes))
+
+    def partitions_of(self, table: Table) -> int:
+        return table.partitions_on_creation
+
+    def all_know(self, member: str) -> bool:
+        return self.view.all_know(member)
+
+    def defer_indexes(self, table: Table, size: int) -> bool:
+        return self.suit_files(table, size)
+
+    def _assignment(self, job: AnyJob, task: Task) -> _Assignment:
+        return _Assignment(self, job, task)
+
+
+class _OwnAssignment:
+    """A task that this process runs."""
+
+    def __init__(self, own: TaskRunner, job: AnyJob, task: Task) -> None:
+        self._own = own
         self._task = task
         self._id = {"id": [job.kind, job.name, task.share]}
-        self._view = None if task.reader else workers.view  # None: no node is asked
+
+    async def ask(self, progress: Json) -> Json:
+        """An answer of `tasks.py`."""
+        return await self._own.answer(self._request(progress), self._task.reader)
+
+    def end(self) -> None:
+        self._own.end(self._id)
+
+    def _request(self, progress: Json) -> Json:
+        return self._id | {"facts": self._task.facts, "progress": progress}
+
+
+class _Assignment(_OwnAssignment):
+    """Which process of a cluster has one task."""
+
+    def __init__(self, workers: NodeWorkers, job: AnyJob, task: Task) -> None:
+        super().__init__(workers.own, job, task)
+        self._workers = workers
+        self._view = workers.view
+        self._asks_nodes = task.reader is None
         self._node_id: str | None = None
         self._now = asyncio.get_running_loop().time
         self._began_at = self._unhindered_at = self._now()
 
     async def ask(self, progress: Json) -> Json:
-        """An answer of `tasks.py`."""
-        request = self._id | {"facts": self._task.facts, "progress": progress}
         if (answer := self._full_disk() or self._lost_partition() or self._assign()) is not None:
             await asyncio.sleep(LOOK_SECONDS)
         elif self._node_id == OWN:
-            answer = await self._workers.own.answer(request, self._task.reader)
+            answer = await super().ask(progress)
         else:
-            answer = await self._ask_node(request)
+            answer = await self._ask_node(self._request(progress))
         if not answer.get("waits_for"):
             self._unhindered_at = self._now()
         return answer
 
-    def give_to(self, node_id: str | None) -> None:
+    def end(self) -> None:
+        self._give_to(None)
+
+    def _give_to(self, node_id: str | None) -> None:
         workers, before = self._workers, self._node_id
         if node_id == before:
             return
         if before == OWN:
-            workers.own.end(self._id)
-        elif before is not None and workers.view is not None:
+            super().end()
+        elif before is not None:
             workers.tasks -= Counter([before])
             body = orjson.dumps(self._id)
             workers.view.links.request(before, 0, OperationCode.TASK, 0, body, REQUEST_SECONDS)
@@ -148,23 +208,24 @@ class _Assignment:
         self._node_id, self._unhindered_at = node_id, self._now()
 
     async def _ask_node(self, request: Json) -> Json:
-        assert self._view is not None and self._node_id is not None
+        assert self._node_id is not None
         node_id, body = self._node_id, orjson.dumps(request)
-        asked = self._view.links.request(node_id, 0, OperationCode.TASK, 0, body, REQUEST_SECONDS)
-        if (answer := await wait(asked)).status is not Status.RESULT:
+        found: Json | None = await self._view.ask(
+            node_id, OperationCode.TASK, body, REQUEST_SECONDS
+        )
+        if found is None:
             await asyncio.sleep(LOOK_SECONDS)
             return {"waits_for": f"storage node {node_id} does not answer"}
-        found: Json = orjson.loads(answer.body)
         if "failed" in found:
             said = "%s %r has failed on node %s, and the supervisor tries it: %s"
             logger.warning(said, *self._id["id"][:2], node_id, found["failed"])
-            self._view = None
+            self._asks_nodes = False
         return found
 
     def _full_disk(self) -> Json | None:
         """A leader knows only its own disk."""
-        view, table = self._workers.view, self._task.fills
-        for node in view.fresh() if view and table is not None else ():
+        view, table = self._view, self._task.fills
+        for node in view.fresh() if table is not None else ():
             room = node.report["free_bytes"] - node.report.get("reserve_bytes", 0)
             if room < SPARED_MEBIBYTES << 20 and _has_any_of(node, table):
                 said = f"The disk of {node.node_id} has less than {SPARED_MEBIBYTES} MiB left"
@@ -173,9 +234,9 @@ class _Assignment:
 
     def _lost_partition(self) -> Json | None:
         """Replicas that lack a table file are rebuilt, and too many of them elect no leader."""
-        view, table = self._workers.view, self._task.fills
+        view, table = self._view, self._task.fills
         rebuilding = Counter[int]()
-        for each in view.replicas_of(table) if view and table is not None else ():
+        for each in view.replicas_of(table) if table is not None else ():
             if not (each.said.get("rebuilding") and each.table.is_being_filled):
                 continue
             number, voters = each.descriptor.partition_id, each.descriptor.voters
@@ -188,8 +249,8 @@ class _Assignment:
     def _assign(self) -> Json | None:
         """None: a process has it. Else the answer for now."""
         view, tasks, needs = self._view, self._workers.tasks, self._task.needs
-        if view is None or not view.all_know(needs):
-            self.give_to(OWN)
+        if not self._asks_nodes or not view.all_know(needs):
+            self._give_to(OWN)
             return None
         able = [
             node.node_id
@@ -210,7 +271,7 @@ class _Assignment:
                 return {"waits_for": None}
             if leader is not None and leader in free and tasks[leader] <= tasks[chosen] + 1:
                 chosen = leader
-        self.give_to(chosen)
+        self._give_to(chosen)
         return None
 
 

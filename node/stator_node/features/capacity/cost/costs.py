@@ -10,7 +10,7 @@ import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import orjson
 
@@ -33,10 +33,8 @@ from stator_node.features.capacity.cost import price_file
 from stator_node.features.capacity.cost.watched import WATCHED
 from stator_node.interfaces import Caller, Clock, StorageFailed
 from stator_node.pending import Pending, Tasks
+from stator_node.roles.control import StorageNodes
 from stator_node.scheduler import running_scheduler
-
-if TYPE_CHECKING:
-    from stator_node.engine.cluster_client.view import ClusterView
 
 logger = logging.getLogger(__name__)
 
@@ -52,10 +50,7 @@ BilledAmounts = Callable[[float], Mapping[str, Mapping[str, int]]]
 
 
 class Costs:
-    """`gather` brings `past` up to date. `prices` is read anew each time; None: Stator's own.
-
-    `view` tells of nodes and partitions; None: there is one of each.
-    """
+    """`gather` brings `past` up to date. `prices` is read anew each time; None: Stator's own."""
 
     def __init__(
         self,
@@ -65,7 +60,7 @@ class Costs:
         gather: Callable[[], Awaitable[None]],
         clock: Clock,
         prices: Path | None,
-        view: ClusterView | None = None,
+        view: StorageNodes,
         billed_amounts: BilledAmounts = lambda _: {},
     ) -> None:
         self._catalog = catalog
@@ -134,7 +129,7 @@ class Costs:
         await self._gather()
         spans, deadline = self._spans(asked.window_seconds), self._now() + PAGE_SECONDS
         page: Members = {"Region": prices.region, "WindowSeconds": asked.window_seconds}
-        page["StorageNodes"] = len(self._view.nodes) if self._view else 1
+        page["StorageNodes"] = max(1, len(self._view.nodes))
         page["DollarsPerMillionArchiveRequests"] = prices.archive.million_requests
         # Jobs are too few for one day to stand for a month, so those of the last month count.
         billed, shown = self._billed_amounts(self._clock.now() - extras.MONTH_SECONDS), []
@@ -188,7 +183,7 @@ class Costs:
             used = size, loads, page_items, billed
             shown["ExtraDollarsPerMonth"] = extras.extra_dollars(table, *used, prices.extras)
         if present.recovery_days:
-            known = self._view.partitions_of(table.identifier, 0, HASH_SPACE) if self._view else ()
+            known = self._view.partitions_of(table.identifier, 0, HASH_SPACE)
             shown["ArchivedPartitions"] = max(1, len(known))
         self._worked += self._now() - began
         return bill, shown

@@ -8,6 +8,7 @@ from typing import Any, NamedTuple, Protocol
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.replication import Peer
 from stator_core.model.tables.table import Table
+from stator_node.features.global_tables.replication.receiver import BatchReceiver
 
 # Brings a body to a peer's `BatchReceiver.take`, and its answer back. Raises DynamoDBError within
 # seconds, with a message for people.
@@ -85,6 +86,9 @@ class RegionLogInterface(Protocol):
 
 class ReplicationInterface(Protocol):
     """The partitions of one process or of a cluster, as the catalog's process reaches them."""
+
+    @property
+    def arrivals(self) -> BatchReceiver: ...
 
     @property
     def region_logs(self) -> RegionLogInterface: ...

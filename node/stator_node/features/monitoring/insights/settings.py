@@ -6,7 +6,7 @@ and the followers that keep up, count by it. So no request that is sent after th
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import orjson
 
@@ -16,18 +16,14 @@ from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle
 from stator_node.interfaces import Caller, Clock
-
-if TYPE_CHECKING:
-    from stator_node.engine.cluster_client.view import ClusterView
+from stator_node.roles.control import StorageNodes
 
 FOLLOWERS_SECONDS: Final = 5.0  # They answer eventual reads, but one may be away.
 
 
 class InsightSettings:
-    """`view` is None where this process serves all items itself."""
-
     def __init__(
-        self, catalog: Catalog, lifecycle: TableLifecycle, view: ClusterView | None, clock: Clock
+        self, catalog: Catalog, lifecycle: TableLifecycle, view: StorageNodes, clock: Clock
     ) -> None:
         self._catalog = catalog
         self._lifecycle = lifecycle
@@ -61,8 +57,6 @@ class InsightSettings:
         return orjson.dumps(request.answer(tables, self._is_in_force))
 
     def _is_in_force(self, insight: Insight) -> bool:
-        if self._view is None:
-            return True
         is_new = abs(self._clock.now() - insight.since / 1000) < FOLLOWERS_SECONDS
         asked = self._view.replicas_of if is_new else self._view.leaders_of
         return all(insight in each.table.insights for each in asked(insight.identifier))

@@ -4,37 +4,33 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
-from stator_node.engine.usage import delivery
 from stator_node.engine.usage.deltas import ROUND_SECONDS, SAMPLES, Sinks, Sources
 from stator_node.features.monitoring.usage.history import History
 from stator_node.interfaces import Caller, Clock
-
-if TYPE_CHECKING:
-    from stator_node.engine.cluster_client.view import ClusterView
 
 # A round ends this long before the clock's next five seconds, so that every minute has twelve.
 EARLY_SECONDS: Final = 0.5
 
 
 class Collector:
-    """`sources` are this process's own. `view` is None where it holds all items itself."""
+    """`sources` are this process's own. `fetches` bring the counts of other processes."""
 
     def __init__(
         self,
         history: History,
         sources: Sources,
         sinks: Sinks,
-        view: ClusterView | None,
         clock: Clock,
-        loaded: Callable[[], Awaitable[None]] | None = None,
+        loaded: Callable[[], Awaitable[None]],
     ) -> None:
         """`loaded` waits until the store has the past minutes."""
         self._loaded = loaded
         self.history = history
         self._sources, self._sinks = sources, sinks
-        self._view, self._clock = view, clock
+        self._clock = clock
+        self.fetches: list[Callable[[Sinks], Awaitable[None]]] = []
         sinks.add(SAMPLES, history.take)
 
     def receive(self, counts: dict[str, Any], _: Caller) -> bytes:
@@ -44,11 +40,10 @@ class Collector:
 
     async def gather(self) -> None:
         """Bring `history` up to date with this process and the storage nodes."""
-        if self._loaded is not None:
-            await self._loaded()
+        await self._loaded()
         self._sinks.take(self._sources.drain())
-        if self._view is not None:
-            await delivery.fetch(self._view, self._sinks)
+        for fetch in self.fetches:
+            await fetch(self._sinks)
         await self._sinks.settle()
         await self.history.settle()
 

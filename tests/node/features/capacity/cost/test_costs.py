@@ -19,6 +19,7 @@ from stator_node.features.capacity.cost.price_file import SHIPPED
 from stator_node.features.capacity.cost.watched import WatchedSeconds
 from stator_node.features.monitoring.usage.history import History
 from stator_node.pending import wait
+from stator_node.roles.control import NoStorageNodes
 from support import virtual_time
 from support.one_node import CALLER, Node, table_body
 
@@ -39,7 +40,13 @@ class Watched:
         node, past = self.node, self.past
         self.watched = WatchedSeconds(node.catalog, node.clock)
         self.costs = Costs(
-            node.catalog, node.life.statistics, past, past.settle, node.clock, prices
+            node.catalog,
+            node.life.statistics,
+            past,
+            past.settle,
+            node.clock,
+            prices,
+            NoStorageNodes(),
         )
 
     async def run(self, minutes, writes_a_second):
@@ -181,7 +188,7 @@ def test_backups_and_what_pages_return_come_on_top(tmp_path):
             return {"Music": {"backup": 3 * 2**30}, "Gone": {"backup": 1}}
 
         usage = lambda _: TableStatistics(1, 2**10), past, past.settle
-        watched.costs = Costs(node.catalog, *usage, node.clock, file, None, billed)
+        watched.costs = Costs(node.catalog, *usage, node.clock, file, NoStorageNodes(), billed)
         for name in ("Music", "Idle"):
             await node.create(table_body() | {"TableName": name})
         past.take([samples.to_json((scanned, samples.value(600 * 100)))])

@@ -12,10 +12,11 @@ from stator_core.model.formats import item_format
 from stator_core.model.keys import keys
 from stator_core.services import ServiceError
 from stator_node.cli.commands import parse
+from stator_node.engine.system_partition.leadership import Leadership
 from stator_node.features.monitoring.feature import Monitoring
 from stator_node.features.monitoring.insights import key_counters
 from stator_node.pending import as_pending, wait
-from stator_node.roles.control import ControlRole
+from stator_node.roles.control import ControlRole, NoStorageNodes
 from support import virtual_time
 from support.one_node import CALLER, Node, key, table_body
 
@@ -26,7 +27,8 @@ DEFINITION = json.dumps({"Schema": SCHEMA, "Metrics": METRICS, "GroupBy": ["part
 class Overseen:
     def __init__(self, store=None):
         self.node = node = Node(store)
-        parts = node.store, node.catalog, node.life, None, node.clock
+        parts = node.store, node.catalog, node.life, node.clock
+        parts += NoStorageNodes(), Leadership(node.store)
         self.role, self.monitoring = ControlRole(parse(["local"]), *parts), Monitoring()
         self.monitoring.control(self.role)
 

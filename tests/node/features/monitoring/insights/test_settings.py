@@ -9,6 +9,7 @@ import pytest
 
 from stator_core.errors import ResourceNotFoundException
 from stator_node.features.monitoring.insights.settings import InsightSettings
+from stator_node.roles.control import NoStorageNodes
 from support import virtual_time
 from support.one_node import CALLER, Node, table_body
 from support.virtual_regions import in_regions, linked, together
@@ -17,7 +18,7 @@ ENABLE = {"ContributorInsightsAction": "ENABLE"}
 
 
 def call(node, operation, **members):
-    operations = InsightSettings(node.catalog, node.life, None, node.clock).operations()
+    operations = InsightSettings(node.catalog, node.life, NoStorageNodes(), node.clock).operations()
     return orjson.loads(operations[f"{operation}ContributorInsights"](members, CALLER))
 
 

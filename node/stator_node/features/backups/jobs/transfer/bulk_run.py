@@ -131,7 +131,7 @@ class BulkRun:
         self._shares = shares_of(job)
 
     async def run(self, table: Table) -> None:
-        if (view := self._context.workers.view) is not None and not view.all_know(BULK_PUTS):
+        if not self._context.workers.all_know(BULK_PUTS):
             raise ServiceUnavailable(OLDER_NODE)
         if "objects" not in self._job.facts:
             await self._plan()

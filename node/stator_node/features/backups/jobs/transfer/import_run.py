@@ -129,7 +129,7 @@ class ImportRun:
         size, table = sum(each.size for each in found), self._context.filling.table_of(self._job)
         if table is None or not self._context.workers.suit_files(table, size):
             return 0
-        partitions = 1 if self._context.workers.view is None else table.partitions_on_creation
+        partitions = self._context.workers.partitions_of(table)
         sorts = max(-(-size // SHARE_BYTES), -(-len(found) // TASK_OBJECTS_MAX))
         return sorts if size >= sorts * partitions * FILE_BYTES_MIN else 0
 
