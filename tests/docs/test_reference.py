@@ -17,6 +17,9 @@ from stator_node.api.http.limits import HttpLimits
 from stator_node.cli import commands as cli
 from stator_node.cli.kubectl import command_line
 from stator_node.cli.settings import ClusterSettings
+from stator_node.features.access.flags import access_of
+from stator_node.features.capacity.flags import prices_of
+from stator_node.features.encryption.flags import keys_of
 from stator_node.features.triggers.flags import targets_of
 from stator_node.roles.settings import LocalSettings
 
@@ -50,11 +53,13 @@ def test_every_option_of_the_command_line_is_on_its_page(
 def test_the_defaults_of_the_options_are_on_their_page() -> None:
     settings = cli.parse(["local"])
     page = rows("cli.md", "option")
+    of_features = asdict(targets_of(settings)) | asdict(keys_of(settings))
+    of_features |= {"access": access_of(settings).files, "prices": prices_of(settings)}
 
     for option, (default, _) in page.items():
         if not re.search("sync|tls|https|archive|otlp|audit|function|cache|seed|template", option):
-            holder = targets_of(settings) if "kinesis" in option else settings
-            value = getattr(holder, option.removeprefix("--").replace("-", "_"))
+            name = option.removeprefix("--").replace("-", "_")
+            value = of_features[name] if name in of_features else getattr(settings, name)
             assert default == ("none" if value is None or value is False else f"`{value}`"), option
     assert isinstance(settings, LocalSettings)
     assert settings.sync

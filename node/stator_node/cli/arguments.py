@@ -16,12 +16,12 @@ from stator_core.features.capacity.strict.rules import EASY, STRICT
 from stator_node import features
 from stator_node.cli import options, seed_flags
 from stator_node.cli.command import settings_from
-from stator_node.cli.global_tables import flags as region_flags
 from stator_node.cli.settings import VerifySettings
 from stator_node.cli.templates import arguments as template_flags
 from stator_node.cli.usage import arguments as usage
 from stator_node.engine.object_store.settings import beside
 from stator_node.engine.storage.memory_budget import PROCESS_BYTES
+from stator_node.features.encryption import flags as key_flags
 from stator_node.roles import topics
 from stator_node.roles.flag_values import seeds_of, size_of
 from stator_node.roles.settings import (
@@ -38,8 +38,11 @@ S = TypeVar("S", bound=ServerSettings)
 
 
 def _add_features(parser: argparse.ArgumentParser, server: str) -> None:
+    """Add the features' flags, and note their names for `settings_from`."""
+    first = len(parser._actions)
     for flags in features.flags_of(server):
         flags.add(parser, server)
+    parser.set_defaults(of_features=["of_features", *(it.dest for it in parser._actions[first:])])
 
 
 def _server(
@@ -48,7 +51,8 @@ def _server(
     own = [flags.settings_of(parser, parsed) for flags in features.flags_of(parsed.command)]
     by_type = {type(each): each for each in own if each is not None}
     telemetry = options.telemetry_of(parser, parsed)
-    return settings_from(kind, parsed, telemetry=telemetry, features=by_type, **made)
+    read = *parsed.of_features, *options.COMBINED, *template_flags.OF_LOCAL
+    return settings_from(kind, parsed, read, telemetry=telemetry, features=by_type, **made)
 
 
 def add_local(parser: argparse.ArgumentParser) -> None:
@@ -57,13 +61,6 @@ def add_local(parser: argparse.ArgumentParser) -> None:
     seed_flags.add(parser)
     options.add_client_servers(parser)
     add_port(parser, topics.CLIENTS, "--console-port", "serve the web console on this port (none)")
-    group(parser, topics.ACCESS).add_argument(
-        "--access",
-        type=Path,
-        metavar="PATH",
-        help="a file or folder of users, roles, keys and policies, in YAML or JSON; with it, "
-        "unknown keys are refused (none)",
-    )
     group(parser, topics.DATA).add_argument(
         "--sync",
         action=argparse.BooleanOptionalAction,
@@ -110,14 +107,11 @@ def add_local(parser: argparse.ArgumentParser) -> None:
     add_port(
         parser, topics.MONITORING, "--metrics-port", "HTTP port of /metrics, for Prometheus (none)"
     )
-    options.add_encryption_key(parser)
     options.add_pool_key(parser)
     options.add_enforce_capacity(parser)
     options.add_telemetry(parser)
     options.add_tls(parser, "with --zones 3: ")
     options.add_store(parser, "FOLDER/archive")
-    usage.add_prices(parser)
-    region_flags.add(parser, own=False)
     _add_features(parser, "local")
 
 
@@ -134,7 +128,6 @@ def _add_place(parser: argparse.ArgumentParser) -> None:
 
 
 def local_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> LocalSettings:
-    options.check_kms_sockets(parser, parsed)
     tls = options.tls_of(parser, parsed)
     if tls is not None and parsed.zones == 1:
         parser.error("--tls-certificate is for the storage processes of --zones 3")
@@ -157,23 +150,10 @@ def local_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) 
             parsed.table_delay_seconds = STRICT.table_delay_seconds
         elif parsed.zones == 1:
             parsed.table_delay_seconds = 0.0
-    if parsed.kms_socket and not (parsed.encryption_key or parsed.archive_keys):
-        parser.error(
-            "--kms-socket needs --archive-keys, a file outside the folder: move FOLDER/archive-keys"
-            " there if it exists, or make one with `openssl rand -base64 32`"
-        )
     store = options.store_of(parser, parsed, beside(parsed.folder))
-    https, regions = options.https_of(parser, parsed), region_flags.of_local(parser, parsed)
-    templates = template_flags.of_local(parser, parsed)
+    https, templates = options.https_of(parser, parsed), template_flags.of_local(parser, parsed)
     return _server(
-        LocalSettings,
-        parser,
-        parsed,
-        store=store,
-        tls=tls,
-        https=https,
-        regions=regions,
-        templates=templates,
+        LocalSettings, parser, parsed, store=store, tls=tls, https=https, templates=templates
     )
 
 
@@ -181,13 +161,13 @@ def add_verify(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("folder", type=Path, help="the data folder")
     said = "folders of other nodes, to compare the replicas"
     parser.add_argument("others", type=Path, nargs="*", default=(), help=said)
-    options.add_encryption_key(parser)
+    _add_features(parser, "verify")
 
 
 def verify_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> VerifySettings:
-    options.check_kms_sockets(parser, parsed)
     parsed.others = tuple(parsed.others)
-    return settings_from(VerifySettings, parsed)
+    keys = key_flags.settings_of(parser, parsed)
+    return settings_from(VerifySettings, parsed, parsed.of_features, keys=keys)
 
 
 def add_node(parser: argparse.ArgumentParser) -> None:
@@ -232,25 +212,16 @@ def add_node(parser: argparse.ArgumentParser) -> None:
         help="fence the node: serve nothing while this file holds any word but `false`",
     )
     options.add_health_port(parser, required=False)
-    options.add_encryption_key(parser)
     options.add_enforce_capacity(parser)
     options.add_telemetry(parser)
     options.add_tls(parser, "")
     options.add_store(parser)
-    region_flags.add(parser, others=False)
     _add_features(parser, "node")
 
 
 def node_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> NodeSettings:
-    options.check_kms_sockets(parser, parsed)
-    return _server(
-        NodeSettings,
-        parser,
-        parsed,
-        store=options.store_of(parser, parsed),
-        tls=options.tls_of(parser, parsed),
-        regions=region_flags.of_pod(parser, parsed),
-    )
+    store, tls = options.store_of(parser, parsed), options.tls_of(parser, parsed)
+    return _server(NodeSettings, parser, parsed, store=store, tls=tls)
 
 
 def add_gateway(parser: argparse.ArgumentParser) -> None:
@@ -264,13 +235,6 @@ def add_gateway(parser: argparse.ArgumentParser) -> None:
         metavar="HOST:PORT,...",
         help="where to find the supervisors, which create and change tables",
     )
-    group(parser, topics.ACCESS).add_argument(
-        "--account-patience-seconds",
-        type=options.seconds_of,
-        default=3_600.0,
-        help="how long users and roles are still served while neither a supervisor nor two "
-        "zones answer; after that, only administrators are served (3600)",
-    )
     options.add_pool_key(parser)
     _add_features(parser, "gateway")
     group(parser, topics.CLUSTER).add_argument(
@@ -282,21 +246,14 @@ def add_gateway(parser: argparse.ArgumentParser) -> None:
     options.add_enforce_capacity(parser)
     options.add_telemetry(parser)
     options.add_tls(parser, "")
-    region_flags.add(parser)
-    add_port(
-        parser,
-        topics.GLOBAL_TABLES,
-        "--region-port",
-        f"port for other Regions ({region_flags.PORT})",
-    )
 
 
 def gateway_settings(
     parser: argparse.ArgumentParser, parsed: argparse.Namespace
 ) -> GatewaySettings:
     tls = options.tls_of(parser, parsed)
-    https, regions = options.https_of(parser, parsed), region_flags.of_pod(parser, parsed)
-    return _server(GatewaySettings, parser, parsed, tls=tls, https=https, regions=regions)
+    https = options.https_of(parser, parsed)
+    return _server(GatewaySettings, parser, parsed, tls=tls, https=https)
 
 
 def add_supervisor(parser: argparse.ArgumentParser) -> None:
@@ -329,10 +286,8 @@ def add_supervisor(parser: argparse.ArgumentParser) -> None:
     options.add_seeds(parser, required=True)
     options.add_account(parser)
     options.add_pool_key(parser)
-    usage.add_prices(parser)
     options.add_table_delay_seconds(parser)
     options.add_health_port(parser, required=False)
-    options.add_encryption_key(parser)
     options.add_enforce_capacity(parser)
     group(parser, topics.CLUSTER).add_argument(
         "--moves-per-pod",
@@ -344,18 +299,16 @@ def add_supervisor(parser: argparse.ArgumentParser) -> None:
     options.add_tls(parser, "")
     options.add_store(parser)
     _add_features(parser, "supervisor")
-    region_flags.add(parser)
 
 
 def supervisor_settings(
     parser: argparse.ArgumentParser, parsed: argparse.Namespace
 ) -> SupervisorSettings:
-    options.check_kms_sockets(parser, parsed)
     tls = options.tls_of(parser, parsed)
     if parsed.tables_by_operator and parsed.operator_port is None:
         parser.error("--tables-by-operator needs --operator-port, where the operator asks")
-    store, regions = options.store_of(parser, parsed), region_flags.of_pod(parser, parsed)
-    return _server(SupervisorSettings, parser, parsed, store=store, tls=tls, regions=regions)
+    store = options.store_of(parser, parsed)
+    return _server(SupervisorSettings, parser, parsed, store=store, tls=tls)
 
 
 def add_drain(parser: argparse.ArgumentParser) -> None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import argparse
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import fields
 from importlib import import_module
 from typing import Any, NamedTuple, TypeVar
@@ -25,9 +25,17 @@ def run_of(module: str) -> Callable[[Any], int]:
     return lambda settings: int(import_module(module).run(settings))
 
 
-def settings_from(kind: type[T], parsed: argparse.Namespace, **made: Any) -> T:
-    """Each member of the dataclass has the flag of its name, unless it is among `made`."""
+def settings_from(
+    kind: type[T], parsed: argparse.Namespace, read: Iterable[str] = (), **made: Any
+) -> T:
+    """Each member of the dataclass has the flag of its name, unless it is among `made`.
+
+    `read` names the flags that the caller has used itself. Any other flag without a member raises
+    TypeError, because the command would accept it and then ignore it.
+    """
     names = {each.name for each in fields(kind)}  # type: ignore[arg-type]
+    if ignored := vars(parsed).keys() - {"command", *names, *read}:
+        raise TypeError(f"{kind.__name__} has no member for {', '.join(sorted(ignored))}")
     return kind(**{name: value for name, value in vars(parsed).items() if name in names} | made)
 
 

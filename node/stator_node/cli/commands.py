@@ -76,7 +76,7 @@ def _verify(settings: VerifySettings) -> int:
     from stator_node.features.encryption.opening import key_source
     from stator_node.processes import verify
 
-    return verify.run(settings.folder, sys.stdout, key_source(settings), settings.others)
+    return verify.run(settings.folder, sys.stdout, key_source(settings.keys), settings.others)
 
 
 def _cluster(settings: ClusterSettings) -> int:

@@ -10,6 +10,7 @@ import os
 import re
 from dataclasses import replace
 from pathlib import Path
+from typing import Final
 
 from stator_core.features.capacity.strict.rules import EASY
 from stator_node.api.certificate_files import CertificateFiles
@@ -18,13 +19,20 @@ from stator_node.engine.object_store.settings import StoreSettings, beside, plac
 from stator_node.engine.storage.memory_budget import DEFAULT_BYTES, MIB, PROCESS_BYTES
 from stator_node.engine.transport.tls_files import TlsFiles
 from stator_node.roles import topics
-from stator_node.roles.flag_values import port_of, seeds_of, size_of
+from stator_node.roles.flag_values import port_of, seconds_of, seeds_of, size_of
 from stator_node.roles.topics import add_port, group
 from stator_node.telemetry.settings import (
     TRACE_SAMPLE_RATIO,
     TelemetrySettings,
     attributes_of,
     settings_of,
+)
+
+# The flags that have no field of their own: a function below makes one setting of several.
+COMBINED: Final = (
+    *("https_certificate", "https_key", "otlp_endpoint", "trace_sample_ratio"),
+    *("tls_certificate", "tls_key", "tls_authority", "tls_peer_name", "archive", "archive_keys"),
+    *("store_endpoint", "store_region", "store_credentials", "store_buckets"),
 )
 
 
@@ -246,33 +254,6 @@ def add_disk_reserve(parser: argparse.ArgumentParser) -> None:
     )
 
 
-def add_encryption_key(parser: argparse.ArgumentParser) -> None:
-    group(parser, topics.ENCRYPTION).add_argument(
-        "--encryption-key",
-        type=Path,
-        metavar="FILE",
-        help="encrypt the data folder with this file's keys: 32 bytes each, one a line, the "
-        "newest first. A table's own key NAME is in the file FILE.NAME",
-    )
-    group(parser, topics.ENCRYPTION).add_argument(
-        "--kms-socket",
-        type=Path,
-        metavar="PATH",
-        help="the Unix socket of a Kubernetes KMS v2 plugin, which wraps the data keys instead",
-    )
-    group(parser, topics.ENCRYPTION).add_argument(
-        "--old-kms-socket",
-        type=Path,
-        metavar="PATH",
-        help="with --kms-socket: the plugin of the previous key, during a rotation",
-    )
-
-
-def check_kms_sockets(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> None:
-    if parsed.old_kms_socket and not parsed.kms_socket:
-        parser.error("--old-kms-socket needs --kms-socket, the plugin that wraps from now on")
-
-
 def add_enforce_capacity(parser: argparse.ArgumentParser) -> None:
     group(parser, topics.CAPACITY).add_argument(
         "--enforce-capacity",
@@ -336,13 +317,6 @@ def add_seeds(parser: argparse.ArgumentParser, *, required: bool) -> None:
         metavar="HOST:PORT,...",
         help="where to find storage pods; every address of each host is tried",
     )
-
-
-def seconds_of(text: str) -> float:
-    seconds = float(text)
-    if not 0 < seconds < float("inf"):
-        raise argparse.ArgumentTypeError(f"{text} is no time to wait")
-    return seconds
 
 
 def _account(text: str) -> str:

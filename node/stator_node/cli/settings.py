@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
+
+from stator_node.features.encryption.flags import KeySettings
 
 
 @dataclass(frozen=True, slots=True)
@@ -12,9 +14,8 @@ class VerifySettings:
 
     folder: Path
     others: tuple[Path, ...] = ()  # of other nodes of its cluster
-    encryption_key: Path | None = None  # None: only the files of an encrypted one are checked
-    kms_socket: Path | None = None
-    old_kms_socket: Path | None = None
+    # Without keys, only the files of an encrypted folder are checked.
+    keys: KeySettings = field(default_factory=KeySettings)
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,4 +1,4 @@
-"""How flags read ports, sizes and addresses. A wrong one ends in usage and exit code 2."""
+"""How flags read ports, times, sizes and addresses. A wrong one ends in usage and exit code 2."""
 
 from __future__ import annotations
 
@@ -44,3 +44,10 @@ def size_of(text: str, bytes_min: int, of: str = "memory") -> int:
             f"{text} is no size of {of}: write 512Mi or 4Gi, {bytes_min // MIB}Mi at least"
         )
     return size
+
+
+def seconds_of(text: str) -> float:
+    seconds = float(text)
+    if not 0 < seconds < float("inf"):
+        raise argparse.ArgumentTypeError(f"{text} is no time to wait")
+    return seconds

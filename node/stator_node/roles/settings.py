@@ -52,7 +52,6 @@ class ServerSettings:
     """What every server has. `features` holds what their own flags have made, by its type."""
 
     tls: TlsFiles | None = None
-    regions: RegionSettings | None = None
     enforce_capacity: bool = False
     strict: bool = False  # Only `stator local` has the flag.
     telemetry: TelemetrySettings = field(default_factory=TelemetrySettings)
@@ -61,6 +60,11 @@ class ServerSettings:
     def of(self, kind: type[T]) -> T | None:
         """A feature's settings. None: this server lacks its flags, or they leave it off."""
         return self.features.get(kind)
+
+    @property
+    def regions(self) -> RegionSettings | None:
+        """The flags of global tables make these, and several other features read them."""
+        return self.of(RegionSettings)
 
 
 @dataclass(frozen=True, slots=True)
@@ -90,11 +94,6 @@ class LocalSettings(ServerSettings):
     cors_origins: tuple[str, ...] | None = None  # None: any, and the first foreign one is logged
     metrics_port: int | None = None  # None: nobody scrapes
     store: StoreSettings | None = None
-    prices: Path | None = None  # None: those that come with Stator
-    access: Path | None = None
-    encryption_key: Path | None = None  # with neither, the folder is not encrypted
-    kms_socket: Path | None = None
-    old_kms_socket: Path | None = None
     pool_key: Path | None = None  # None: the account is not sealed
     split_operations: int | None = None  # a second; None: as many as in a pool
     console_port: int | None = None  # None: there is no console
@@ -121,9 +120,6 @@ class NodeSettings(ServerSettings):
     move_bytes_per_second: int | None = None  # None: no limit
     disk_reserve: int | None = None  # bytes; None: by the sizes of the volume and of the data
     store: StoreSettings | None = None  # None: there is no archive
-    encryption_key: Path | None = None  # with neither, the folder is not encrypted
-    kms_socket: Path | None = None
-    old_kms_socket: Path | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -144,7 +140,6 @@ class GatewaySettings(ServerSettings):
     https: CertificateFiles | None
     deduplicate_retries: bool
     cors_origins: tuple[str, ...] | None = None  # None: any, and the first foreign one is logged
-    account_patience_seconds: float = 3_600.0
     pool_key: Path | None = None  # None: the account is not sealed
 
 
@@ -177,9 +172,5 @@ class SupervisorSettings(ServerSettings):
     region: str
     health_port: int | None
     store: StoreSettings | None = None  # None: there is no archive
-    prices: Path | None = None  # None: those that come with Stator
-    encryption_key: Path | None = None  # with neither, the folder is not encrypted
-    kms_socket: Path | None = None
-    old_kms_socket: Path | None = None
     pool_key: Path | None = None  # None: the account is not sealed
     moves_per_pod: int | None = None  # None: the planner's default

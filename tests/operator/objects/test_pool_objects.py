@@ -12,7 +12,9 @@ from sample_pool import SETTINGS, a_pool
 from stator_node.cli.commands import parse
 from stator_node.cli.settings import DrainSettings
 from stator_node.engine.storage.memory_budget import DEFAULT_BYTES
-from stator_node.features.access.flags import AuditSettings
+from stator_node.features.access.flags import AuditSettings, access_of
+from stator_node.features.capacity.flags import prices_of
+from stator_node.features.encryption.flags import keys_of
 from stator_node.features.triggers.flags import targets_of
 from stator_node.processes.supervisor import placement_of
 from stator_node.roles.settings import (
@@ -285,7 +287,7 @@ def test_an_audit_is_arguments_of_the_gateways_and_nothing_else(audit, settings)
     gateways = next(each for each in switched_on if each["kind"] == "Deployment")
     arguments = gateways["spec"]["template"]["spec"]["containers"][0]["args"]
 
-    assert parse(arguments).of(AuditSettings) == settings
+    assert access_of(parse(arguments)).audit == settings
     arguments[:] = [each for each in arguments if not each.startswith("--audit")]
     assert switched_on == children(a_pool())
 
@@ -390,7 +392,7 @@ def test_prices_reach_the_supervisor_alone_which_starts_without_them_too() -> No
     (container,) = spec["containers"]
     mount, volume = container["volumeMounts"][-1], spec["volumes"][-2]
 
-    assert str(parse(container["args"]).prices) == f"{mount['mountPath']}/prices.toml"
+    assert str(prices_of(parse(container["args"]))) == f"{mount['mountPath']}/prices.toml"
     assert volume == {"name": mount["name"], "configMap": {"name": "own", "optional": True}}
 
 
@@ -553,7 +555,8 @@ def test_encryption_reaches_the_pods_that_have_a_volume_and_changes_nothing_else
         (container,) = spec["containers"]
         settings, volumes = parse(container["args"]), {it["name"]: it for it in spec["volumes"]}
         at = {it["mountPath"]: volumes.get(it["name"]) for it in container["volumeMounts"]}
-        assert at[str(settings.encryption_key.parent)]["secret"]["secretName"] == "ours"
-        assert at[str(settings.kms_socket.parent)]["hostPath"]["path"] == "/var/run/stator-kms"
-        assert (settings.encryption_key.name, settings.kms_socket.name) == ("keys", "vault.sock")
-        assert settings.old_kms_socket == settings.kms_socket.with_name("old")
+        keys = keys_of(settings)
+        assert at[str(keys.encryption_key.parent)]["secret"]["secretName"] == "ours"
+        assert at[str(keys.kms_socket.parent)]["hostPath"]["path"] == "/var/run/stator-kms"
+        assert (keys.encryption_key.name, keys.kms_socket.name) == ("keys", "vault.sock")
+        assert keys.old_kms_socket == keys.kms_socket.with_name("old")

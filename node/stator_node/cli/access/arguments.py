@@ -24,7 +24,7 @@ class ExplainSettings:
 
 
 def add(parser: argparse.ArgumentParser) -> None:
-    actions = parser.add_subparsers(dest="verb", required=True, metavar="ACTION")
+    actions = parser.add_subparsers(required=True, metavar="ACTION")
     explain = actions.add_parser("explain", help="show which statement allows or denies a request")
     who = explain.add_mutually_exclusive_group(required=True)
     who.add_argument("--user", metavar="NAME", help="the user who makes the request")

@@ -11,8 +11,7 @@ from pathlib import Path
 
 from stator_node.cli.backups.arguments import add_endpoint, period
 from stator_node.cli.command import Command, run_of, unchecked
-from stator_node.roles import topics
-from stator_node.roles.topics import group
+from stator_node.features.capacity import flags as capacity_flags
 
 HOT_PURPOSE = "show the most accessed and throttled keys of tables with Contributor Insights"
 
@@ -52,18 +51,12 @@ def add_hot(parser: argparse.ArgumentParser) -> None:
     add_endpoint(parser)
 
 
-def add_prices(parser: argparse.ArgumentParser, default: str = "AWS's in us-east-1") -> None:
-    group(parser, topics.CAPACITY).add_argument(
-        "--prices", type=Path, metavar="FILE", help=f"the prices for cost estimates ({default})"
-    )
-
-
 def add_cost(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("table", nargs="?", metavar="TABLE", help="show only this table")
     parser.add_argument(
         "--window", type=period, metavar="PERIOD", help="how far to look back: 1m to 14d (1d)"
     )
-    add_prices(parser, "the server's")
+    capacity_flags.add(parser, "cost")
     parser.add_argument(
         "--print-prices",
         action="store_true",

@@ -8,7 +8,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from stator_core.features.access.accounts import actions
-from stator_node.features.access.flags import AuditSettings
+from stator_node.features.access.flags import access_of
 from stator_node.interfaces import Executor
 from stator_node.roles.feature import Feature
 from stator_node.roles.role import CannotStart
@@ -105,7 +105,7 @@ class Access(Feature):
         role.add_stage(
             "sessions", lambda inner: TokenService(inner, directory.account, sessions, role.clock)
         )
-        if (audit := role.settings.of(AuditSettings)) is not None:
+        if (audit := access_of(role.settings).audit) is not None:
             from stator_node.features.access.audit.stage import auditor
 
             role.add_stage("audit", partial(auditor, role, audit))
@@ -121,7 +121,7 @@ def _fetched(role: GatewayRole, calls: PartitionCalls) -> AccountCache:
 
     settings, remote = role.settings, role.control.remote
     assert isinstance(settings, GatewaySettings) and remote is not None
-    directory = AccountCache(role.clock, settings.account_patience_seconds)
+    directory = AccountCache(role.clock, access_of(settings).patience_seconds)
     try:
         pool_key = PoolKey(settings.pool_key)
     except PoolKeyRefused as error:

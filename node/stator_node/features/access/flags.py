@@ -1,16 +1,20 @@
-"""The flags of the audit, and the settings that they make."""
+"""The flags of the account and the audit, and the settings that they make."""
 
 from __future__ import annotations
 
 import argparse
 import re
 from dataclasses import dataclass
+from pathlib import Path
 from typing import Final
 
 from stator_node.roles import topics
+from stator_node.roles.flag_values import seconds_of
+from stator_node.roles.settings import ServerSettings
 from stator_node.roles.topics import group
 
 SERVERS: Final = ("local", "gateway")
+PATIENCE_SECONDS: Final = 3_600.0
 STANDARD_OUTPUT: Final = "-"
 TABLE: Final = "table:"
 KINDS: Final = ("reads", "writes", "refusals")
@@ -28,7 +32,34 @@ class AuditSettings:
     values: str = "none"
 
 
-def add(parser: argparse.ArgumentParser, _server: str) -> None:
+@dataclass(frozen=True, slots=True)
+class AccessSettings:
+    audit: AuditSettings | None = None
+    files: Path | None = None  # that declare the account of `stator local`
+    patience_seconds: float = PATIENCE_SECONDS  # of a gateway that cannot confirm its account
+
+
+def access_of(settings: ServerSettings) -> AccessSettings:
+    return settings.of(AccessSettings) or AccessSettings()
+
+
+def add(parser: argparse.ArgumentParser, server: str) -> None:
+    if server == "local":
+        group(parser, topics.ACCESS).add_argument(
+            "--access",
+            type=Path,
+            metavar="PATH",
+            help="a file or folder of users, roles, keys and policies, in YAML or JSON; with it, "
+            "unknown keys are refused (none)",
+        )
+    else:
+        group(parser, topics.ACCESS).add_argument(
+            "--account-patience-seconds",
+            type=seconds_of,
+            default=PATIENCE_SECONDS,
+            help="how long users and roles are still served while neither a supervisor nor two "
+            "zones answer; after that, only administrators are served (3600)",
+        )
     group(parser, topics.ACCESS).add_argument(
         "--audit",
         metavar="SINK",
@@ -50,9 +81,14 @@ def add(parser: argparse.ArgumentParser, _server: str) -> None:
     )
 
 
-def settings_of(
-    parser: argparse.ArgumentParser, parsed: argparse.Namespace
-) -> AuditSettings | None:
+def settings_of(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> AccessSettings:
+    audit = _audit(parser, parsed)
+    if parsed.command == "local":
+        return AccessSettings(audit, files=parsed.access)
+    return AccessSettings(audit, patience_seconds=parsed.account_patience_seconds)
+
+
+def _audit(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> AuditSettings | None:
     sink = parsed.audit
     kinds, tables = _listed(parsed.audit_data), _listed(parsed.audit_tables)
     if not kinds and (tables or parsed.audit_values):

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 
 from stator_core.services import SCALING, named
 from stator_node.features.backups.feature import Backups
+from stator_node.features.capacity.flags import prices_of
 from stator_node.features.monitoring.feature import Monitoring
 from stator_node.interfaces import Clock, Executor
 from stator_node.roles.archived_records import ArchivedRecords
@@ -43,11 +44,11 @@ class Capacity(Feature):
 
     def prepare(self, settings: ServerSettings) -> None:
         """A supervisor with a bad price file runs all the same, and logs it."""
-        if isinstance(settings, LocalSettings) and settings.prices is not None:
+        if isinstance(settings, LocalSettings) and (prices := prices_of(settings)) is not None:
             from stator_node.features.capacity.cost import price_file
 
             try:
-                price_file.read(settings.prices)
+                price_file.read(prices)
             except price_file.PricesRefused as error:
                 raise CannotStart(str(error)) from None
 
@@ -81,7 +82,7 @@ class Capacity(Feature):
 
         collector = self.find(Monitoring).collector
         usage = role.life.statistics, collector.history, collector.gather
-        prices, billed = role.settings.prices, self.find(Backups).service.billed_amounts
+        prices, billed = prices_of(role.settings), self.find(Backups).service.billed_amounts
         costs = Costs(role.catalog, *usage, role.clock, prices, role.view, billed)
         role.operations |= costs.operations()
         role.run(costs.run)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import asdict
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
@@ -10,7 +11,8 @@ from stator_core.services import KMS
 from stator_node.engine.storage.folder import DataFolder
 from stator_node.engine.transport.tls_files import is_loopback
 from stator_node.features.encryption import status
-from stator_node.features.encryption.opening import Encryption, KeySettings, key_source, of_local
+from stator_node.features.encryption.flags import keys_of
+from stator_node.features.encryption.opening import Encryption, key_source, of_local
 from stator_node.roles.feature import Feature
 from stator_node.roles.settings import (
     LocalSettings,
@@ -42,9 +44,9 @@ class EncryptionAtRest(Feature):
         elif isinstance(settings, LocalSettings):
             self._shares_secrets = True  # Its `host` is for clients. The zones are on loopback.
 
-    def open(self, folder: DataFolder, settings: KeySettings) -> Encryption:
+    def open(self, folder: DataFolder, settings: ServerSettings) -> Encryption:
         """The keys of the process's folder. Raises FolderRefused, StorageFailed."""
-        self._opened = Encryption(folder, key_source(settings))
+        self._opened = Encryption(folder, key_source(keys_of(settings)))
         return self._opened
 
     def open_local(
@@ -59,12 +61,8 @@ class EncryptionAtRest(Feature):
         return None if self._opened is None else self._opened.key_manager
 
     def node_flags(self, settings: LocalSettings) -> list[str]:
-        flags = {
-            "encryption-key": settings.encryption_key,
-            "kms-socket": settings.kms_socket,
-            "old-kms-socket": settings.old_kms_socket,
-        }
-        return [f"--{flag}={path}" for flag, path in flags.items() if path is not None]
+        named = asdict(keys_of(settings)).items()
+        return [f"--{name.replace('_', '-')}={path}" for name, path in named if path is not None]
 
     def control(self, role: ControlRole) -> None:
         from stator_node.features.encryption.describing import describe_key

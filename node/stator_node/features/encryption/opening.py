@@ -6,10 +6,10 @@ Without a key nothing of `encryption/` is imported, and the store is handed on a
 from __future__ import annotations
 
 from dataclasses import replace
-from pathlib import Path
-from typing import TYPE_CHECKING, Protocol
+from typing import TYPE_CHECKING
 
 from stator_node.engine.storage.folder import DataFolder, FolderRefused
+from stator_node.features.encryption.flags import KeySettings, keys_of
 from stator_node.interfaces import DiskStore
 from stator_node.roles.settings import LocalSettings
 
@@ -23,17 +23,6 @@ if TYPE_CHECKING:
     from stator_node.features.encryption.key_manager import KeyManager
     from stator_node.features.encryption.key_sources.key_source import KeySource
     from stator_node.features.encryption.store import EncryptedStore
-
-
-class KeySettings(Protocol):
-    """Of a server, or of `stator verify`."""
-
-    @property
-    def encryption_key(self) -> Path | None: ...
-    @property
-    def kms_socket(self) -> Path | None: ...
-    @property
-    def old_kms_socket(self) -> Path | None: ...
 
 
 def key_source(settings: KeySettings) -> KeySource | None:
@@ -54,12 +43,13 @@ def key_source(settings: KeySettings) -> KeySource | None:
 
 def of_local(folder: DataFolder, settings: LocalSettings) -> tuple[Encryption, LocalSettings]:
     """With the files of keys that `stator local` makes. Raises FolderRefused, StorageFailed."""
-    source, key = key_source(settings), settings.encryption_key
+    keys = keys_of(settings)
+    source, key = key_source(keys), keys.encryption_key
     if source is None:
         return Encryption(folder, None), settings
     from stator_node.features.encryption.key_sources.local_files import archive_apart, provide_key
 
-    if key is not None and settings.kms_socket is None:
+    if key is not None and keys.kms_socket is None:
         provide_key(settings.folder, key)
     encryption = Encryption(folder, source)  # Nothing moves beside a key that is refused.
     return encryption, replace(settings, store=archive_apart(settings.folder, key, settings.store))

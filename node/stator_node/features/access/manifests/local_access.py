@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from stator_node.api.access_keys import AccessKeys, holds_keys
 from stator_node.features.access.accounts.account_store import AccountStore
+from stator_node.features.access.flags import access_of
 from stator_node.roles.role import CannotStart, Role
 from stator_node.roles.settings import LocalSettings
 
@@ -23,15 +24,15 @@ class LocalAccess:
         """Raises CannotStart and AccessKeysRefused."""
         self.keys = AccessKeys.load(settings.access_keys, os.environ)
         self._files: AccessFiles | None = None
-        if settings.access is None:
+        if (path := access_of(settings).files) is None:
             return
         from stator_core.located import FileRefused
         from stator_node.features.access.manifests import file_watcher
 
         try:
-            self._files = file_watcher.AccessFiles(settings.access, settings.account)
+            self._files = file_watcher.AccessFiles(path, settings.account)
         except FileRefused as refused:
-            hint = _KEY_FILE if holds_keys(settings.access) else ""
+            hint = _KEY_FILE if holds_keys(path) else ""
             raise CannotStart(f"{refused}{hint}") from None
         if self.keys.accepts_any:  # Or else a key that is taken out would be an administrator's.
             self.keys = AccessKeys({})

@@ -10,26 +10,27 @@ from typing import TYPE_CHECKING
 from stator_node.engine.transport.tls_files import is_loopback
 from stator_node.roles import topics
 from stator_node.roles.settings import RegionSettings
-from stator_node.roles.topics import group
+from stator_node.roles.topics import add_port, group
 
 if TYPE_CHECKING:
     from stator_node.engine.transport.links import Address
 
+SERVERS = ("local", "node", "gateway", "supervisor")
 FLAGS = ("own_region", "regions", "region_port", "region_tls")
 PORT = 8002
 
 
-def add(parser: argparse.ArgumentParser, *, own: bool = True, others: bool = True) -> None:
+def add(parser: argparse.ArgumentParser, server: str) -> None:
     flags = group(parser, topics.GLOBAL_TABLES)
-    if own:
+    if server != "local":
         flags.add_argument("--own-region", metavar="NAME", help="the name of this cluster's Region")
-    if others:
+    if server != "node":
         flags.add_argument(
             "--regions",
             type=endpoints_of,
             metavar="NAME=HOST:PORT,...",
             help="where each Region listens for the others"
-            + ("" if own else "; --region says which of them this is"),
+            + ("" if server != "local" else "; --region says which of them this is"),
         )
     flags.add_argument(
         "--region-tls",
@@ -38,9 +39,17 @@ def add(parser: argparse.ArgumentParser, *, own: bool = True, others: bool = Tru
         help="a folder with tls.crt (for the DNS name NAME.region.stator), tls.key and ca.crt; "
         "required for links beyond loopback. Replaced files are reloaded",
     )
+    if server == "gateway":
+        add_port(parser, topics.GLOBAL_TABLES, "--region-port", f"port for other Regions ({PORT})")
 
 
-def of_local(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> RegionSettings | None:
+def settings_of(
+    parser: argparse.ArgumentParser, parsed: argparse.Namespace
+) -> RegionSettings | None:
+    return (_of_local if parsed.command == "local" else _of_pod)(parser, parsed)
+
+
+def _of_local(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> RegionSettings | None:
     if parsed.regions is None:
         if parsed.region_tls is not None:
             parser.error("--region-tls needs --regions")
@@ -50,7 +59,7 @@ def of_local(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> Reg
     return _settings(parser, parsed, parsed.region, _address(parsed.regions[parsed.region]))
 
 
-def of_pod(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> RegionSettings | None:
+def _of_pod(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> RegionSettings | None:
     """Its own Region takes the place of `--region`."""
     if parsed.own_region is None:
         for flag in FLAGS:

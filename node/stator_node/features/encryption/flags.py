@@ -1,0 +1,61 @@
+"""The flags that name a data folder's keys, and the settings that they make."""
+
+from __future__ import annotations
+
+import argparse
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Final
+
+from stator_node.roles import topics
+from stator_node.roles.settings import ServerSettings
+from stator_node.roles.topics import group
+
+SERVERS: Final = ("local", "node", "supervisor", "verify")
+
+
+@dataclass(frozen=True, slots=True)
+class KeySettings:
+    """With neither a key nor a socket, the folder is not encrypted."""
+
+    encryption_key: Path | None = None
+    kms_socket: Path | None = None
+    old_kms_socket: Path | None = None
+
+
+def keys_of(settings: ServerSettings) -> KeySettings:
+    return settings.of(KeySettings) or KeySettings()
+
+
+def add(parser: argparse.ArgumentParser, _server: str) -> None:
+    group(parser, topics.ENCRYPTION).add_argument(
+        "--encryption-key",
+        type=Path,
+        metavar="FILE",
+        help="encrypt the data folder with this file's keys: 32 bytes each, one a line, the "
+        "newest first. A table's own key NAME is in the file FILE.NAME",
+    )
+    group(parser, topics.ENCRYPTION).add_argument(
+        "--kms-socket",
+        type=Path,
+        metavar="PATH",
+        help="the Unix socket of a Kubernetes KMS v2 plugin, which wraps the data keys instead",
+    )
+    group(parser, topics.ENCRYPTION).add_argument(
+        "--old-kms-socket",
+        type=Path,
+        metavar="PATH",
+        help="with --kms-socket: the plugin of the previous key, during a rotation",
+    )
+
+
+def settings_of(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> KeySettings:
+    if parsed.old_kms_socket and not parsed.kms_socket:
+        parser.error("--old-kms-socket needs --kms-socket, the plugin that wraps from now on")
+    is_local = parsed.command == "local"
+    if is_local and parsed.kms_socket and not (parsed.encryption_key or parsed.archive_keys):
+        parser.error(
+            "--kms-socket needs --archive-keys, a file outside the folder: move FOLDER/archive-keys"
+            " there if it exists, or make one with `openssl rand -base64 32`"
+        )
+    return KeySettings(parsed.encryption_key, parsed.kms_socket, parsed.old_kms_socket)
