@@ -41,7 +41,7 @@ from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.disk_reads.misses import Walk
 from stator_node.engine.operations.items import USUAL_ITEM_BYTES, Answer
 from stator_node.interfaces import Caller, Clock
-from stator_node.pending import Pending
+from stator_node.pending import Tasks, as_pending, wait
 
 StreamOperation = Callable[[dict[str, Any], Caller], Answer]
 
@@ -75,7 +75,7 @@ def records_walk(shard: Shard, position: int, limit: int) -> Walk:
 
 
 class StreamOperations:
-    """The stream operations over one source. `replica` is given if the feeds are local."""
+    """The stream operations over one source. `executor` is given if the feeds are local."""
 
     def __init__(
         self, source: StreamSource, clock: Clock, executor: ItemExecutor | None = None
@@ -83,6 +83,7 @@ class StreamOperations:
         self._executor = executor
         self._source = source
         self._clock = clock
+        self._tasks = Tasks()
         self._readers = ShardReaders()
         self._numbers = HybridClock()  # numbers each reader by the time at which it began
 
@@ -146,45 +147,22 @@ class StreamOperations:
         self._readers.note(shard.shard_id, iterator.reader, milliseconds_of(iterator.reader), now)
 
         growing = RecordsAnswer(request, found, shard, position)
-        return self._page(shard, growing, now, None)
-
-    def _page(
-        self, shard: Shard, growing: RecordsAnswer, now: int, result: Pending[bytes] | None
-    ) -> Answer:
-        """Read pages, one in each turn of the event loop, until the answer is complete."""
 
         def take(page: FeedPage) -> bytes:
             growing.take(page)
             return orjson.dumps(growing.answer(now)) if growing.complete else b""
 
-        answer = self._source.read(shard, growing.position, growing.wanted, take)
-        if isinstance(answer, bytes) and answer:
-            return answer
-        waiting: Pending[bytes] = Pending() if result is None else result
-        loop = asyncio.get_running_loop()
+        def read_page() -> Answer:
+            return self._source.read(shard, growing.position, growing.wanted, take)
 
-        def go_on() -> None:
-            try:
-                following = self._page(shard, growing, now, waiting)
-            except Exception as error:  # noqa: BLE001  # The waiting server reports it.
-                waiting.fail(error)
-            else:
-                if isinstance(following, bytes):
-                    waiting.resolve(following)
+        async def complete(answer: Answer) -> bytes:
+            while not (whole := await wait(as_pending(answer))):
+                await asyncio.sleep(0)  # Other requests are served between two pages.
+                answer = read_page()
+            return whole
 
-        def taken(done: Pending[bytes]) -> None:
-            if done.error is not None:
-                waiting.fail(done.error)
-            elif done.result():
-                waiting.resolve(done.result())
-            else:
-                loop.call_soon(go_on)
-
-        if isinstance(answer, bytes):
-            loop.call_soon(go_on)
-        else:
-            answer.listen(taken)
-        return waiting
+        first = read_page()
+        return first if isinstance(first, bytes) and first else self._tasks.start(complete(first))
 
     def _stream(self, arn: str) -> Stream:
         for each in self._source.streams(self._horizon(), arn.rpartition("/stream/")[0]):

@@ -151,6 +151,7 @@ class TableLifecycle:
             self._counts = old.of
         self._reading = TableReading(lambda: catalog.tables, self.shown, clock, account)
         self._tasks: dict[str, asyncio.Task[None]] = {}
+        self._answers = Tasks()  # that wait for a table's state
         self._due: dict[str, float] = {}  # when the delay of a table's change ends: loop time
         # Awaited before the items of a table in DELETING are deleted, and again after a crash.
         self.before_deletion: Callable[[Table], Awaitable[None]] | None = None
@@ -185,7 +186,7 @@ class TableLifecycle:
         """
         if self._delay_seconds:
             return {}
-        operations, waiting = {**self.operations(), **others}, Tasks()
+        operations = {**self.operations(), **others}
 
         async def held_back(answer: Pending[bytes]) -> bytes:
             content = await wait(answer)
@@ -195,7 +196,7 @@ class TableLifecycle:
             return content
 
         def held(operation: StreamOperation) -> StreamOperation:
-            return lambda body, caller: waiting.start(
+            return lambda body, caller: self._answers.start(
                 held_back(as_pending(operation(body, caller)))
             )
 
@@ -280,21 +281,13 @@ class TableLifecycle:
         due = self._due.get(table.name)
         if due is None or not self._is_settling(table, due):
             return self._reading.describe_table(body, caller)
-        answer: Pending[bytes] = Pending()
 
-        def look() -> None:
-            if self._is_settling(table, due):
-                asyncio.get_running_loop().call_later(LOOK_SECONDS, look)
-                return
-            try:
-                described = self._reading.describe_table(body, caller)
-            except Exception as error:  # noqa: BLE001  # The waiting server reports it.
-                answer.fail(error)
-            else:
-                answer.resolve(described)
+        async def when_settled() -> bytes:
+            while self._is_settling(table, due):  # noqa: ASYNC110  # It also ends with time.
+                await asyncio.sleep(LOOK_SECONDS)
+            return self._reading.describe_table(body, caller)
 
-        look()
-        return answer
+        return self._answers.start(when_settled())
 
     def _is_settling(self, table: Table, due: float) -> bool:
         """Return whether the table is still in this transitional state, which is about to end."""
