@@ -190,9 +190,9 @@ TESTED_ELSEWHERE: dict[str, str] = {
     "node/features/access/authorization/definitions.py": "test_authorizer",
     "node/features/access/authorization/fast_path.py": "test_authorizer",
     "node/features/backups/archive/": (
-        "judged by what comes back: test_reader, test_keeper, test_remote"
+        "judged by what comes back: test_reader, test_keeper, test_cluster"
     ),
-    "node/features/backups/archive/node_requests.py": "asked by the keeper: test_remote",
+    "node/features/backups/archive/node_requests.py": "asked by the keeper: test_cluster",
     "node/item_files/": "stages of reading a file: tests/node/item_files, by format",
     "node/features/backups/jobs/context.py": "every test of its package",
     "node/features/backups/jobs/facts.py": "types alone; mypy checks their users",

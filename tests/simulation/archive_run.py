@@ -36,6 +36,7 @@ from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.keys.key_format import identifier_of
 from stator_node.engine.ingestion import file_sinks
 from stator_node.engine.object_store.bucket import StoreFailed
+from stator_node.features.backups.archive.cluster import ClusterPartitions
 from stator_node.features.backups.archive.management import (
     archive_manager,
     compaction,
@@ -43,7 +44,6 @@ from stator_node.features.backups.archive.management import (
 )
 from stator_node.features.backups.archive.reading import state
 from stator_node.features.backups.archive.reading.reader import Reader
-from stator_node.features.backups.archive.remote import RemotePartitions
 from stator_node.features.backups.archive.wiring import make_archive_manager
 from stator_node.features.backups.archive.writing import (
     archiver,
@@ -115,7 +115,7 @@ class ArchiveRun:
 
     def _keep(self, node, catalog, view, supervisor):
         self.tables = catalog.tables
-        partitions = RemotePartitions(view, supervisor.descriptions.describe, node.time)
+        partitions = ClusterPartitions(view, supervisor.descriptions.describe, node.time)
         self.archive_manager = make_archive_manager(
             node.disk, catalog, partitions, self.store, node.time
         )

@@ -34,8 +34,8 @@ from stator_node.features.global_tables.links.calls import RegionCalls
 from stator_node.features.global_tables.links.server import RegionServer
 from stator_node.features.global_tables.membership.service import GlobalTables
 from stator_node.features.global_tables.node_requests import ReplicationRequests
+from stator_node.features.global_tables.replication.cluster import ClusterReplication
 from stator_node.features.global_tables.replication.local import LocalReplication
-from stator_node.features.global_tables.replication.remote import ClusterReplication
 from stator_node.interfaces import Caller
 from stator_node.pending import as_pending, wait
 from support.virtual_hosts import ExecutorSyncs

@@ -39,7 +39,7 @@ from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle
 from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import Address, Answer, Links
-from stator_node.features.backups.archive.remote import RemotePartitions
+from stator_node.features.backups.archive.cluster import ClusterPartitions
 from stator_node.features.backups.archive.wiring import make_archive_manager
 from stator_node.features.backups.jobs.item_sinks import ClusterSink
 from stator_node.features.backups.jobs.service import BackupService
@@ -163,7 +163,7 @@ class SmallCluster:
         parts = self.catalog, self.view, clock, CONFIGURATION
         self.supervisor = Supervisor(Leadership(self.store), *parts)
         describe, archive = self.supervisor.descriptions.describe, self.object_store.archive
-        partitions = RemotePartitions(self.view, describe, clock)
+        partitions = ClusterPartitions(self.view, describe, clock)
         self.archive_manager = make_archive_manager(
             self.store, self.catalog, partitions, archive, clock, probes=True
         )

@@ -106,7 +106,7 @@ async def settle(commit: Commit) -> None:
     await wait(commit.answer_after(commit.stage_beside(()), b""))
 
 
-class HostedPartitions:
+class LedReplicas:
     """The `LedPartitions` of a storage node."""
 
     def __init__(self, host: ReplicaHost) -> None:

@@ -28,7 +28,7 @@ from stator_node.engine.feeds.cluster_expiries import ClusterExpiries
 from stator_node.engine.feeds.expiry_sweep import ROUND_SECONDS
 from stator_node.engine.feeds.feed_maintenance import FeedMaintenance
 from stator_node.engine.feeds.index_feeder import IndexFeeder
-from stator_node.engine.feeds.sources import HostedPartitions, LedPartitions
+from stator_node.engine.feeds.sources import LedPartitions, LedReplicas
 from stator_node.engine.ingestion.file_sinks import ClusterFileSink
 from stator_node.engine.replicas.peer_contact import PeerContact
 from stator_node.engine.replicas.replica_host import ReplicaHost
@@ -188,7 +188,7 @@ def build(
     # Nobody polls a node's view, so these calls refresh it whenever they have to wait.
     looking = PartitionCalls(view, clock, chance.random, lock_resolver.look)
     feeder = IndexFeeder(host, view, looking, clock)
-    led = HostedPartitions(host)
+    led = LedReplicas(host)
     led.watch(lambda table: table.global_indexes or table.fill, feeder.wake, outlasts_table=True)
     contact = PeerContact(host, Contacts(links))
     items = PartitionRequests(host, loads, feeder, lock_resolver, contact.age_of)

@@ -161,8 +161,8 @@ def _of_cluster(
     from stator_node.engine.ingestion.file_sinks import ClusterFileSink
     from stator_node.engine.routing.router import ClusterRouter
     from stator_node.engine.supervisor.pool_problems import pool_problems
+    from stator_node.features.backups.archive.cluster import ClusterPartitions
     from stator_node.features.backups.archive.problems import NoArchive
-    from stator_node.features.backups.archive.remote import RemotePartitions
     from stator_node.features.backups.archive.wiring import make_archive_manager
     from stator_node.features.backups.jobs.item_sinks import ClusterSink
     from stator_node.features.backups.jobs.service import BackupService
@@ -170,7 +170,7 @@ def _of_cluster(
 
     catalog, clock, view, calls = role.catalog, role.clock, data.view, data.partition_calls
     archive = objects.archive if objects else NoArchive()
-    partitions = RemotePartitions(view, data.supervisor.descriptions.describe, clock)
+    partitions = ClusterPartitions(view, data.supervisor.descriptions.describe, clock)
     probes = objects is not None and isinstance(role.settings, SupervisorSettings)
     manager = make_archive_manager(role.store, catalog, partitions, archive, clock, probes=probes)
     manager.pool_problems = partial(pool_problems, view)

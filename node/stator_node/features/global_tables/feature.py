@@ -69,7 +69,7 @@ class GlobalTables(Feature):
 
     def cluster_control(self, role: ControlRole, data: ClusterData) -> None:
         def items(_: RegionCalls) -> ReplicationInterface:
-            from stator_node.features.global_tables.replication.remote import ClusterReplication
+            from stator_node.features.global_tables.replication.cluster import ClusterReplication
 
             return ClusterReplication(data.partition_calls)
 
@@ -132,7 +132,7 @@ class GlobalTables(Feature):
     def cluster_gateway(self, role: GatewayRole, calls: PartitionCalls) -> None:
         if (regions := role.settings.regions) is not None:
             from stator_node.features.global_tables.region_health import faults_of_cluster
-            from stator_node.features.global_tables.replication.remote import ClusterReplication
+            from stator_node.features.global_tables.replication.cluster import ClusterReplication
 
             items = ClusterReplication(calls, lambda: role.answered())
             self._add_stages(role, regions, items, partial(faults_of_cluster, calls.view))

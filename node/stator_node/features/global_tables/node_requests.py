@@ -1,4 +1,4 @@
-"""Registers a storage node's senders, and the requests of `replication/remote.py`.
+"""Registers a storage node's senders, and the requests of `replication/cluster.py`.
 
 REPLICATE               a batch                 the numbers of its winners
 REPLICATION_PROGRESS                            a `Progress` of each sender
@@ -26,14 +26,14 @@ from stator_node.engine.storage_node.requests.partition_requests import (
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.server import Request
 from stator_node.features.global_tables.replication.applying import reads_of
-from stator_node.features.global_tables.replication.copy_sending import CopyMeans
-from stator_node.features.global_tables.replication.progress import Carrier
-from stator_node.features.global_tables.replication.remote import (
+from stator_node.features.global_tables.replication.cluster import (
     COPIES,
     REGION_LOGS,
     REPLICATION,
     ClusterReplication,
 )
+from stator_node.features.global_tables.replication.copy_sending import CopyMeans
+from stator_node.features.global_tables.replication.progress import Carrier
 from stator_node.features.global_tables.replication.replicator import Replicator
 from stator_node.features.global_tables.strong.items import StrongItems
 from stator_node.pending import Pending

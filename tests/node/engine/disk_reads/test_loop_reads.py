@@ -22,7 +22,7 @@ from stator_node.engine.transactions import memo_sweep
 from stator_node.features.encryption.key_manager import KeyManager
 from stator_node.features.encryption.misses import EncryptedMisses
 from stator_node.features.global_tables.replication import tombstone_sweep as regions_sweep
-from stator_node.features.global_tables.replication.remote import ClusterReplication
+from stator_node.features.global_tables.replication.cluster import ClusterReplication
 from stator_node.features.vectors import threads
 from stator_node.features.vectors.local import LocalIndexes
 from stator_node.features.vectors.searches import Searches, in_partitions

@@ -1,4 +1,4 @@
-"""Registers a storage node's archivers, and the JSON requests of `archive/remote.py`.
+"""Registers a storage node's archivers, and the JSON requests of `archive/cluster.py`.
 
     ARCHIVE_CUT       [timeline, hash, above]           the checkpoint, and who has a slice
     ARCHIVE_SLICE     [folder, start, applied, epoch]   the slice, a problem, or null: not here
@@ -36,9 +36,9 @@ from stator_node.engine.storage_node.requests.partition_requests import (
 )
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.server import Request
+from stator_node.features.backups.archive.cluster import ARCHIVE, BUNDLES
 from stator_node.features.backups.archive.partitions import CheckpointRequest
 from stator_node.features.backups.archive.problems import NoArchive
-from stator_node.features.backups.archive.remote import ARCHIVE, BUNDLES
 from stator_node.features.backups.archive.writing.archivers import Archivers
 from stator_node.features.backups.archive.writing.slices import Slices
 from stator_node.features.backups.archive.writing.timeline_feed import TimelineFeed

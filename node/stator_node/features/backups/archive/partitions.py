@@ -52,7 +52,7 @@ class Progress(NamedTuple):
 
 
 class Partitions(Protocol):
-    """All tables' partitions: `local.py` in one process, and `remote.py` in a cluster."""
+    """All tables' partitions: `local.py` in one process, and `cluster.py` in a cluster."""
 
     def known_owner(self) -> str:
         """Return the owner that the storage nodes remember, or an empty string."""

@@ -6,7 +6,7 @@ from dataclasses import replace
 import pytest
 
 from stator_core.features.capacity.strict.rules import EASY
-from stator_node.features.global_tables.replication.remote import ClusterReplication
+from stator_node.features.global_tables.replication.cluster import ClusterReplication
 from support.small_cluster import SmallCluster
 from support.table_bodies import new_index
 from support.virtual_regions import DAY, Region, in_regions, linked, refusal, together, until

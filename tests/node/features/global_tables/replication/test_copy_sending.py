@@ -20,8 +20,8 @@ from stator_node.engine.storage.staged_files.staging import MemoryStaging
 from stator_node.features.global_tables.links.link import RegionUnreachable
 from stator_node.features.global_tables.membership.exchange import Exchange
 from stator_node.features.global_tables.replication import copy_sending
+from stator_node.features.global_tables.replication.cluster import ClusterReplication
 from stator_node.features.global_tables.replication.copy_reading import Sizes
-from stator_node.features.global_tables.replication.remote import ClusterReplication
 from stator_node.features.global_tables.replication.sender import Sender
 from stator_node.pending import wait
 from stator_node.scheduler import Batches

@@ -2,7 +2,7 @@
 
 import asyncio
 
-from stator_node.features.global_tables.replication.remote import ClusterReplication
+from stator_node.features.global_tables.replication.cluster import ClusterReplication
 from stator_node.features.global_tables.strong.hosted_member import HostedMember
 from support.one_node import table_body
 from support.small_cluster import SmallCluster

@@ -14,8 +14,8 @@ from stator_core.raft.settings import Settings
 from stator_core.sdk_metrics import page
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.object_store.bucket import StoreFailed
+from stator_node.features.backups.archive.cluster import BUNDLES
 from stator_node.features.backups.archive.reading.reader import Reader
-from stator_node.features.backups.archive.remote import BUNDLES
 from stator_node.features.backups.archive.writing.archivers import Archivers
 from stator_node.memory import MemoryItemStore
 from support.archived_table import ArchivedTable

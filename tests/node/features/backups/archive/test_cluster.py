@@ -19,7 +19,7 @@ from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.feeds.sources import HostedSource
 from stator_node.engine.object_store.bucket import StoreFailed
 from stator_node.engine.transport.frame_format import Status
-from stator_node.features.backups.archive.remote import ARCHIVE
+from stator_node.features.backups.archive.cluster import ARCHIVE
 from stator_node.features.backups.archive.writing.archivers import Archivers
 from stator_node.features.backups.archive.writing.timeline_feed import TimelineFeed
 from support.archived_table import ArchivedTable

@@ -37,7 +37,7 @@ LOOK_SECONDS = 0.05
 NOT_ALL_ABLE = "Some storage nodes are of an older version, or have no archive yet: try again."
 
 
-class RemotePartitions:
+class ClusterPartitions:
     """`describe` sends a table's descriptor to its partitions, and says whether all have it."""
 
     def __init__(
