@@ -42,9 +42,9 @@ from stator_node.features.backups.archive.management import (
     compaction,
     timeline_maintenance,
 )
+from stator_node.features.backups.archive.management.archive_manager import ArchiveManager
 from stator_node.features.backups.archive.reading import state
 from stator_node.features.backups.archive.reading.reader import Reader
-from stator_node.features.backups.archive.wiring import make_archive_manager
 from stator_node.features.backups.archive.writing import (
     archiver,
     archivers,
@@ -116,9 +116,7 @@ class ArchiveRun:
     def _keep(self, node, catalog, view, supervisor):
         self.tables = catalog.tables
         partitions = ClusterPartitions(view, supervisor.descriptions.describe, node.time)
-        self.archive_manager = make_archive_manager(
-            node.disk, catalog, partitions, self.store, node.time
-        )
+        self.archive_manager = ArchiveManager(node.disk, catalog, partitions, self.store, node.time)
         node.loop.create_task(self.archive_manager.run())
         self.restore.serve(node, catalog, view, supervisor)
         for table in TABLES:

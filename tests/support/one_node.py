@@ -26,7 +26,7 @@ from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle
 from stator_node.engine.tables.statistics import TableCounter
 from stator_node.features.backups.archive.local import LocalPartitions
-from stator_node.features.backups.archive.wiring import make_archive_manager
+from stator_node.features.backups.archive.management.archive_manager import ArchiveManager
 from stator_node.features.backups.jobs.item_sinks import LocalSink
 from stator_node.features.backups.jobs.service import BackupService
 from stator_node.interfaces import Caller
@@ -69,7 +69,7 @@ class Node:
         archive = self.object_store.archive, self.clock
         parts = self.catalog, self.commit, self.streams, *archive
         partitions = LocalPartitions(*parts, lambda: self.free_bytes)
-        self.archive_manager = make_archive_manager(self.store, self.catalog, partitions, *archive)
+        self.archive_manager = ArchiveManager(self.store, self.catalog, partitions, *archive)
         self.keeping = loop.create_task(self.archive_manager.run())
         sink = LocalSink(self.executor, lambda: self.free_bytes, self.catalog.serving)
         parts = self.store, self.catalog, self.life, sink, self.archive_manager

@@ -40,7 +40,7 @@ from stator_node.engine.tables.lifecycle import TableLifecycle
 from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import Address, Answer, Links
 from stator_node.features.backups.archive.cluster import ClusterPartitions
-from stator_node.features.backups.archive.wiring import make_archive_manager
+from stator_node.features.backups.archive.management.archive_manager import ArchiveManager
 from stator_node.features.backups.jobs.item_sinks import ClusterSink
 from stator_node.features.backups.jobs.service import BackupService
 from stator_node.features.backups.jobs.workers import NodeWorkers
@@ -164,7 +164,7 @@ class SmallCluster:
         self.supervisor = Supervisor(Leadership(self.store), *parts)
         describe, archive = self.supervisor.descriptions.describe, self.object_store.archive
         partitions = ClusterPartitions(self.view, describe, clock)
-        self.archive_manager = make_archive_manager(
+        self.archive_manager = ArchiveManager(
             self.store, self.catalog, partitions, archive, clock, probes=True
         )
         self.keeping = asyncio.get_running_loop().create_task(self.archive_manager.run())

@@ -13,7 +13,6 @@ from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.view import ClusterView, NodeView
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.server import Request
-from stator_node.pending import wait
 from stator_node.telemetry.metrics import Collect
 
 FETCH_SECONDS_MAX: Final = 2.0
@@ -28,11 +27,8 @@ async def fetch(view: ClusterView) -> Iterable[Family]:
     """Return the metrics of every node that answers, each with the label `zone`."""
 
     async def of(node: NodeView) -> list[Family]:
-        code = OperationCode.FIGURES
-        told = await wait(view.links.request(node.node_id, 0, code, 0, b"", FETCH_SECONDS_MAX))
-        if told.status is not Status.RESULT:
-            return []
-        return [_family(each, node.zone) for each in orjson.loads(told.body)]
+        told = await view.ask(node.node_id, OperationCode.FIGURES, b"", FETCH_SECONDS_MAX)
+        return [_family(each, node.zone) for each in told or ()]
 
     return [each for told in await asyncio.gather(*map(of, view.fresh())) for each in told]
 

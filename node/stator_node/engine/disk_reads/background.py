@@ -106,16 +106,10 @@ async def load(
 
 
 async def load_range(
-    store: ItemStore,
-    family: Family,
-    start: bytes,
-    end: bytes,
-    size: int = STEP_BYTES,
-    *,
-    reverse: bool = False,
+    store: ItemStore, family: Family, start: bytes, end: bytes, size: int = STEP_BYTES
 ) -> bool:
-    """`load` the first `size` bytes of [start, end), or in reverse the last."""
-    return await load(store, (), (next_part(family, start, end, size, reverse=reverse),))
+    """`load` the first `size` bytes of [start, end)."""
+    return await load(store, (), (next_part(family, start, end, size),))
 
 
 def next_part(

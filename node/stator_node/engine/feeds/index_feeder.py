@@ -78,19 +78,13 @@ class IndexFeeder:
     """Runs the `IndexConsumer`s of all partitions that one pod leads."""
 
     def __init__(
-        self,
-        host: ReplicaHost,
-        view: ClusterView,
-        partition_calls: PartitionCalls,
-        clock: Clock,
-        *,
-        lag_seconds_max: float = LAG_SECONDS_MAX,
+        self, host: ReplicaHost, view: ClusterView, partition_calls: PartitionCalls, clock: Clock
     ) -> None:
         self._host = host
         self._view = view
         self._calls = partition_calls
         self._clock = clock
-        self._lag_seconds_max = lag_seconds_max
+        self._lag_seconds_max = LAG_SECONDS_MAX
         self._global: Consumers[IndexConsumer] = Consumers()
         self._local: Consumers[LocalIndexFilling] = Consumers()
         self._looked_at = -LOOK_SECONDS

@@ -37,7 +37,7 @@ class Router:
         executor: ItemExecutor,
         tables: TableLifecycle,
         streams: StreamOperations,
-        backups: Mapping[str, StreamOperation] | None = None,
+        of_control: Mapping[str, StreamOperation] | None = None,
     ) -> None:
         self._items = ItemOperations(catalog.serving, executor).by_name()
         self._serving = catalog.serving
@@ -46,7 +46,7 @@ class Router:
         self._others: dict[str, StreamOperation] = {
             **tables.operations(),
             **streams.operations(),
-            **(backups or {}),
+            **(of_control or {}),
             **TransactionOperations(catalog.serving, engine).operations(),
             **{name: partial(self._first_statement, name) for name in STATEMENTS},
         }

@@ -82,7 +82,6 @@ class HostedReplica:
         )
         self.raft = self._new_raft()
         log.on_loaded = self._entries_loaded
-        self.last_active = replica_context.now()
         self.current_at = LONG_AGO  # when it was last known to be current: see `peer_contact.py`
         self.scrubbed: Scrubbed | None = None  # the newest digest of what is held here
         self.stopped = False

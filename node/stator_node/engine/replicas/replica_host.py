@@ -245,12 +245,17 @@ class ReplicaHost:
         del self.partitions[partition_id]
         self._dirty.pop(partition_id, None)
 
+    def apply_deferred(self, hosted: HostedReplica) -> None:
+        """Apply the writes that a follower has kept back, if any, so that a read sees them."""
+        if hosted.raft.defers_applying:  # Tested first, because `guard` gives a replica ticks.
+            self.guard(hosted, hosted.apply_deferred)
+
     async def caught_up(self, partition_id: int, index: int) -> HostedReplica | None:
         """Wait a moment for a replica to apply `index`. None: it has not, or it is not whole."""
         for _ in range(CATCH_UP_LOOKS):
             hosted = self.partitions.get(partition_id)
-            if hosted is not None and hosted.raft.defers_applying:
-                self.guard(hosted, hosted.apply_deferred)
+            if hosted is not None:
+                self.apply_deferred(hosted)
             if hosted is None or hosted.rebuilding or hosted.stopped or hosted.state is None:
                 return None
             if hosted.log.applied >= index:

@@ -23,7 +23,6 @@ import stat
 import uuid
 import zlib
 from pathlib import Path
-from types import TracebackType
 from typing import Any
 
 from stator_node.interfaces import StorageFailed
@@ -123,12 +122,7 @@ class DataFolder:
     def __enter__(self) -> DataFolder:
         return self
 
-    def __exit__(
-        self,
-        kind: type[BaseException] | None,
-        error: BaseException | None,
-        trace: TracebackType | None,
-    ) -> None:
+    def __exit__(self, *_: object) -> None:
         self.close()
 
     def _refuse_foreign(self, *, create: bool) -> None:

@@ -12,8 +12,6 @@ import logging
 from collections.abc import Iterable, Iterator
 from typing import Any
 
-import orjson
-
 from stator_core.engine.partitions import descriptor as partition_descriptor
 from stator_core.engine.partitions.catch_up import CatchUp, HeldReplica, LeaderReport
 from stator_node.engine.cluster_client.operation_codes import OperationCode
@@ -21,8 +19,6 @@ from stator_node.engine.cluster_client.reports import replicas_in
 from stator_node.engine.cluster_client.view import REPORT_SECONDS_MAX, ClusterView
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.replica_host import ReplicaHost
-from stator_node.engine.transport.frame_format import Status
-from stator_node.pending import wait
 
 logger = logging.getLogger(__name__)
 
@@ -72,14 +68,7 @@ class CatchingUp:
 
     async def _report_of(self, node_id: str) -> dict[str, Any]:
         """Return a node's report, or an empty one if the node does not answer."""
-        pending = self._host.links.request(
-            node_id, 0, OperationCode.REPORT, 0, b"", REPORT_SECONDS_MAX
-        )
-        answer = await wait(pending)
-        report: dict[str, Any] = {}
-        if answer.status is Status.RESULT:
-            report = orjson.loads(answer.body)
-        return report
+        return await self._view.ask(node_id, OperationCode.REPORT, b"", REPORT_SECONDS_MAX) or {}
 
 
 def leaders_of(report: dict[str, Any]) -> Iterator[LeaderReport]:

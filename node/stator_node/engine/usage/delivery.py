@@ -16,7 +16,6 @@ from stator_core.errors import DynamoDBError
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.usage.deltas import ROUND_SECONDS, Deltas, Sinks, Sources
-from stator_node.pending import wait
 
 if TYPE_CHECKING:
     from stator_node.engine.cluster_client.view import ClusterView
@@ -38,9 +37,9 @@ async def fetch(view: ClusterView, sinks: Sinks) -> None:
     """Take the deltas of every storage node that answers."""
 
     async def of(node_id: str) -> None:
-        asked = view.links.request(node_id, 0, OperationCode.USAGE, 0, b"", FETCH_SECONDS_MAX)
-        if (told := await wait(asked)).status is Status.RESULT:
-            sinks.take(orjson.loads(told.body))
+        told = await view.ask(node_id, OperationCode.USAGE, b"", FETCH_SECONDS_MAX)
+        if told is not None:
+            sinks.take(told)
 
     await asyncio.gather(*(of(node.node_id) for node in view.fresh() if COUNTS in node.report))
 

@@ -131,8 +131,8 @@ def _of_one_process(
     from stator_node.engine.ingestion.file_sinks import LocalFileSink
     from stator_node.engine.operations.items import ItemOperations
     from stator_node.features.backups.archive.local import LocalPartitions
+    from stator_node.features.backups.archive.management.archive_manager import ArchiveManager
     from stator_node.features.backups.archive.problems import NoArchive
-    from stator_node.features.backups.archive.wiring import make_archive_manager
     from stator_node.features.backups.jobs.item_sinks import LocalSink
     from stator_node.features.backups.jobs.service import BackupService
 
@@ -141,7 +141,7 @@ def _of_one_process(
     partitions = LocalPartitions(
         catalog, data.commit, data.streams, archive, clock, data.volume.free_bytes, walker
     )
-    manager = make_archive_manager(role.store, catalog, partitions, archive, clock)
+    manager = ArchiveManager(role.store, catalog, partitions, archive, clock)
     manager.pool_problems = partial(of_process, "local", "", role.problems)
     scan = ItemOperations(catalog.serving, data.executor).by_name()["Scan"]
     room_bytes = data.volume.room_bytes
@@ -162,8 +162,8 @@ def _of_cluster(
     from stator_node.engine.routing.router import ClusterRouter
     from stator_node.engine.supervisor.pool_problems import pool_problems
     from stator_node.features.backups.archive.cluster import ClusterPartitions
+    from stator_node.features.backups.archive.management.archive_manager import ArchiveManager
     from stator_node.features.backups.archive.problems import NoArchive
-    from stator_node.features.backups.archive.wiring import make_archive_manager
     from stator_node.features.backups.jobs.item_sinks import ClusterSink
     from stator_node.features.backups.jobs.service import BackupService
     from stator_node.features.backups.jobs.workers import NodeWorkers
@@ -172,7 +172,7 @@ def _of_cluster(
     archive = objects.archive if objects else NoArchive()
     partitions = ClusterPartitions(view, data.supervisor.descriptions.describe, clock)
     probes = objects is not None and isinstance(role.settings, SupervisorSettings)
-    manager = make_archive_manager(role.store, catalog, partitions, archive, clock, probes=probes)
+    manager = ArchiveManager(role.store, catalog, partitions, archive, clock, probes=probes)
     manager.pool_problems = partial(pool_problems, view)
     scan = partial(ClusterRouter(view, calls, {}).execute, "Scan")
     parts = role.store, catalog, role.life, ClusterSink(calls), manager, objects, clock, scan

@@ -11,7 +11,7 @@ import orjson
 
 from stator_core.errors import BackupNotFoundException, DynamoDBError
 from stator_node.engine.operations.streams import StreamOperation
-from stator_node.features.backups.archive.interface import ArchiveInterface
+from stator_node.features.backups.archive.management.archive_manager import ArchiveManager
 from stator_node.features.operator_api.http_messages import (
     Members,
     OperatorRequest,
@@ -27,14 +27,14 @@ class OperatorBackups:
     """`operations`: those of `jobs/service.py`. `archive_manager` None: the pool has no archive."""
 
     operations: Mapping[str, StreamOperation]
-    archive_manager: ArchiveInterface | None
+    archive_manager: ArchiveManager | None
     caller: Caller
 
     def facts(self) -> Members:
         """What GET /v1/pool says of the archive."""
         return {} if self.archive_manager is None else {"archive": self.archive_manager.status()}
 
-    def archive(self) -> ArchiveInterface:
+    def archive(self) -> ArchiveManager:
         """Raises Refused if there is none."""
         if self.archive_manager is None:
             raise Refused(HTTPStatus.NOT_FOUND, "NotFound", "the supervisor has no archive")

@@ -161,8 +161,8 @@ class PartitionRequests:
             return
         if self._host.keys is not None and self._lacks_key(self._host.keys, hosted, request):
             return
-        if request.flags & EVENTUAL and hosted.raft.defers_applying:
-            self._host.guard(hosted, hosted.apply_deferred)
+        if request.flags & EVENTUAL:
+            self._host.apply_deferred(hosted)
         if hosted.rebuilding or hosted.stopped or hosted.lacks_room or hosted.state is None:
             request.answer(Status.UNAVAILABLE, b"")
             return

@@ -1,7 +1,7 @@
 """Writes tables' changes and bases to the object store, and reads a table as of any moment.
 
 `writing/` fills the archive, and `management/` decides what it keeps. Backups, restores and exports
-use `interface.py` and `reading/reader.py`. The terms are defined in
+use `ArchiveManager` and `reading/reader.py`. The terms are defined in
 `stator_core.features.backups.archive`, and the design is in docs/backups/design.md.
 
 The promise: the store alone can restore each moment of a window and each whole retained point, with

@@ -18,7 +18,6 @@ from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import NO_LEADER, PartitionCalls
 from stator_node.engine.cluster_client.view import ClusterView, NodeView
 from stator_node.engine.object_store.bucket import StoreFailed
-from stator_node.engine.transport.frame_format import Status
 from stator_node.features.backups.archive.partitions import (
     Checkpoint,
     CheckpointRequest,
@@ -75,7 +74,7 @@ class ClusterPartitions:
         if covers:  # Prefer a node that is about to write a bundle anyway.
             writer = max(answers, key=lambda it: (answers[it][2], bool(answers[it][0])))
             code, body = OperationCode.ARCHIVE_RELAY, orjson.dumps(pool_objects.to_json(covers))
-            is_done &= bool(await self._ask(writer, 0, code, body, ANSWER_SECONDS))
+            is_done &= bool(await self._view.ask(writer, code, body, ANSWER_SECONDS))
         return (
             [timeline for each in answers.values() for timeline in each[1]]
             if is_done
@@ -108,7 +107,7 @@ class ClusterPartitions:
         failure: Exception = ServiceUnavailable(NO_LEADER)
         for node_id in filter(self._view.links.is_up, checkpoint["nodes"]):
             code = OperationCode.ARCHIVE_SLICE
-            match await self._ask(node_id, checkpoint["partition"], code, body, SLICE_SECONDS):
+            match await self._view.ask(node_id, code, body, SLICE_SECONDS, checkpoint["partition"]):
                 case [name, end, items, size, stamp]:
                     return Slice(name, start, bytes.fromhex(end), items, size), stamp
                 case {"reason": reason, "message": message}:
@@ -121,7 +120,7 @@ class ClusterPartitions:
             more = [self._may_begin] if BUNDLES in node.report else []
             body = orjson.dumps([owner, requests, *more], default=list)
             code = OperationCode.ARCHIVE_PROGRESS
-            told = await self._ask(node.node_id, 0, code, body, ANSWER_SECONDS)
+            told = await self._view.ask(node.node_id, code, body, ANSWER_SECONDS)
             return (told or ((), False)) if more else (told or (), True)
 
         fresh = self._view.fresh()
@@ -145,14 +144,8 @@ class ClusterPartitions:
         """Ask every node that writes bundles. Return the answers by node, None for a failure."""
         body = orjson.dumps(asked)
         nodes = [each.node_id for each in self._view.fresh() if BUNDLES in each.report]
-        told = await asyncio.gather(*(self._ask(each, 0, code, body, seconds) for each in nodes))
+        told = await asyncio.gather(*(self._view.ask(each, code, body, seconds) for each in nodes))
         return dict(zip(nodes, told, strict=True))
-
-    async def _ask(
-        self, node_id: str, partition_id: int, code: OperationCode, body: bytes, seconds: float
-    ) -> Any:
-        answer = await wait(self._view.links.request(node_id, partition_id, code, 0, body, seconds))
-        return orjson.loads(answer.body) if answer.status is Status.RESULT else None
 
 
 def _together(answers: Iterable[Any]) -> CoversByTimeline:

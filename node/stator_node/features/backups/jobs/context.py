@@ -19,7 +19,7 @@ from stator_node.features.backups.jobs.workers import Workers
 from stator_node.interfaces import Caller, Clock
 
 if TYPE_CHECKING:
-    from stator_node.features.backups.archive.interface import ArchiveInterface
+    from stator_node.features.backups.archive.management.archive_manager import ArchiveManager
 
 LOOK_SECONDS = 1.0
 Members = dict[str, Any]
@@ -31,7 +31,7 @@ Operation = Callable[[Members, Caller], Awaitable[Members]]
 class BackupContext:
     catalog: Catalog
     life: TableLifecycle
-    archive_manager: ArchiveInterface
+    archive_manager: ArchiveManager
     store: Store
     reader: Reader
     jobs: Jobs

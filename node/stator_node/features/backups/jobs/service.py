@@ -45,7 +45,7 @@ from stator_node.interfaces import (
 from stator_node.pending import Pending, Tasks
 
 if TYPE_CHECKING:
-    from stator_node.features.backups.archive.interface import ArchiveInterface
+    from stator_node.features.backups.archive.management.archive_manager import ArchiveManager
     from stator_node.features.backups.jobs.restore.restores import Restores
 
 logger = logging.getLogger(__name__)
@@ -60,7 +60,7 @@ class BackupService:
         catalog: Catalog,
         lifecycle: TableLifecycle,
         sink: ItemSink,
-        archive_manager: ArchiveInterface | None,
+        archive_manager: ArchiveManager | None,
         store: Store | None,
         clock: Clock,
         scan: StreamOperation,

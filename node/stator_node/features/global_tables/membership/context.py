@@ -22,11 +22,8 @@ from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle
 from stator_node.features.global_tables.links.calls import RegionUnreachable
-from stator_node.features.global_tables.replication.progress import (
-    LinkState,
-    RegionLogState,
-    ReplicationInterface,
-)
+from stator_node.features.global_tables.replication.progress import LinkState, ReplicationInterface
+from stator_node.features.global_tables.replication.region_log_client import RegionLogState
 from stator_node.interfaces import Caller, Clock, StorageFailed
 from stator_node.pending import as_pending, wait
 

@@ -20,7 +20,6 @@ from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import PartitionCalls
 from stator_node.engine.ingestion.file_sinks import ClusterFileSink
 from stator_node.engine.transactions.fan_out import send_parts
-from stator_node.engine.transport.frame_format import Status
 from stator_node.features.global_tables.replication.applying import CONFLICTS_MAX
 from stator_node.features.global_tables.replication.copy_receiving import RunReceiver
 from stator_node.features.global_tables.replication.progress import Conflict, Progress
@@ -89,9 +88,8 @@ class ClusterReplication:
 
     async def _of_all(self, code: OperationCode, body: bytes = b"") -> list[Any]:
         asked = [
-            wait(self._view.links.request(node.node_id, 0, code, 0, body, ANSWER_SECONDS))
+            self._view.ask(node.node_id, code, body, ANSWER_SECONDS)
             for node in self._view.fresh()
             if REPLICATION in node.report
         ]
-        answers = [each for each in await asyncio.gather(*asked) if each.status is Status.RESULT]
-        return [each for answer in answers for each in orjson.loads(answer.body)]
+        return [each for answer in await asyncio.gather(*asked) for each in answer or ()]

@@ -9,6 +9,7 @@ from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.replication import Peer
 from stator_core.model.tables.table import Table
 from stator_node.features.global_tables.replication.receiver import BatchReceiver
+from stator_node.features.global_tables.replication.region_log_client import RegionLogClient
 
 # Brings a body to a peer's `BatchReceiver.take`, and its answer back. Raises DynamoDBError within
 # seconds, with a message for people.
@@ -52,38 +53,6 @@ class Conflict(NamedTuple):
     winner_region: str
 
 
-class RegionLogState(NamedTuple):
-    """A strong table's log, as this Region has it. It has `kept` entries that some Region lacks.
-
-    `is_lost`: this Region was put back from a copy, and takes part no more. `problems` says, by
-    Region, why the last call failed.
-    """
-
-    leader: str | None
-    kept: int
-    sealed_by: str | None
-    is_lost: bool
-    problems: dict[str, str]
-
-
-class RegionLogInterface(Protocol):
-    """What is asked about a strong table. Each raises DynamoDBError, and may be asked again."""
-
-    def check_able(self) -> None:
-        """Raise ServiceUnavailable while a storage node is too old."""
-
-    async def is_empty(self, table: Table) -> bool:
-        """True: every partition knows the group, and has no item, lock or tombstone."""
-
-    async def state(self, table: Table) -> RegionLogState: ...
-
-    async def seal(self, table: Table) -> str:
-        """End writes and strong reads in all Regions; then this one has every write.
-
-        It takes two Regions. Returns the Region that sealed first.
-        """
-
-
 class ReplicationInterface(Protocol):
     """The partitions of one process or of a cluster, as the catalog's process reaches them."""
 
@@ -91,7 +60,7 @@ class ReplicationInterface(Protocol):
     def arrivals(self) -> BatchReceiver: ...
 
     @property
-    def region_logs(self) -> RegionLogInterface: ...
+    def region_logs(self) -> RegionLogClient: ...
 
     def check_able(self) -> None:
         """Raise ServiceUnavailable while a storage node is too old, or has no Region."""

@@ -9,7 +9,7 @@ from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from enum import IntEnum
 from struct import Struct
-from typing import Any
+from typing import Any, NamedTuple
 
 import orjson
 
@@ -17,7 +17,6 @@ from stator_core.features.global_tables.strong.member import Outcome
 from stator_core.features.global_tables.strong.messages import Kind, LogRequest, request_bytes
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.table import Table
-from stator_node.features.global_tables.replication.progress import RegionLogState
 
 QUESTION = Struct(">B8sQ")
 
@@ -29,11 +28,27 @@ class Question(IntEnum):
     EMPTY_UNTIL = 3
 
 
+class RegionLogState(NamedTuple):
+    """A strong table's log, as this Region has it. It has `kept` entries that some Region lacks.
+
+    `is_lost`: this Region was put back from a copy, and takes part no more. `problems` says, by
+    Region, why the last call failed.
+    """
+
+    leader: str | None
+    kept: int
+    sealed_by: str | None
+    is_lost: bool
+    problems: dict[str, str]
+
+
 @dataclass(frozen=True, slots=True)
 class RegionLogClient:
-    """The `progress.RegionLogInterface`.
+    """What is asked about a strong table. Each method raises DynamoDBError.
 
-    `send` gets a hash, a body, and whether it must not come twice.
+    `send` gets a hash, a body, and whether it must not come twice. `check_able` raises
+    ServiceUnavailable while a storage node is too old. `state`, `seal` and `is_empty` may be
+    asked again.
     """
 
     send: Callable[[Table, int, bytes, bool], Awaitable[bytes]]
@@ -50,11 +65,16 @@ class RegionLogClient:
         return RegionLogState(*await self._put(table, Question.STATE))
 
     async def seal(self, table: Table) -> str:
+        """End writes and strong reads in all Regions; then this one has every write.
+
+        It takes two Regions. Returns the Region that sealed first.
+        """
         sealed_by = (await self.ask(table, LogRequest(Kind.SEAL))).sealed_by
         assert sealed_by is not None
         return sealed_by
 
     async def is_empty(self, table: Table) -> bool:
+        """True: every partition knows the group, and has no item, lock or tombstone."""
         last: int | None = -1
         while last is not None and last + 1 < HASH_SPACE:
             last = await self._put(table, Question.EMPTY_UNTIL, place=last + 1)

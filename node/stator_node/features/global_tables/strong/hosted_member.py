@@ -24,8 +24,9 @@ from stator_core.model.tables.table import Table
 from stator_core.raft.refusals import ReplicaDamaged
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.feeds.sources import Source
-from stator_node.features.global_tables.replication.progress import Carrier, RegionLogState
+from stator_node.features.global_tables.replication.progress import Carrier
 from stator_node.features.global_tables.replication.receiver import Deliver, packed
+from stator_node.features.global_tables.replication.region_log_client import RegionLogState
 from stator_node.features.global_tables.strong.outbox import Outbox
 from stator_node.interfaces import Clock
 from stator_node.pending import Pending, Tasks, rest, wait

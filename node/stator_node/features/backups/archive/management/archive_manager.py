@@ -24,20 +24,23 @@ from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.tables import status as table_status
 from stator_core.model.tables.table import Table
 from stator_core.problems import Cause, PartProblem
-from stator_node.engine.object_store.bucket import StoreFailed
+from stator_node.engine.object_store.bucket import Objects, StoreFailed
+from stator_node.engine.tables.catalog import Catalog
 from stator_node.features.backups.archive.management.compaction import Compaction
-from stator_node.features.backups.archive.management.record import TimelineRecord
+from stator_node.features.backups.archive.management.record import ArchiveRecord, TimelineRecord
 from stator_node.features.backups.archive.management.record_recovery import find_all
-from stator_node.features.backups.archive.management.removal import CLAIM_SECONDS
+from stator_node.features.backups.archive.management.removal import CLAIM_SECONDS, Claims
+from stator_node.features.backups.archive.management.retained_points import RetainedPoints
 from stator_node.features.backups.archive.management.timeline_maintenance import (
     DAY,
     RETRY_SECONDS,
     TimelineContext,
     TimelineMaintenance,
 )
-from stator_node.features.backups.archive.partitions import Progress
+from stator_node.features.backups.archive.partitions import Partitions, Progress
 from stator_node.features.backups.archive.problems import NoArchive, Problem
 from stator_node.features.backups.archive.writing.pool_watermark import PoolWatermark
+from stator_node.interfaces import Clock, ItemStore
 from stator_node.pending import Tasks, rest
 
 logger = logging.getLogger(__name__)
@@ -58,14 +61,33 @@ GIVEN_UP = "the table's changes could not be kept for the archive without a gap"
 
 
 class ArchiveManager:
-    """Implements `ArchiveInterface`. With `probes` it tests the store even if no table needs it."""
+    """The archive as the control role sees it. Whatever a call has confirmed is durable.
 
-    def __init__(self, shared: TimelineContext, *, probes: bool) -> None:
+    Only `until_whole` and `before_deletion` wait for the store. The others raise DynamoDBError
+    within a few seconds where partitions do not answer. Times are stamps.
+    """
+
+    def __init__(
+        self,
+        store: ItemStore,
+        catalog: Catalog,
+        partitions: Partitions,
+        archive: Objects,
+        clock: Clock,
+        *,
+        probes: bool = False,
+    ) -> None:
+        """With `probes` it tests the store even if no table needs it.
+
+        Raises ValueError or Damaged if its record cannot be trusted.
+        """
+        self._record = record = ArchiveRecord(store)
+        claims = Claims(record, archive, clock)
+        self._points = RetainedPoints(record, archive, claims)
+        shared = TimelineContext(record, catalog, partitions, archive, self._points, claims, clock)
         self.shared = shared
-        self._record = shared.record
-        self._catalog = shared.catalog
-        self._partitions = shared.partitions
-        self._points = shared.retained_points
+        self._catalog = catalog
+        self._partitions = partitions
         self._probes = probes
         self._tasks = Tasks()
         self._works: dict[str, TimelineMaintenance] = {}
@@ -78,17 +100,20 @@ class ArchiveManager:
         self._has_probed = False
         self._has_reports = False  # whether some round had reports on all fed timelines
 
-    # `interface.ArchiveInterface`.
+    # What backups, restores and exports ask.
 
     @property
     def retained_points(self) -> Mapping[str, RetainedPoint]:
+        """This cluster's retained points, by name. The store has a copy of each whole one."""
         return self._record.retained_points
 
     @property
     def known_owner(self) -> str:
+        """The owner under which this cluster writes. Empty if it has written nothing."""
         return self._record.owner
 
     def window(self, table: Table) -> Window | None:
+        """Return the times to which the table can be restored, or None if recovery is off."""
         present = self._present(table)
         if present is None or present.archive_line is None or not present.recovery_days:
             return None
@@ -105,6 +130,7 @@ class ArchiveManager:
         return Window(timeline, earliest, latest, days, unsure, now if latest > now else 0)
 
     async def set_recovery(self, table: Table, days: int) -> None:
+        """Set the window's length; 0 switches recovery off. `window` shows the change on return."""
         if days and not self._existing(table).recovery_days:
             async with self._fed(table) as (fed, timeline):
                 stamp = await self._moment(fed)
@@ -117,6 +143,10 @@ class ArchiveManager:
             self.shared.news.set()
 
     async def retain_now(self, name: str, table: Table, note: dict[str, Any]) -> RetainedPoint:
+        """Retain the table with all writes answered before this call, and none begun after it.
+
+        Recovery may be off, and the table DELETING. If the name exists, return that point.
+        """
         if name in self.retained_points:
             return self.retained_points[name]
         async with self._fed(table) as (fed, timeline):
@@ -125,6 +155,7 @@ class ArchiveManager:
     def retain(
         self, name: str, table: Table, moment: Moment, note: dict[str, Any], since: int = 0
     ) -> RetainedPoint:
+        """Retain a moment in the window, and with `since` every moment back to that stamp."""
         if name not in self.retained_points:
             self.check_found()
             self._points.add(
@@ -134,21 +165,26 @@ class ArchiveManager:
         return self.retained_points[name]
 
     async def until_whole(self, name: str) -> RetainedPoint:
+        """Wait until the store alone can restore the point. Raises NotRestorable if it fails."""
         return await self._points.until_whole(name)
 
     def failure_of(self, name: str) -> str | None:
+        """Return why a retained point will never be whole, or None if it has not failed."""
         return self._points.failure_of(name)
 
     def fail(self, point: RetainedPoint, why: str) -> None:
+        """Mark a waiting point as failed, so that `until_whole` raises with this reason."""
         self._points.fail(point, why)
         self._tidy(point.moment.timeline)
 
     def release(self, name: str) -> None:
+        """Stop retaining a point. An unknown name is ignored."""
         if (point := self.retained_points.get(name)) is not None:
             self._points.remove(name)
             self._tidy(point.moment.timeline)
 
     async def before_deletion(self, table: Table) -> None:
+        """Wait until no retained point needs the table's partitions, and end its timeline."""
         while (present := self._present(table)) and (timeline := present.archive_line):
             if waiting := self._points.waiting_on(timeline):
                 with suppress(NotRestorable):
@@ -159,6 +195,11 @@ class ArchiveManager:
                 self._end(present, timeline)
 
     def status(self) -> dict[str, Any]:
+        """JSON: {"trouble": null or {"reason", "message"}, "tables": {NAME: {"lag_seconds"}}}.
+
+        "awaited" says what has not answered yet. The archive is known to work only if both it and
+        "trouble" are null.
+        """
         failed = next(iter(self.shared.problems.present.values()), self._reported_problem)
         return {
             "trouble": failed or self._silent_store(),
@@ -221,6 +262,7 @@ class ArchiveManager:
         return self._record.is_lost
 
     def check_found(self) -> None:
+        """Raise ServiceUnavailable while retained points are being read back from the store."""
         if self._is_lost():
             self.shared.news.set()
             raise ServiceUnavailable(BEING_FOUND)
