@@ -20,7 +20,8 @@ from pathlib import Path
 from typing import Any, Final
 
 from stator_core.model.values.item import Item
-from stator_node.engine.storage.folder import UNFINISHED_SEEDS, sync_directory
+from stator_node.engine.object_store.atomic_files import sync_path
+from stator_node.engine.storage.folder import UNFINISHED_SEEDS
 from stator_node.item_files import export_folders
 from stator_node.item_files.item_file import FAULTS_MAX, Checked, ItemFile
 from stator_node.item_files.rows import Unreadable
@@ -104,8 +105,8 @@ class Seeds:
                 mark.touch()
             for mark in found - marks:  # Its table was never created.
                 mark.unlink()
-            sync_directory(self._marks)
-            sync_directory(self._marks.parent)
+            sync_path(self._marks)
+            sync_path(self._marks.parent)
         return wanted
 
     def _mark_of(self, table: str) -> Path:
@@ -117,7 +118,7 @@ class Seeds:
             count += await client.put_items(table, items())
         client.sync()
         self._mark_of(table).unlink()
-        sync_directory(self._marks)  # Or a power cut would have the seed replace later writes.
+        sync_path(self._marks)  # Or a power cut would have the seed replace later writes.
         logger.info("%s is filled with %s item%s", table, f"{count:,}", "s" * (count != 1))
 
 

@@ -21,7 +21,7 @@ from stator_node.engine.disk_reads.waiting import DiskReads
 from stator_node.engine.operations.items import Answer
 from stator_node.engine.operations.key_guard import KeyGuard
 from stator_node.interfaces import Clock, Family, Operation
-from stator_node.pending import Pending
+from stator_node.pending import as_pending
 
 assert BATCH_SECONDS_MAX < TOMBSTONE_SECONDS, "an older batch might miss a tombstone"
 READ_FAMILIES: tuple[Family, ...] = ("items", "indexes")  # of an entry, and of its tombstone
@@ -80,8 +80,6 @@ class IndexWrites:
         except STORAGE_ERRORS as error:
             raise for_client(error, (self._table,)) from None
         if not in_flight:
-            done: Pending[bytes] = Pending()
-            done.resolve(NOTHING)
-            return done
+            return as_pending(NOTHING)
         # Groups are applied in order, so the whole batch is applied when the newest group is.
         return commit.answer_after(commit.collecting, NOTHING)

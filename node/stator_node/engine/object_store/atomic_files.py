@@ -32,7 +32,7 @@ class UnfinishedFile:
         except FileExistsError:
             return False
         finally:
-            _sync(self._path.parent)  # Also if taken: its writer may have died before syncing.
+            sync_path(self._path.parent)  # Also if taken: its writer may have died before syncing.
         return True
 
     def close(self) -> None:
@@ -63,11 +63,12 @@ def _make_folder(folder: Path) -> None:
     if not folder.is_dir():
         _make_folder(folder.parent)
         folder.mkdir(exist_ok=True)
-        _sync(folder.parent)
+        sync_path(folder.parent)
 
 
-def _sync(folder: Path) -> None:
-    descriptor = os.open(folder, os.O_RDONLY)
+def sync_path(path: Path) -> None:
+    """Make a file durable, or the names in a folder: a rename alone is not."""
+    descriptor = os.open(path, os.O_RDONLY)
     try:
         os.fsync(descriptor)
     finally:

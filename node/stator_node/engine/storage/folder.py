@@ -25,6 +25,7 @@ import zlib
 from pathlib import Path
 from typing import Any
 
+from stator_node.engine.object_store.atomic_files import sync_path
 from stator_node.interfaces import StorageFailed
 
 logger = logging.getLogger(__name__)
@@ -111,7 +112,9 @@ class DataFolder:
         return bool(content.get("encrypted", content["format"] == ENCRYPTED_VERSION))
 
     def _change_format(self, changes: dict[str, object]) -> None:
-        self._replace_format({**without_checksum(self.path / "FORMAT"), **changes})
+        write_with_checksum(
+            self.path / "FORMAT", {**without_checksum(self.path / "FORMAT"), **changes}
+        )
 
     def close(self) -> None:
         """Give the lock back. Safe to call twice."""
@@ -178,18 +181,10 @@ class DataFolder:
 
     def _write_format(self, now: float) -> str:
         folder_id = str(uuid.uuid4())
-        self._replace_format({"format": FORMAT_VERSION, "folder_id": folder_id, "created": now})
+        write_with_checksum(
+            self.path / "FORMAT", {"format": FORMAT_VERSION, "folder_id": folder_id, "created": now}
+        )
         return folder_id
-
-    def _replace_format(self, content: dict[str, object]) -> None:
-        path = self.path / "FORMAT"
-        temporary = path.with_suffix(".new")
-        with temporary.open("w", encoding="ascii") as file:
-            file.write(with_checksum(content))
-            file.flush()
-            os.fsync(file.fileno())
-        temporary.rename(path)
-        sync_directory(self.path)
 
 
 def make_private(folder: Path) -> None:
@@ -210,13 +205,15 @@ def make_private(folder: Path) -> None:
             logger.warning("%s stays open to other users: %s", each, error.strerror)
 
 
-def sync_directory(path: Path) -> None:
-    """Make the names in a directory durable (a rename alone is not)."""
-    descriptor = os.open(path, os.O_RDONLY | os.O_DIRECTORY)
-    try:
-        os.fsync(descriptor)
-    finally:
-        os.close(descriptor)
+def write_with_checksum(path: Path, content: dict[str, object]) -> None:
+    """Replace one of the folder's small files, atomically and durably. Raises OSError."""
+    temporary = path.with_name(f"{path.name}.new")
+    with temporary.open("w", encoding="ascii") as file:
+        file.write(with_checksum(content))
+        file.flush()
+        os.fsync(file.fileno())
+    temporary.rename(path)
+    sync_path(path.parent)
 
 
 def with_checksum(content: dict[str, object]) -> str:

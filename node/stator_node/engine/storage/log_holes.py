@@ -20,7 +20,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from struct import Struct
 
-from stator_node.engine.storage.folder import sync_directory
+from stator_node.engine.object_store.atomic_files import sync_path
 from stator_node.engine.storage.log_files import record_heads
 from stator_node.interfaces import StorageDamaged
 
@@ -69,7 +69,7 @@ def set_aside(logs: Sequence[Path]) -> None:
     """
     for path in reversed(logs):
         aside = path.rename(path.with_suffix(SET_ASIDE))
-        sync_directory(path.parent)
+        sync_path(path.parent)
         logger.warning("a log has lost its end, as in a power cut: %s is not replayed", aside)
 
 

@@ -9,15 +9,13 @@ cluster or zone is refused and left untouched.
 
 from __future__ import annotations
 
-import os
 from dataclasses import dataclass
 from pathlib import Path
 
 from stator_node.engine.storage.folder import (
     FolderRefused,
-    sync_directory,
-    with_checksum,
     without_checksum,
+    write_with_checksum,
 )
 
 FILE_NAME = "NODE"
@@ -80,13 +78,7 @@ def _write(path: Path, identity: NodeIdentity) -> None:
         "zone": identity.zone,
         "node_id": identity.node_id,
     }
-    temporary = path / f"{FILE_NAME}.new"
     try:
-        with temporary.open("w", encoding="ascii") as file:
-            file.write(with_checksum(content))
-            file.flush()
-            os.fsync(file.fileno())
-        temporary.rename(path / FILE_NAME)
-        sync_directory(path)
+        write_with_checksum(path / FILE_NAME, content)
     except OSError as error:
         raise FolderRefused(f"cannot write {path / FILE_NAME}: {error}") from error

@@ -15,7 +15,7 @@ from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.system_partition.client import StoreAway, SystemClient
 from stator_node.engine.system_partition.leadership import LOOK_SECONDS, Leadership, Unconfirmed
 from stator_node.interfaces import Caller, StorageFailed
-from stator_node.pending import Pending, Tasks, as_pending, wait
+from stator_node.pending import Pending, Tasks, as_pending, failed, wait
 
 if TYPE_CHECKING:
     from stator_node.engine.system_partition.folder_copy import FolderCopy
@@ -78,8 +78,7 @@ class ReplicatedLeadership(Leadership):
             try:
                 outcome = as_pending(operation(body, caller))
             except (DynamoDBError, StorageFailed) as error:
-                outcome = Pending()
-                outcome.fail(error)
+                outcome = failed(error)
             is_at_once = outcome.done and store.is_committed and not self._has_rivals
             if is_at_once and outcome.error is None:
                 return outcome.result()

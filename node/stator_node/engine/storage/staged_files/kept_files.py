@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import Final, Protocol
 
 from stator_core.model.keys.key_format import successor
+from stator_node.engine.object_store.atomic_files import sync_path
 from stator_node.engine.storage.staged_files.folder_staging import FolderPlace
 from stator_node.engine.storage.staged_files.staging import Place, Staging, TableFile
 from stator_node.interfaces import ItemStore, StorageDamaged, StorageFailed
@@ -94,23 +95,15 @@ class FolderKeptFiles:
         return self._path / (name + self._suffix)
 
     def _keep(self, source: Path, target: Path) -> None:
-        _sync(source)
+        sync_path(source)
         self._path.mkdir(exist_ok=True)
         os.link(source, target)
         try:
-            _sync(self._path)
-            _sync(self._path.parent)
+            sync_path(self._path)
+            sync_path(self._path.parent)
         except OSError:
             target.unlink()
             raise
-
-
-def _sync(path: Path) -> None:
-    descriptor = os.open(path, os.O_RDONLY)
-    try:
-        os.fsync(descriptor)
-    finally:
-        os.close(descriptor)
 
 
 class MemoryKeptFiles:
