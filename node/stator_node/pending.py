@@ -191,6 +191,11 @@ async def wait(pending: Pending[T]) -> T:
     return pending.result()
 
 
+async def answer_to(asked: bytes | Pending[bytes]) -> bytes:
+    """Await the answer of an operation, which may be there already."""
+    return await wait(asked) if isinstance(asked, Pending) else asked
+
+
 async def side_by_side(works: Iterable[Coroutine[Any, Any, T]]) -> list[T]:
     """Their results, in order. The first error ends them all."""
     try:
@@ -201,9 +206,15 @@ async def side_by_side(works: Iterable[Coroutine[Any, Any, T]]) -> list[T]:
     return [task.result() for task in tasks]
 
 
-async def rest(news: asyncio.Event, seconds: float) -> None:
-    """Wait so long, unless woken since the last rest."""
+async def wait_until_set(event: asyncio.Event, seconds: float) -> bool:
+    """Wait for an event, but no longer than `seconds`. Return whether it is set."""
     with contextlib.suppress(TimeoutError):
         async with asyncio.timeout(seconds):
-            await news.wait()
+            await event.wait()
+    return event.is_set()
+
+
+async def rest(news: asyncio.Event, seconds: float) -> None:
+    """Wait so long, unless woken since the last rest."""
+    await wait_until_set(news, seconds)
     news.clear()

@@ -12,7 +12,6 @@ answered.
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import logging
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
@@ -47,7 +46,7 @@ from stator_node.api.origins import USER_AGENT, grpc_origin
 from stator_node.api.trace_context import TRACEPARENT, Sample, with_trace
 from stator_node.api.unauthenticated_limit import NOBODY
 from stator_node.interfaces import Caller, Clock, Executor, Origin, RefusalCallback, ignore_refusal
-from stator_node.pending import Pending, wait
+from stator_node.pending import Pending, wait, wait_until_set
 
 ANONYMOUS = "anonymous"  # the access key of unsigned calls, where any key is accepted
 AUTHORIZATION = "authorization"
@@ -143,9 +142,7 @@ class GrpcCalls:
         """Begin nothing new, and wait so long for what is under way."""
         await self.drain()
         self.is_stopping = True
-        with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(grace_seconds):
-                await self._idle.wait()
+        await wait_until_set(self._idle, grace_seconds)
 
     def handler_of(self, details: grpc.HandlerCallDetails) -> grpc.RpcMethodHandler | None:
         """None: there is no such method."""

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import asyncio
 import ssl
-from contextlib import suppress
 from functools import partial
 from typing import Any, Generic, Protocol, TypeVar
 
@@ -17,6 +16,7 @@ from stator_node.api.http.limits import ServerLimits
 from stator_node.api.http.read_batch import ReadBatch
 from stator_node.interfaces import Clock
 from stator_node.listening import Listener
+from stator_node.pending import wait_until_set
 
 BACKLOG = 1_024  # connections that the kernel has accepted and the loop has not seen
 
@@ -71,9 +71,7 @@ class ConnectionServer(Generic[C]):
             connection.stop()
         if self._connections:
             self._all_gone.clear()
-            with suppress(TimeoutError):
-                async with asyncio.timeout(grace_seconds):
-                    await self._all_gone.wait()
+            await wait_until_set(self._all_gone, grace_seconds)
         for connection in tuple(self._connections):
             connection.abort()
         self._timer.cancel()

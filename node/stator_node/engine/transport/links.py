@@ -11,7 +11,6 @@ or dead node costs the others nothing. `on_up` and `on_down` alternate for each 
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import itertools
 import logging
 import math
@@ -43,7 +42,7 @@ from stator_node.engine.transport.frame_format import (
 )
 from stator_node.engine.transport.peer_warnings import PeerWarnings, log_failed_handshakes
 from stator_node.interfaces import Clock
-from stator_node.pending import Pending
+from stator_node.pending import Pending, wait_until_set
 
 logger = logging.getLogger(__name__)
 
@@ -207,10 +206,7 @@ class Link:
 
     async def _rest(self, seconds: float) -> bool:
         """Pause between two attempts, and return whether `wake` ended the pause."""
-        with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(seconds):
-                await self._woken.wait()
-        return self._woken.is_set()
+        return await wait_until_set(self._woken, seconds)
 
     def wake(self) -> None:
         """End the pause before the next attempt, because the node has just been heard."""

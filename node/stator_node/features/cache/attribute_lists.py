@@ -42,7 +42,7 @@ from stator_core.features.cache.dax.attribute_lists import (
 from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.storage.records import Record, Records
 from stator_node.interfaces import Caller, Clock, StorageFailed
-from stator_node.pending import Tasks, as_pending, wait
+from stator_node.pending import Tasks, answer_to
 from stator_node.roles.archived_records import ArchivedRecords, ByName
 from stator_node.scheduler import running_scheduler
 
@@ -278,7 +278,7 @@ class RememberedLists:
         with suppress(DynamoDBError, StorageFailed):
             while used := list(islice(self._unreported, IDS_AT_ONCE)):
                 body = {"ids": [], "names": [], "owner": ANSWERS, "used": used}
-                await wait(as_pending(self._define(body, caller)))
+                await answer_to(self._define(body, caller))
                 self._unreported.difference_update(used)
                 await running_scheduler().next_slice(WorkClass.HOUSEKEEPING)
 
@@ -307,7 +307,7 @@ class RememberedLists:
         check_room(Amount().plus(names), Amount())  # The request must fit into a frame.
         body = {"ids": list(lookup.missing_ids), "names": names, "owner": owner}
         try:
-            answer = await wait(as_pending(self._define(body, caller)))
+            answer = await answer_to(self._define(body, caller))
         except ValidationException:
             raise
         except (DynamoDBError, StorageFailed):  # It is safe to ask again.

@@ -9,7 +9,6 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Iterator, Mapping
-from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from typing import Final, Protocol
@@ -33,6 +32,7 @@ from stator_core.features.cache.rules import DAX_PORT, CacheRules
 from stator_core.services import DAX
 from stator_node.engine.storage.records import Records
 from stator_node.interfaces import Caller, StorageFailed
+from stator_node.pending import wait_until_set
 from stator_node.roles.archived_records import ArchivedRecords, ByName
 from stator_node.roles.control import ControlRole
 from stator_node.roles.settings import LocalSettings
@@ -110,9 +110,7 @@ class Clusters:
 
     async def wait_for_changes(self, seconds: float) -> None:
         """Until there are any that the operator has not been given."""
-        with suppress(TimeoutError):
-            async with asyncio.timeout(seconds):
-                await self._changed.wait()
+        await wait_until_set(self._changed, seconds)
 
     def refuse(self, why: str) -> None:
         """The operator can make no `Cache` object, until it reports again."""

@@ -19,7 +19,7 @@ from stator_node.features.operator_api.http_messages import (
     check_members,
 )
 from stator_node.interfaces import Caller
-from stator_node.pending import Pending, as_pending, wait
+from stator_node.pending import Pending, answer_to
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,8 +78,7 @@ class OperatorBackups:
 
 
 async def answer_of(asked: bytes | Pending[bytes]) -> Members:
-    content: bytes = await wait(as_pending(asked))
-    answer: Members = orjson.loads(content)
+    answer: Members = orjson.loads(await answer_to(asked))
     return answer
 
 

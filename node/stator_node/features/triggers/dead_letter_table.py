@@ -19,7 +19,7 @@ from stator_core.features.triggers.trigger import Json
 from stator_core.limits import BATCH_WRITE_REQUESTS_MAX
 from stator_core.model.values.item import Item
 from stator_node.interfaces import Clock
-from stator_node.pending import Pending, as_pending, wait
+from stator_node.pending import Pending, answer_to
 
 READ_BYTES_MAX = 4 << 20
 TRIES_MAX = 20
@@ -85,8 +85,7 @@ class DeadLetterTables:
                 await asyncio.sleep(RETRY_SECONDS)
 
     async def _ask(self, operation: str, body: Json) -> Any:
-        answer: bytes = await wait(as_pending(self._execute(operation, body)))
-        return orjson.loads(answer)
+        return orjson.loads(await answer_to(self._execute(operation, body)))
 
 
 def _query(source: str, uuid: str, after: str, limit: int) -> Json:

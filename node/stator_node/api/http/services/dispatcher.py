@@ -35,7 +35,7 @@ from stator_node.api.sigv4 import Body, SignatureVerifier
 from stator_node.api.sigv4_claim import Headers, split_target
 from stator_node.api.unauthenticated_limit import NOBODY, UnauthenticatedLimit
 from stator_node.interfaces import Caller, Executor
-from stator_node.pending import Pending, Tasks, as_pending, wait
+from stator_node.pending import Pending, Tasks, answer_to
 
 log = logging.getLogger(__name__)
 
@@ -114,7 +114,7 @@ class ServiceDispatcher:
         if name not in self._executor.operations:
             raise UnknownOperationException(f"Stator does not serve {name[:200]}")
         answer = self._executor.execute(name, _plain(members), caller)
-        return operation, await wait(as_pending(answer))
+        return operation, await answer_to(answer)
 
     def _admit(self, caller: Caller, body: bytes) -> None:
         if len(body) > UNSIGNED_BYTES_MAX or body.count(b"&") >= UNSIGNED_FIELDS_MAX:

@@ -19,7 +19,6 @@ import asyncio
 import logging
 import math
 from collections.abc import Awaitable, Callable, Mapping
-from contextlib import suppress
 from typing import Any, Final
 
 import orjson
@@ -34,7 +33,7 @@ from stator_node.engine.transport.links import Answer
 from stator_node.features.access.accounts.account_cache import AccountCache
 from stator_node.features.access.accounts.replica_account import ReplicaAccount
 from stator_node.interfaces import Caller, Clock
-from stator_node.pending import Tasks, as_pending, wait
+from stator_node.pending import Tasks, answer_to, wait_until_set
 
 logger = logging.getLogger(__name__)
 
@@ -79,15 +78,13 @@ class AccountSync:
 
     async def first(self) -> None:
         """Wait a moment for the first snapshot: a gateway starts without its supervisor too."""
-        with suppress(TimeoutError):
-            async with asyncio.timeout(FIRST_SECONDS_MAX):
-                await self._has_received.wait()
+        await wait_until_set(self._has_received, FIRST_SECONDS_MAX)
 
     def following(self, operations: Mapping[str, StreamOperation]) -> dict[str, StreamOperation]:
         """The same operations; a change of the account holds here when it is answered."""
 
         async def change(name: str, body: dict[str, Any], caller: Caller) -> bytes:
-            answer = await wait(as_pending(operations[name](body, caller)))
+            answer = await answer_to(operations[name](body, caller))
             await self.fetch()
             return answer
 

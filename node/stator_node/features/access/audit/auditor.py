@@ -23,7 +23,7 @@ from stator_node.api.request_ids import RequestIds
 from stator_node.features.access.audit.record_queue import NotRecorded, RecordQueue
 from stator_node.features.access.flags import AuditSettings
 from stator_node.interfaces import Caller, Clock
-from stator_node.pending import Pending, Tasks, as_pending, pass_on, wait
+from stator_node.pending import Pending, Tasks, answer_to, pass_on
 
 log = logging.getLogger(__name__)
 
@@ -103,7 +103,7 @@ class Auditor:
             self._trail.offer(self._ending(act, records.failed(refusal)))
             raise refusal from None
         try:
-            answer = await wait(as_pending(self._execute(operation, body, caller)))
+            answer = await answer_to(self._execute(operation, body, caller))
         except Exception as error:
             await self._conclude(act, records.failed(error))
             raise

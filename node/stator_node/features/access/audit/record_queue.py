@@ -10,12 +10,11 @@ import asyncio
 import logging
 from collections import deque
 from collections.abc import Sequence
-from contextlib import suppress
 from typing import Final, Protocol
 
 from stator_core.exposition import Family, one
 from stator_core.features.access.audit.records import Record
-from stator_node.pending import rest
+from stator_node.pending import rest, wait_until_set
 
 log = logging.getLogger(__name__)
 
@@ -83,8 +82,7 @@ class RecordQueue:
         self._idle.clear()
         self._any.set()
         self._hurry.set()
-        with suppress(TimeoutError):
-            await asyncio.wait_for(self._idle.wait(), CLOSE_SECONDS)
+        await wait_until_set(self._idle, CLOSE_SECONDS)
         self._writing.cancel()
         self.dropped += self._waiting()
         self._tell_of_dropped()

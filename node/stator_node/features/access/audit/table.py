@@ -21,7 +21,7 @@ from stator_core.model.tables.table import Table
 from stator_core.times import time_text
 from stator_node.features.access.audit.record_queue import NotRecorded
 from stator_node.interfaces import Caller, Executor
-from stator_node.pending import as_pending, wait
+from stator_node.pending import answer_to
 
 KEPT_SECONDS: Final = 90 * 86_400
 NO_TABLE: Final = "-"
@@ -141,9 +141,7 @@ class AuditTable:
         return await self._call(operation, {"TableName": self._name, **members})
 
     async def _call(self, operation: str, body: dict[str, Any]) -> Any:
-        answer = self._executor.execute(operation, body, self._caller)
-        text: bytes = await wait(as_pending(answer))
-        return orjson.loads(text)
+        return orjson.loads(await answer_to(self._executor.execute(operation, body, self._caller)))
 
 
 def items_of(record: Record) -> Iterator[dict[str, dict[str, str]]]:

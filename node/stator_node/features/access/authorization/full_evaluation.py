@@ -56,7 +56,7 @@ from stator_node.features.access.authorization.fast_path import FastPath, fast_p
 from stator_node.features.access.authorization.resource_lookup import as_authorized
 from stator_node.features.global_tables.links.callers import is_stand_in
 from stator_node.interfaces import Caller, Clock, RefusalCallback
-from stator_node.pending import Tasks, as_pending, then, wait
+from stator_node.pending import Tasks, answer_to, as_pending, then
 from stator_node.roles.gateway import KnownTables
 
 TABLE_LOOKUPS_MAX: Final = (
@@ -186,15 +186,13 @@ class FullEvaluation:
                 await self._confirm(name, needs, caller)
         except ServiceUnavailable as error:
             if await self._are_confirmed_by(deadline, in_doubt):
-                return await wait(as_pending(self.execute(operation, body, caller)))
+                return await answer_to(self.execute(operation, body, caller))
             self._turned_away(operation, body, error)
             raise
         with self._counting(operation, body):
             found = dict(zip(lookups, await self._found(lookups, caller), strict=True))
             needs = list(completed(needs, found, self._place.account, self._place.region))
-        return await wait(
-            as_pending(self._authorized(operation, body, caller, table_lookup, needs))
-        )
+        return await answer_to(self._authorized(operation, body, caller, table_lookup, needs))
 
     async def _are_confirmed_by(self, deadline: float, names: list[str]) -> bool:
         """Wait until the replicas themselves have ended the doubt, as they do after a start."""
@@ -207,7 +205,7 @@ class FullEvaluation:
     async def _found(self, lookups: list[Lookup], caller: Caller) -> list[Found]:
         if self._look_up is None or not lookups:
             return [None] * len(lookups)
-        answer = await wait(as_pending(self._look_up({"Lookups": [*map(list, lookups)]}, caller)))
+        answer = await answer_to(self._look_up({"Lookups": [*map(list, lookups)]}, caller))
         return [*map(found_of, orjson.loads(answer)["Found"])]
 
     def _authorized(

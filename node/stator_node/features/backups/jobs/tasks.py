@@ -13,7 +13,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import AsyncGenerator, Callable, Mapping
-from contextlib import aclosing, suppress
+from contextlib import aclosing
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any, NamedTuple
@@ -25,6 +25,7 @@ from stator_node.engine.storage.worker.range_walks import Walker
 from stator_node.features.backups.archive.reading.reader import Reader
 from stator_node.features.backups.jobs.item_sinks import ItemSink
 from stator_node.features.backups.jobs.jobs import AnyJob, Job, with_retries
+from stator_node.pending import wait_until_set
 
 STEP_BYTES = 4 << 20  # as a slice of a base
 ANSWER_SECONDS = 1.0
@@ -110,9 +111,7 @@ class _Running:
         self._expiry = asyncio.get_running_loop().call_later(UNASKED_SECONDS, end)
 
     async def answer(self) -> Json:
-        with suppress(TimeoutError):
-            async with asyncio.timeout(ANSWER_SECONDS):
-                await self._has_outcome.wait()
+        await wait_until_set(self._has_outcome, ANSWER_SECONDS)
         if isinstance(self._outcome, Exception):
             raise self._outcome
         return self._outcome._asdict() if self._outcome else {"waits_for": self.task.waits_for}

@@ -16,7 +16,7 @@ from stator_core.errors import (
 )
 from stator_core.features.cache.dax.errors import MayBeWritten
 from stator_core.features.cache.dax.requests import Body
-from stator_node.pending import Pending, as_pending, wait
+from stator_node.pending import Pending, answer_to
 
 FIRST_PAUSE_SECONDS: Final = 0.025
 PAUSE_SECONDS_MAX: Final = 0.4
@@ -37,7 +37,7 @@ async def finished(
         await asyncio.sleep(pause)
         pause = min(2 * pause, PAUSE_SECONDS_MAX)
         try:
-            later: bytes = await wait(as_pending(execute(body | {"RequestItems": left})))
+            later = await answer_to(execute(body | {"RequestItems": left}))
         except _PASSING as error:
             cause = error
         except DynamoDBError as error:

@@ -33,7 +33,7 @@ from stator_node.features.cache.dax.context import DaxContext
 from stator_node.features.cache.dax.limits import DaxLimits
 from stator_node.features.cache.dax.schemas import Schemas
 from stator_node.interfaces import Caller
-from stator_node.pending import Pending, Tasks, as_pending, begun, pass_on, wait
+from stator_node.pending import Pending, Tasks, answer_to, begun, pass_on
 
 logger = logging.getLogger(__name__)
 
@@ -162,7 +162,7 @@ class Methods:
             self._role.turned_away(request.method.name, {}, error)
             raise
         call = self._translated(request, client, lookup)
-        return await wait(as_pending(self._execute(call, client, keeps=False)))
+        return await answer_to(self._execute(call, client, keeps=False))
 
     def _execute(self, call: Call, client: Client, keeps: bool) -> Answer:
         try:

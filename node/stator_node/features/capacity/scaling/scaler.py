@@ -23,7 +23,7 @@ from stator_node.engine.usage.deltas import MinuteHistory
 from stator_node.features.capacity.scaling.target_store import TargetStore
 from stator_node.interfaces import ScalingCaller, StorageFailed
 from stator_node.movable_clock import MovableClock
-from stator_node.pending import Tasks, as_pending, rest, wait
+from stator_node.pending import Tasks, answer_to, rest
 from stator_node.scheduler import running_scheduler
 
 logger = logging.getLogger(__name__)
@@ -246,7 +246,7 @@ class Scaler:
         failure = None
         try:
             try:
-                await wait(as_pending(self._tables()["UpdateTable"](body, caller)))
+                await answer_to(self._tables()["UpdateTable"](body, caller))
             except DynamoDBError as error:
                 failure = error.message or error.name()
             for key, change in changes.items():

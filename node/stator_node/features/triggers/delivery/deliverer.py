@@ -48,7 +48,7 @@ from stator_node.features.triggers.delivery.giving_up import (
 )
 from stator_node.features.triggers.delivery.reading import GroupReader
 from stator_node.interfaces import StorageFailed
-from stator_node.pending import rest
+from stator_node.pending import rest, wait_until_set
 
 if TYPE_CHECKING:
     from stator_node.features.triggers.delivery.buffer import Buffer
@@ -339,10 +339,7 @@ class Deliverer(Consumer):
     async def pause(self, seconds: float) -> None:
         """Within a batch. Raises Outdated, NotLeading."""
         self.save_cursor_if_due()
-        with suppress(TimeoutError):
-            async with asyncio.timeout(seconds):
-                await self._redefined.wait()
-        if self._redefined.is_set() or await self._pass_expired():
+        if await wait_until_set(self._redefined, seconds) or await self._pass_expired():
             raise Outdated
 
     async def _pass_expired(self) -> bool:
