@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections.abc import Callable, Coroutine, Iterable, Sequence
+from collections.abc import Callable, Coroutine, Iterable, Iterator, Sequence
 from functools import partial
 from typing import Any, Generic, TypeVar
 
@@ -218,3 +218,11 @@ async def rest(news: asyncio.Event, seconds: float) -> None:
     """Wait so long, unless woken since the last rest."""
     await wait_until_set(news, seconds)
     news.clear()
+
+
+def doubling_pauses(first: float, most: float) -> Iterator[float]:
+    """Yield the seconds to wait between tries: each twice the one before, up to `most`."""
+    pause = first
+    while True:
+        yield pause
+        pause = min(2 * pause, most)

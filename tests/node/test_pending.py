@@ -6,7 +6,7 @@ import asyncio
 
 import pytest
 
-from stator_node.pending import Pending, wait
+from stator_node.pending import Pending, doubling_pauses, wait
 from support.virtual_time import run
 
 
@@ -58,3 +58,9 @@ def test_a_waiter_that_gives_up_leaves_the_work_alone() -> None:
         assert pending.result() == 1
 
     run(story())
+
+
+def test_pauses_double_up_to_their_limit() -> None:
+    pauses = doubling_pauses(1, 5)
+
+    assert [next(pauses) for _ in range(5)] == [1, 2, 4, 5, 5]

@@ -23,6 +23,7 @@ from stator_core.problems import Cause, Problem
 from stator_node.engine.cluster_client.problem_notes import Note, of_ended_node
 from stator_node.engine.transport.links import Address
 from stator_node.engine.transport.tls_files import TlsFiles
+from stator_node.pending import doubling_pauses
 from stator_node.processes import damaged_files
 from stator_node.processes.cluster_file import Place
 
@@ -139,7 +140,7 @@ class NodeProcesses:
 
     async def _keep(self, each: NodeProcess, first: asyncio.Future[None]) -> None:
         """Run one process again and again."""
-        pause = RESTART_SECONDS_MIN
+        pauses = doubling_pauses(RESTART_SECONDS_MIN, RESTART_SECONDS_MAX)
         while not self._stopping:
             process = each.process = await asyncio.create_subprocess_exec(
                 *self._words(each),
@@ -155,7 +156,7 @@ class NodeProcesses:
                 elif (found := READY.match(text)) is not None:
                     started = True
                     self._is_ready(each, found)
-                    pause = RESTART_SECONDS_MIN
+                    pauses = doubling_pauses(RESTART_SECONDS_MIN, RESTART_SECONDS_MAX)
                     if not first.done():
                         first.set_result(None)
             code = await process.wait()
@@ -166,8 +167,7 @@ class NodeProcesses:
                 each.port = 0  # Somebody else may have it by now.
             if damage:
                 await self._replace_if_safe(each, Problem(Cause.FILE_DAMAGED, damage))
-            await asyncio.sleep(pause)
-            pause = min(pause * 2, RESTART_SECONDS_MAX)
+            await asyncio.sleep(next(pauses))
 
     async def _replace_if_safe(self, each: NodeProcess, problem: Problem) -> None:
         """The folder is renamed in one step: half of one would be a node that forgot its votes."""

@@ -12,6 +12,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from stator_node.interfaces import Clock
+from stator_node.pending import doubling_pauses
 
 QUICK_SECONDS = 0.002  # on average. Above it, waking the thread (0.1 ms) hardly counts.
 WEIGHT = 0.1  # of the newest sync in the average: forty quick ones offset a second
@@ -24,10 +25,7 @@ def stall_pauses() -> Iterator[float]:
 
     They grow, because RocksDB's rate limiter also charges for each offer that it refuses.
     """
-    pause = STALL_SECONDS_MIN
-    while True:
-        yield pause
-        pause = min(2 * pause, STALL_SECONDS_MAX)
+    return doubling_pauses(STALL_SECONDS_MIN, STALL_SECONDS_MAX)
 
 
 class SyncPace:

@@ -42,7 +42,7 @@ from stator_node.engine.feeds.portions import (
 )
 from stator_node.engine.feeds.sources import Source, settle
 from stator_node.interfaces import StorageDamaged, StorageFailed
-from stator_node.pending import rest
+from stator_node.pending import doubling_pauses, rest
 
 logger = logging.getLogger(__name__)
 
@@ -90,14 +90,14 @@ class Consumer(ABC):
 
     async def run(self) -> None:
         """Take steps, with backoff after failures, until the consumer is no longer current."""
-        pause = self.retry_seconds[0]
+        pauses = doubling_pauses(*self.retry_seconds)
         while self.is_current():
             # Cleared before the step reads, so that a write after its snapshot ends its rest.
             self.news.clear()
             try:
                 self.save_cursor_if_due()
                 await self.step()
-                pause = self.retry_seconds[0]
+                pauses = doubling_pauses(*self.retry_seconds)
                 continue
             except (NotLeading, NotTaken):
                 pass
@@ -106,8 +106,7 @@ class Consumer(ABC):
                 self.source.repair()
             except (DynamoDBError, StorageFailed) as error:
                 self.complain(str(error))
-            await asyncio.sleep(pause)
-            pause = min(2 * pause, self.retry_seconds[1])
+            await asyncio.sleep(next(pauses))
 
     def is_current(self) -> bool:
         """Return whether its term of leadership lasts, and the partition still has its cursor."""

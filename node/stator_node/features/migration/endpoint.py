@@ -27,6 +27,7 @@ from stator_node.features.migration.json_client import (
     UnsendableKey,
 )
 from stator_node.features.migration.settings import Address
+from stator_node.pending import doubling_pauses
 
 T = TypeVar("T")
 
@@ -101,10 +102,8 @@ class Refused(MigrationFailed):
 
 def pauses() -> Iterator[float]:
     """Before each further try."""
-    longest = 0.05
-    while True:
+    for longest in doubling_pauses(0.05, PAUSE_SECONDS_MAX):
         yield random.uniform(longest / 2, longest)
-        longest = min(2 * longest, PAUSE_SECONDS_MAX)
 
 
 class Endpoint:

@@ -31,7 +31,7 @@ from stator_node.engine.storage.records import Records
 from stator_node.features.monitoring.cloudwatch.alarms import Alarms
 from stator_node.features.triggers.wiring import Control
 from stator_node.interfaces import StorageFailed
-from stator_node.pending import rest
+from stator_node.pending import doubling_pauses, rest
 from stator_node.roles.control import ControlRole
 
 logger = logging.getLogger(__name__)
@@ -63,7 +63,7 @@ class Waiting:
 
     action: Action
     due: float = 0.0
-    pause: float = 0.0
+    pauses: Iterator[float] | None = None  # None until a try has failed
 
 
 @dataclass(slots=True)
@@ -166,12 +166,12 @@ class AlarmActions:
                 return
         except StorageFailed as error:
             problem = str(error)
-        if not waiting.pause:
+        if waiting.pauses is None:
+            waiting.pauses = doubling_pauses(PAUSE_SECONDS_MIN, PAUSE_SECONDS_MAX)
             said = "the action of alarm %r waits for the function %s: %s"
             logger.warning(said, action.alarm, action.function, problem)
         queue.counts[FAILED] += 1
-        waiting.pause = min(max(2 * waiting.pause, PAUSE_SECONDS_MIN), PAUSE_SECONDS_MAX)
-        waiting.due = asyncio.get_running_loop().time() + waiting.pause
+        waiting.due = asyncio.get_running_loop().time() + next(waiting.pauses)
 
     async def _send(self, action: Action) -> str | None:
         """Returns the problem, as the log may have it. Raises StoreAway."""

@@ -28,6 +28,7 @@ from stator_core.model.formats import item_format
 from stator_core.model.keys.key_format import successor
 from stator_node.engine.object_store.bucket import StoreFailed
 from stator_node.interfaces import Clock, ItemStore, StorageFailed
+from stator_node.pending import doubling_pauses
 
 logger = logging.getLogger(__name__)
 
@@ -77,7 +78,7 @@ Work = Callable[[AnyJob], Awaitable[None]]
 
 async def with_retries(job: AnyJob, step: Callable[[], Awaitable[T]]) -> T:
     """Take a step again and again while it meets what may pass."""
-    pause = PAUSE_SECONDS_MIN
+    pauses = doubling_pauses(PAUSE_SECONDS_MIN, PAUSE_SECONDS_MAX)
     while True:
         try:
             result = await step()
@@ -85,8 +86,7 @@ async def with_retries(job: AnyJob, step: Callable[[], Awaitable[T]]) -> T:
             if job.waits_for != str(error):
                 logger.warning("%s %r waits: %s", job.kind, job.name, error)
             job.waits_for = str(error)
-            await asyncio.sleep(pause)
-            pause = min(2 * pause, PAUSE_SECONDS_MAX)
+            await asyncio.sleep(next(pauses))
         else:
             job.waits_for = None
             return result

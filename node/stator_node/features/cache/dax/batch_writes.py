@@ -16,7 +16,7 @@ from stator_core.errors import (
 )
 from stator_core.features.cache.dax.errors import MayBeWritten
 from stator_core.features.cache.dax.requests import Body
-from stator_node.pending import Pending, answer_to
+from stator_node.pending import Pending, answer_to, doubling_pauses
 
 FIRST_PAUSE_SECONDS: Final = 0.025
 PAUSE_SECONDS_MAX: Final = 0.4
@@ -28,14 +28,14 @@ async def finished(
     body: Body, answer: Body, execute: Callable[[Body], bytes | Pending[bytes]], seconds: float
 ) -> Body:
     """The first answer with the later ones added. Raises MayBeWritten."""
-    pause = FIRST_PAUSE_SECONDS
+    pauses = doubling_pauses(FIRST_PAUSE_SECONDS, PAUSE_SECONDS_MAX)
     deadline = (loop := asyncio.get_running_loop()).time() + seconds
     cause: DynamoDBError = ProvisionedThroughputExceededException()
     while left := answer.get("UnprocessedItems"):
+        pause = next(pauses)
         if loop.time() + pause > deadline:
             raise MayBeWritten(cause, IN_PART)
         await asyncio.sleep(pause)
-        pause = min(2 * pause, PAUSE_SECONDS_MAX)
         try:
             later = await answer_to(execute(body | {"RequestItems": left}))
         except _PASSING as error:

@@ -16,6 +16,7 @@ from stator_core.features.triggers.progress import DEAD_LETTERS, DROPPED, UNREPO
 from stator_core.features.triggers.trigger import Definition
 from stator_node.engine.feeds.sources import Source
 from stator_node.features.triggers.delivery.context import Calls, DeliveryContext, Outdated
+from stator_node.pending import doubling_pauses
 
 RETRY_SECONDS = 0.2
 REPORT_SECONDS = 60.0  # so long a message to the OnFailure destination may hold later changes
@@ -72,7 +73,8 @@ class GivingUp:
             return
         from stator_core.features.triggers.invocation_records import event_of
 
-        waiter, calls, clock, pause = self._waiter, self._calls, self._context.clock, RETRY_SECONDS
+        waiter, calls, clock = self._waiter, self._calls, self._context.clock
+        pauses = doubling_pauses(2 * RETRY_SECONDS, PAUSE_SECONDS_MAX)
         event = event_of(definition, given_up, clock.now())
         destination = replace(definition, target=definition.on_failure)
         has_one_try = waiter.now() - self._unreported_at < ONE_TRY_SECONDS
@@ -83,5 +85,5 @@ class GivingUp:
                 calls.counts[UNREPORTED] += len(given_up.records)
                 break
             waiter.complain(calls.last_error, f"{NOT_TOLD}: {outcome.for_log}")
-            await waiter.pause(pause := min(2 * pause, PAUSE_SECONDS_MAX))
+            await waiter.pause(next(pauses))
         waiter.problem, self._unreported_at = None, waiter.now() if outcome.problem else -math.inf
