@@ -6,7 +6,6 @@ All stages before it have seen a hit as they see any request, so policies and th
 from __future__ import annotations
 
 from collections.abc import Sequence
-from functools import partial
 from typing import Any
 
 from stator_core.engine.throttling.refusals import THROTTLED
@@ -21,7 +20,7 @@ from stator_node.features.cache.freshness import Freshness
 from stator_node.features.cache.reads import Reads
 from stator_node.features.cache.writes import Writes
 from stator_node.interfaces import Caller, Executor
-from stator_node.pending import Pending, pass_on, then
+from stator_node.pending import Pending, then
 from stator_node.roles.gateway import GatewayRole
 
 Body = dict[str, Any]
@@ -58,11 +57,9 @@ class CacheStage:
         except Exception as error:
             self._count(error)
             raise
-        if isinstance(answer, bytes):
-            return answer
-        counted: Pending[bytes] = Pending()
-        answer.listen(partial(self._pass_on, counted))
-        return counted
+        if isinstance(answer, Pending):
+            answer.listen(self._ended)
+        return answer
 
     def _through_cache(self, operation: str, body: Body, caller: Caller) -> Answer:
         cached = self._cached.get(operation)
@@ -73,10 +70,9 @@ class CacheStage:
         answer = self._through_cache(operation, body, caller)
         return bytes(answer) if isinstance(answer, bytes) else then(answer, bytes)
 
-    def _pass_on(self, counted: Pending[bytes], done: Pending[bytes]) -> None:
+    def _ended(self, done: Pending[bytes]) -> None:
         if done.error is not None:
             self._count(done.error)
-        pass_on(counted, done)
 
     def _count(self, error: BaseException) -> None:
         if isinstance(error, THROTTLED):

@@ -23,7 +23,7 @@ from stator_node.api.request_ids import RequestIds
 from stator_node.features.access.audit.record_queue import NotRecorded, RecordQueue
 from stator_node.features.access.flags import AuditSettings
 from stator_node.interfaces import Caller, Clock
-from stator_node.pending import Pending, Tasks, answer_to, pass_on
+from stator_node.pending import Pending, Tasks, answer_to
 
 log = logging.getLogger(__name__)
 
@@ -66,17 +66,12 @@ class Auditor:
         except Exception as error:
             note(error)
             raise
-        if not isinstance(answer, Pending):
+        if isinstance(answer, Pending):
+            # This listener is called before the server's, which needs the record's request id.
+            answer.listen(lambda done: note(done.error or done.result()))
+        else:
             note(answer)
-            return answer
-        noted: Pending[bytes] = Pending()
-
-        def ended(done: Pending[bytes]) -> None:
-            note(done.error or done.result())
-            pass_on(noted, done)
-
-        answer.listen(ended)
-        return noted
+        return answer
 
     def _note(
         self, operation: str, body: Body, caller: Caller, at: float, end: bytes | BaseException

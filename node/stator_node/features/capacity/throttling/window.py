@@ -67,15 +67,11 @@ class Window:
         found = begin(began := self._now())
         if isinstance(found, bytes) or found.done:
             return found
-        answer: Pending[bytes] = Pending()
-        is_measured = self._is_measuring
         self._under_way += 1
-        found.listen(partial(self._ended, began, is_measured, answer))
-        return answer
+        found.listen(partial(self._ended, began, self._is_measuring))
+        return found
 
-    def _ended(
-        self, began: float, is_measured: bool, answer: Pending[bytes], found: Pending[bytes]
-    ) -> None:
+    def _ended(self, began: float, is_measured: bool, found: Pending[bytes]) -> None:
         self._under_way -= 1
         self._answered_at = self._now()
         if found.error is None:
@@ -87,7 +83,6 @@ class Window:
         if self.waiting and not self._is_releasing:
             self._is_releasing = True
             asyncio.get_running_loop().call_soon(self._release)
-        pass_on(answer, found)
 
     def _release(self, *, all_of_them: bool = False) -> None:
         self._is_releasing = False
