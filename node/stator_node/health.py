@@ -18,7 +18,6 @@ end; a storage pod that has caught up is ready however far it lags later.
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import logging
 from collections.abc import Callable, Coroutine
 from enum import Enum
@@ -27,7 +26,7 @@ from ipaddress import IPv6Address, ip_address
 from typing import Any
 
 from stator_core.problems import Cause, family
-from stator_node.listening import EVERY_ADDRESS, Listener
+from stator_node.listening import EVERY_ADDRESS, Listener, last_answer, one_request
 from stator_node.problems import Problems
 from stator_node.telemetry.metrics import Collect, Metrics
 
@@ -150,7 +149,7 @@ class HealthServer:
     def __init__(self, health: Health) -> None:
         self._health = health
         self._server: Listener | None = None
-        self._open = 0
+        self._places = asyncio.Semaphore(CONNECTIONS_MAX)
 
     @property
     def port(self) -> int:
@@ -171,23 +170,16 @@ class HealthServer:
 
     async def _serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         """One request, one answer."""
-        self._open += 1
-        try:
-            if self._open > CONNECTIONS_MAX:
+        async with one_request(writer):
+            if self._places.locked():
                 return
-            async with asyncio.timeout(REQUEST_SECONDS_MAX):
-                head = await reader.readuntil(b"\r\n\r\n")
-            status, text = await self._answer(head, str(writer.get_extra_info("peername")[0]))
-            writer.write(_response(status, text))
-            async with asyncio.timeout(REQUEST_SECONDS_MAX):
-                await writer.drain()
-        except (TimeoutError, OSError, asyncio.IncompleteReadError, asyncio.LimitOverrunError):
-            pass  # It asked for nothing that can be answered, or has gone.
-        finally:
-            self._open -= 1
-            writer.close()
-            with contextlib.suppress(OSError):
-                await writer.wait_closed()
+            async with self._places:
+                async with asyncio.timeout(REQUEST_SECONDS_MAX):
+                    head = await reader.readuntil(b"\r\n\r\n")
+                status, text = await self._answer(head, str(writer.get_extra_info("peername")[0]))
+                writer.write(last_answer(status, CONTENT_TYPE, f"{text}\n".encode()))
+                async with asyncio.timeout(REQUEST_SECONDS_MAX):
+                    await writer.drain()
 
     async def _answer(self, head: bytes, peer: str) -> tuple[int, str]:
         words = head.split(b"\r\n", 1)[0].decode("latin-1").split(" ")
@@ -214,14 +206,3 @@ def _is_own(peer: str) -> bool:
     if isinstance(address, IPv6Address) and address.ipv4_mapped is not None:
         return address.ipv4_mapped.is_loopback
     return address.is_loopback
-
-
-def _response(status: int, text: str) -> bytes:
-    words = {200: "OK", 400: "Bad Request", 403: "Forbidden", 404: "Not Found"}
-    reason = words.get(status, "Service Unavailable")
-    body = f"{text}\n".encode()
-    head = (
-        f"HTTP/1.1 {status} {reason}\r\nContent-Type: {CONTENT_TYPE}\r\n"
-        f"Content-Length: {len(body)}\r\nConnection: close\r\n\r\n"
-    )
-    return head.encode() + body

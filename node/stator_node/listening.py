@@ -3,16 +3,21 @@
 Used by every listener. `0.0.0.0` and `::` both mean every address, and `127.0.0.1`, `::1` and
 `localhost` all mean loopback, in IPv4 and IPv6. Invariant: a family that the machine lacks stops
 nothing.
+
+The health port and the operator API answer one request a connection, with `one_request` and
+`last_answer`. They do without aiohttp, which every pod would otherwise import at its start.
 """
 
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import errno
 import logging
 import os
 import socket
-from collections.abc import Awaitable, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable
+from http import HTTPStatus
 from typing import Final
 
 from stator_node.printing import host_and_port
@@ -87,6 +92,27 @@ class Listener:
     async def wait_closed(self) -> None:
         for server in self._servers:
             await server.wait_closed()
+
+
+@contextlib.asynccontextmanager
+async def one_request(writer: asyncio.StreamWriter) -> AsyncIterator[None]:
+    """Close a connection after the block. A client that leaves or stalls ends it quietly."""
+    try:
+        with contextlib.suppress(OSError, asyncio.IncompleteReadError, asyncio.LimitOverrunError):
+            yield  # TimeoutError is an OSError.
+    finally:
+        writer.close()
+        with contextlib.suppress(OSError):
+            await writer.wait_closed()
+
+
+def last_answer(status: int, content_type: str, body: bytes) -> bytes:
+    """Return an HTTP answer that tells the client that its connection is closed."""
+    head = (
+        f"HTTP/1.1 {status} {HTTPStatus(status).phrase}\r\nContent-Type: {content_type}\r\n"
+        f"Content-Length: {len(body)}\r\nConnection: close\r\n\r\n"
+    )
+    return head.encode() + body
 
 
 def _is_here(host: str) -> bool:

@@ -16,6 +16,8 @@ from urllib.parse import parse_qsl
 
 import orjson
 
+from stator_node.listening import last_answer
+
 BODY_BYTES_MAX = 4 << 20  # twice what a pool's objects of access may declare
 METHODS = frozenset({"GET", "PUT", "POST", "DELETE"})
 JSON = "application/json"
@@ -88,12 +90,7 @@ def parse_body(body: bytes) -> Members:
 
 def answer_bytes(status: HTTPStatus, members: Members) -> bytes:
     """An answer, after which the connection is closed."""
-    body = orjson.dumps(members)
-    head = (
-        f"HTTP/1.1 {status.value} {status.phrase}\r\nContent-Type: {JSON}\r\n"
-        f"Content-Length: {len(body)}\r\nConnection: close\r\n\r\n"
-    )
-    return head.encode() + body
+    return last_answer(status, JSON, orjson.dumps(members))
 
 
 def refusal_bytes(refused: Refused) -> bytes:

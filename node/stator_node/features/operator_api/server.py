@@ -9,7 +9,6 @@ connections); a request that waits is given up when its asker hangs up.
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import logging
 import ssl
 from collections.abc import Awaitable, Callable
@@ -29,7 +28,7 @@ from stator_node.features.operator_api.http_messages import (
     parse_head,
     refusal_bytes,
 )
-from stator_node.listening import Listener, Serve
+from stator_node.listening import Listener, Serve, one_request
 
 logger = logging.getLogger(__name__)
 
@@ -100,7 +99,7 @@ class OperatorServer:
 
     async def _serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         """One request, one answer."""
-        try:
+        async with one_request(writer):
             strange = name_mismatch(writer.get_extra_info("ssl_object"))
             if strange is None:
                 answer = await self._answer(reader)
@@ -111,12 +110,6 @@ class OperatorServer:
                 async with asyncio.timeout(READ_SECONDS_MAX):
                     writer.write(answer)
                     await writer.drain()
-        except (TimeoutError, OSError, asyncio.IncompleteReadError):
-            pass  # Whoever it was has gone, or never asked.
-        finally:
-            writer.close()
-            with contextlib.suppress(OSError):
-                await writer.wait_closed()
 
     async def _answer(self, reader: asyncio.StreamReader) -> bytes | None:
         """The answer to the connection's request; None where nobody is left to receive it."""
