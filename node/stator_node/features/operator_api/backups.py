@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass
 from http import HTTPStatus
 
@@ -17,6 +17,7 @@ from stator_node.features.operator_api.http_messages import (
     OperatorRequest,
     Refused,
     check_members,
+    refusing,
 )
 from stator_node.interfaces import Caller
 from stator_node.pending import Pending, answer_to
@@ -80,12 +81,3 @@ class OperatorBackups:
 async def answer_of(asked: bytes | Pending[bytes]) -> Members:
     answer: Members = orjson.loads(await answer_to(asked))
     return answer
-
-
-@contextlib.contextmanager
-def refusing() -> Iterator[None]:
-    """DynamoDB's errors become Refused, with their names for a reason."""
-    try:
-        yield
-    except DynamoDBError as error:
-        raise Refused(HTTPStatus(error.http_status), error.name(), error.message or "") from None

@@ -19,7 +19,6 @@ import uuid
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
-from typing import Any
 
 from stator_core.errors import (
     DynamoDBError,
@@ -36,12 +35,12 @@ from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.storage.records import Records
 from stator_node.engine.tables.lifecycle import CHANGES, Change, TableLifecycle
 from stator_node.features.operator_api.creations import KIND, Creations
+from stator_node.features.operator_api.http_messages import Members
 from stator_node.interfaces import Caller, ItemStore, StorageFailed
 from stator_node.pending import Pending
 
 logger = logging.getLogger(__name__)
 
-Members = dict[str, Any]
 
 # Less than a gateway waits for its supervisor: `remote_tables.REQUEST_SECONDS_MAX`.
 PENDING_SECONDS_MAX = 6.0

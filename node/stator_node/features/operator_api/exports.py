@@ -18,12 +18,13 @@ from stator_node.features.access.audit.stage import sink_of
 from stator_node.features.access.flags import STANDARD_OUTPUT, TABLE, AuditSettings
 from stator_node.features.backups.jobs.jobs import Jobs
 from stator_node.features.backups.jobs.transfer import exports, transfers
-from stator_node.features.operator_api.backups import OperatorBackups, answer_of, refusing
+from stator_node.features.operator_api.backups import OperatorBackups, answer_of
 from stator_node.features.operator_api.http_messages import (
     Members,
     OperatorRequest,
     check_members,
     malformed,
+    refusing,
 )
 from stator_node.interfaces import Clock, Executor, Origin
 

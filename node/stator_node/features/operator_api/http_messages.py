@@ -8,7 +8,8 @@ only body, on the way in and on the way out.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+import contextlib
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from http import HTTPStatus
 from typing import Any
@@ -16,6 +17,7 @@ from urllib.parse import parse_qsl
 
 import orjson
 
+from stator_core.errors import DynamoDBError
 from stator_node.listening import last_answer
 
 BODY_BYTES_MAX = 4 << 20  # twice what a pool's objects of access may declare
@@ -58,6 +60,15 @@ class OperatorRequest:
 def malformed(message: str) -> Refused:
     """The request is not what this server takes."""
     return Refused(HTTPStatus.BAD_REQUEST, "Malformed", message)
+
+
+@contextlib.contextmanager
+def refusing() -> Iterator[None]:
+    """Turn DynamoDB's errors into Refused, with their names as the reasons."""
+    try:
+        yield
+    except DynamoDBError as error:
+        raise Refused(HTTPStatus(error.http_status), error.name(), error.message or "") from None
 
 
 def parse_head(head: bytes) -> Head:

@@ -37,10 +37,8 @@ import logging
 from collections.abc import Awaitable, Callable
 from functools import partial
 from http import HTTPStatus
-from typing import Any
 
 from stator_core.engine.placement.types import NodeState
-from stator_core.errors import DynamoDBError
 from stator_node.engine.cluster_client.view import ClusterView, NodeView
 from stator_node.engine.supervisor import status as cluster_status
 from stator_node.engine.supervisor.pool_problems import pool_problems
@@ -50,7 +48,13 @@ from stator_node.features.access.accounts.account_store import AccountStore
 from stator_node.features.operator_api.access import put_access
 from stator_node.features.operator_api.backups import OperatorBackups
 from stator_node.features.operator_api.exports import OperatorExports
-from stator_node.features.operator_api.http_messages import OperatorRequest, Refused, check_members
+from stator_node.features.operator_api.http_messages import (
+    Members,
+    OperatorRequest,
+    Refused,
+    check_members,
+    refusing,
+)
 from stator_node.features.operator_api.pool_facts import is_lacking, pool_facts
 from stator_node.features.operator_api.tables import OperatorTables
 from stator_node.features.operator_api.triggers import OperatorTriggers
@@ -58,7 +62,6 @@ from stator_node.interfaces import Clock
 
 logger = logging.getLogger(__name__)
 
-Members = dict[str, Any]
 Handler = Callable[[OperatorRequest], Awaitable[Members]]
 Handlers = dict[tuple[str, str, int], Handler]  # by method, first segment and number of segments
 
@@ -179,11 +182,8 @@ class OperatorRequests:
     async def _put_replicas(self, request: OperatorRequest) -> Members:
         if self._want_replicas is None:
             raise Refused(HTTPStatus.NOT_FOUND, "NotFound", "the supervisor has no Region yet")
-        try:
+        with refusing():
             return self._want_replicas(request.members)
-        except DynamoDBError as error:
-            status = HTTPStatus(error.http_status)
-            raise Refused(status, error.name(), error.message or "") from None
 
     async def _put_node(self, request: OperatorRequest) -> Members:
         drain = check_members(request.members, {"drain": bool}, frozenset({"drain"}))["drain"]

@@ -17,7 +17,6 @@ import logging
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass
 from http import HTTPStatus
-from typing import Any
 
 import orjson
 
@@ -39,13 +38,12 @@ from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle
 from stator_node.features.capacity.scaling.objects import ObjectScaling
 from stator_node.features.operator_api.change_requests import ChangeRequests
-from stator_node.features.operator_api.http_messages import Refused
+from stator_node.features.operator_api.http_messages import Members, Refused, malformed
 from stator_node.interfaces import Caller, Clock, ItemStore, StorageFailed
 from stator_node.pending import Pending, as_pending
 
 logger = logging.getLogger(__name__)
 
-Members = dict[str, Any]
 
 SPEC_PREFIX = b"wanted/"
 SPEC_END = b"wanted0"  # the byte after "/"
@@ -142,8 +140,7 @@ class TableSpecs:
         assert wanted.body is not None
         desired = _parsed(wanted.body)
         if desired.name != name:
-            message = f"the path says {name}, TableName says {desired.name}"
-            raise Refused(HTTPStatus.BAD_REQUEST, "Malformed", message)
+            raise malformed(f"the path says {name}, TableName says {desired.name}")
         before = self._wanted.get(name)
         if before is not None and before.deleting and before.uid != wanted.uid:
             if name not in self._catalog.tables:  # Gone a moment ago, and made again at once.

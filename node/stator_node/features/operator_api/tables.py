@@ -8,7 +8,6 @@ Invariant: a client's request is accepted only with the spec that it leads to, o
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any
 
 from stator_core.features.operator_api.specs import desired_table
 from stator_core.model.tables.description import TableStatistics, description
@@ -19,6 +18,7 @@ from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.features.operator_api.change_requests import REFUSALS, ChangeRequests
 from stator_node.features.operator_api.http_messages import (
+    Members,
     OperatorRequest,
     check_members,
     malformed,
@@ -26,8 +26,6 @@ from stator_node.features.operator_api.http_messages import (
 from stator_node.features.operator_api.pool_facts import is_lacking
 from stator_node.features.operator_api.table_specs import TableSpec, TableSpecs
 from stator_node.interfaces import Clock
-
-Members = dict[str, Any]
 
 WAIT_SECONDS_MAX = 30
 NOBODY = "nobody"
@@ -81,7 +79,7 @@ class OperatorTables:
         if "ask" in members:  # First: no spec is on record that has lost its request.
             self._asks.creations.bind(members["ask"], spec.uid)
         self._wanted.put(request.path[1], spec, members.get("replaces"))
-        return await self._accepted(request.path[1], members)
+        return self._accepted(request.path[1], members)
 
     async def delete(self, request: OperatorRequest) -> Members:
         """An object asks that its table be deleted."""
@@ -89,7 +87,7 @@ class OperatorTables:
         generation, table = members.get("generation", 0), members.get("table")
         spec = TableSpec(members["uid"], generation, table, deleting=True)
         self._wanted.delete(request.path[1], spec)
-        return await self._accepted(request.path[1], members)
+        return self._accepted(request.path[1], members)
 
     async def list_change_requests(self, request: OperatorRequest) -> Members:
         """Clients' requests that wait for an object to take them up."""
@@ -107,7 +105,7 @@ class OperatorTables:
         self._asks.refuse(request.path[1], members["error"], members["message"])
         return {}
 
-    async def _accepted(self, name: str, members: Members) -> Members:
+    def _accepted(self, name: str, members: Members) -> Members:
         if "ask" in members:
             self._asks.accept(members["ask"])
         return self._entry(name, self._partition_counts(name))
