@@ -3,8 +3,7 @@
 Read by `sigv4.py`. The forms of the text are in `access_key_forms.py`. A
 changed file is taken over while running; one that is empty or cannot be read changes nothing.
 These keys are administrators'. Those of the account (`accounts/account_cache.py`) are found after
-them. Invariant: `generation` grows and watchers are called whenever any key changed, so caches
-know.
+them. Invariant: watchers are called whenever any key has changed, so caches know.
 """
 
 from __future__ import annotations
@@ -47,7 +46,6 @@ class AccessKeys:
 
     def __init__(self, keys: Mapping[str, AccessKey] | None, path: Path | None = None) -> None:
         self.accepts_any = keys is None
-        self.generation = 0
         self._keys: Mapping[str, AccessKey] = keys or {}
         self._path = path
         self._stamp = _stamp(path) if path is not None else None
@@ -130,7 +128,6 @@ class AccessKeys:
             log.warning("%s holds no access key: every request is refused", self._path)
 
     def _changed(self) -> None:
-        self.generation += 1
         for changed in self._watchers:
             changed()
 

@@ -160,9 +160,8 @@ class Prepared:
 class SignatureVerifier:
     """Verifies requests against the access keys.
 
-    `region` is the only Region taken in a credential scope; None takes any, and so does the mode in
-    which any access key is accepted. There only the form of the signature is checked, unless
-    the key is one of the account's.
+    A credential may be scoped to any Region. Where any access key is accepted, only the form of the
+    signature is checked, unless the key is one of the account's.
     """
 
     def __init__(
@@ -171,7 +170,6 @@ class SignatureVerifier:
         clock: Clock,
         *,
         account: str = "111122223333",
-        region: str | None = None,
         service: bytes = SERVICE,
     ) -> None:
         self._access_keys = access_keys
@@ -179,7 +177,6 @@ class SignatureVerifier:
         self._service = service
         self._now = clock.now
         self.account = account
-        self._region = region.encode() if region is not None else None
         self._prepared: dict[bytes, Prepared] = {}
         self._signing_keys: dict[tuple[str, bytes, bytes], SigningKey] = {}
         self._reload_at = 0.0
@@ -187,11 +184,8 @@ class SignatureVerifier:
 
     def of_service(self, name: str) -> SignatureVerifier:
         """One that takes the same keys, for signatures of that service alone."""
-        region = None if self._region is None else self._region.decode()
         keys, account = self._access_keys, self.account
-        return SignatureVerifier(
-            keys, self._clock, account=account, region=region, service=name.encode()
-        )
+        return SignatureVerifier(keys, self._clock, account=account, service=name.encode())
 
     def verify(self, method: bytes, url: bytes, headers: Headers, body: Body) -> Caller:
         """Who signed this request. Raises DynamoDB's authentication errors."""
@@ -254,7 +248,7 @@ class SignatureVerifier:
 
     def _check_scope(self, credential: Credential, date: bytes) -> None:
         message = ""
-        if not _is_region(credential.region) or self._region not in (None, credential.region):
+        if not _REGION.fullmatch(credential.region):
             message += "Credential should be scoped to a valid region. "
         if credential.service != self._service:
             message += f"Credential should be scoped to correct service: '{text(self._service)}'. "
@@ -386,7 +380,3 @@ def _values(names: list[bytes]) -> Callable[[Headers], tuple[bytes, ...]]:
 
 def _escaped(value: bytes) -> bytes:
     return value.replace(b"%", b"%%")
-
-
-def _is_region(region: bytes) -> bool:
-    return _REGION.fullmatch(region) is not None

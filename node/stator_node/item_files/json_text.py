@@ -94,9 +94,9 @@ def wrong_at(text: str, at: int, cause: str) -> WrongText:
     return WrongText(text.count("\n", 0, at) + 1, f"{cause}.", at - text.rfind("\n", 0, at))
 
 
-def line_of(text: str, path: Path, start: int = 0) -> int:
-    """Where `path` leads from the well-formed value at `start`, as far as it does."""
-    return Lines(text).of(path, start)
+def line_of(text: str, path: Path) -> int:
+    """Where `path` leads in a well-formed text, as far as it does."""
+    return Lines(text).of(path, 0)
 
 
 class Lines:

@@ -104,13 +104,15 @@ def test_a_missing_file_and_a_pair_without_colon_are_refused(tmp_path: Path) -> 
 def test_a_changed_file_is_taken_over_and_the_generation_tells(path: Path) -> None:
     path.write_text("AKIA1 one\n")
     keys = AccessKeys.from_file(path)
+    changes: list[None] = []
+    keys.watch(lambda: changes.append(None))
     keys.reload()
-    assert keys.generation == 0
+    assert len(changes) == 0
 
     change(path, "AKIA2 two\n")
     keys.reload()
 
-    assert keys.generation == 1
+    assert len(changes) == 1
     assert keys.find("AKIA1") is None
     assert keys.find("AKIA2") is not None
 
@@ -119,6 +121,8 @@ def test_a_file_that_became_unreadable_changes_nothing(path: Path) -> None:
     """Nobody is locked out by a half-written file or by a volume that is away."""
     path.write_text("AKIA1 one\n")
     keys = AccessKeys.from_file(path)
+    changes: list[None] = []
+    keys.watch(lambda: changes.append(None))
 
     change(path, "AKIA2\n")
     keys.reload()
@@ -126,7 +130,7 @@ def test_a_file_that_became_unreadable_changes_nothing(path: Path) -> None:
     keys.reload()
 
     assert keys.find("AKIA1") is not None
-    assert keys.generation == 0
+    assert len(changes) == 0
 
 
 def test_a_file_that_others_can_read_is_warned_about_once(

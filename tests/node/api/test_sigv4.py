@@ -33,9 +33,9 @@ MISMATCH = (
 Request = tuple[bytes, bytes, dict[bytes, bytes], bytes | bytearray]
 
 
-def verifier(region: str | None = None, clock: ManualClock | None = None) -> SignatureVerifier:
+def verifier(clock: ManualClock | None = None) -> SignatureVerifier:
     keys = AccessKeys({ACCESS_KEY: AccessKey(ACCESS_KEY, SECRET)})
-    return SignatureVerifier(keys, clock or ManualClock(), region=region)
+    return SignatureVerifier(keys, clock or ManualClock())
 
 
 def request_of(signed: Signed) -> Request:
@@ -224,13 +224,10 @@ def test_every_wrong_element_of_the_scope_is_named_in_order() -> None:
     )
 
 
-def test_a_server_of_one_region_takes_no_other() -> None:
+def test_the_caller_has_the_region_that_it_signed_for() -> None:
     request = request_of(sign(region="us-east-1"))
 
     assert verifier().verify(*request).region == "us-east-1"
-    assert refusal(verifier(region=REGION), request)[1] == (
-        "Credential should be scoped to a valid region. "
-    )
 
 
 def test_errors_come_in_dynamodbs_order() -> None:

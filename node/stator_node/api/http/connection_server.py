@@ -49,15 +49,12 @@ class ConnectionServer(Generic[C]):
         """How many clients are connected."""
         return len(self._connections)
 
-    async def start(
-        self, host: str, port: int, tls: ssl.SSLContext | None = None, *, reuse_port: bool = False
-    ) -> None:
+    async def start(self, host: str, port: int, tls: ssl.SSLContext | None = None) -> None:
         """Listen; port 0 takes any free one. Raises OSError."""
         serve = partial(
             asyncio.get_running_loop().create_server,
             self._connection,
             ssl=open_files.with_capacity_check(tls),
-            reuse_port=reuse_port,
             backlog=BACKLOG,
         )
         self._listener = await Listener.open(serve, host, port)

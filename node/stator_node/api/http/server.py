@@ -7,7 +7,7 @@ sweep of `connection_server.py` also renews the Date header.
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 
 from stator_node.api.http.admission import Admission
 from stator_node.api.http.connection import HttpConnection
@@ -39,7 +39,6 @@ class HttpServer(ConnectionServer[HttpConnection]):
         region: str = "us-east-1",
         limits: HttpLimits | None = None,
         extra_endpoints: Mapping[bytes, ExtraEndpoint] | None = None,
-        random_bytes: Callable[[int], bytes] = os.urandom,
         deduplicate_retries: bool = False,
         sample: Sample | None = None,
         turned_away: RefusalCallback = ignore_refusal,
@@ -52,7 +51,7 @@ class HttpServer(ConnectionServer[HttpConnection]):
         self.admission = Admission()
         self.executor = executor
         self.turned_away = turned_away
-        self.answers = Answers(RequestIds(random_bytes).next)
+        self.answers = Answers(RequestIds(os.urandom).next)
         verify = noting_invocations(verifier.verify) if deduplicate_retries else verifier.verify
         verify = verify if sample is None else noting_traces(verify, sample)
         strangers = UnauthenticatedLimit(clock.monotonic)
