@@ -18,12 +18,14 @@ class CertificateFiles:
 
     def signature(self) -> tuple[object, ...]:
         """Differs whenever a file has been replaced or written to."""
-        states: list[object] = []
-        for path in (self.certificate, self.key):
-            try:
-                found = path.stat()
-            except OSError as error:
-                states.append(type(error).__name__)
-            else:
-                states.append((found.st_ino, found.st_size, found.st_mtime_ns))
-        return tuple(states)
+        return state_of(self.certificate), state_of(self.key)
+
+
+def state_of(path: Path) -> object:
+    """Return a value that changes whenever the file is replaced or written to."""
+    try:
+        # This follows symbolic links: a mounted Kubernetes Secret changes by swapping one.
+        found = path.stat()
+    except OSError as error:
+        return type(error).__name__
+    return found.st_ino, found.st_size, found.st_mtime_ns

@@ -45,7 +45,7 @@ from stator_node.interfaces import Caller, Clock
 if TYPE_CHECKING:
     from _hashlib import HASH
 
-CLOCK_TOLERANCE_SECONDS: Final = 900.0
+CLOCK_TOLERANCE_SECONDS: Final = 900.0  # AWS refuses a signature 15 minutes from its date.
 SERVICE: Final = b"dynamodb"
 TERMINATOR: Final = b"aws4_request"
 PREPARED_MAX: Final = 4_096
@@ -56,7 +56,7 @@ _SIGNATURE_CHARACTERS: Final = 64
 _BLOCK_BYTES: Final = 64
 _REGION: Final = re.compile(rb"[a-z0-9-]{1,64}")
 _INVALID_TOKEN: Final = "The security token included in the request is invalid"
-_MISMATCH: Final = (
+MISMATCH: Final = (
     "The request signature we calculated does not match the signature you provided. Check your AWS "
     "Secret Access Key and signing method. Consult the service documentation for details."
 )
@@ -237,11 +237,10 @@ class SignatureVerifier:
             raise UnrecognizedClientException(f"{_INVALID_TOKEN}.")
         key = self._signing_key(access_key, credential)
         canonical = canonical_request(method, path, pairs, headers, claim.signed_headers, body)
-        to_sign = b"\n".join(
-            (ALGORITHM, date, credential.scope, sha256(canonical).hexdigest().encode())
-        )
-        if not compare_digest(key.sign(to_sign), claim.signature):
-            raise InvalidSignatureException(_MISMATCH)
+        if not compare_digest(
+            key.sign(string_to_sign(date, credential, canonical)), claim.signature
+        ):
+            raise InvalidSignatureException(MISMATCH)
         _check_token(access_key, claim, now)
         self._access_keys.used(access_key, text(self._service), text(credential.region))
         return self._remember(method, url, headers, claim, credential, key, access_key, seconds)
@@ -338,22 +337,32 @@ def canonical_request(
     )
 
 
+def string_to_sign(date: bytes, credential: Credential, canonical: bytes) -> bytes:
+    return b"\n".join((ALGORITHM, date, credential.scope, sha256(canonical).hexdigest().encode()))
+
+
 def _check_time(claim: Claim, date: bytes, seconds: float, now: float) -> None:
     tolerance = CLOCK_TOLERANCE_SECONDS
     if claim.expires is not None and claim.expires.isdigit():
         # A presigned request may ask for less than 15 minutes, never for more.
         tolerance = min(tolerance, float(claim.expires[:6]))
+    check_age(text(date), seconds, now, tolerance)
+
+
+def check_age(
+    date: str, seconds: float, now: float, tolerance: float = CLOCK_TOLERANCE_SECONDS
+) -> None:
+    """Refuse a signature that is older than `tolerance`, or that is dated too far ahead."""
     window = f"{text(basic_format(now))} {{}} 15 min."
     if now - seconds > tolerance:
         limit = text(basic_format(now - CLOCK_TOLERANCE_SECONDS))
         raise InvalidSignatureException(
-            f"Signature expired: {text(date)} is now earlier than {limit} ({window.format('-')})"
+            f"Signature expired: {date} is now earlier than {limit} ({window.format('-')})"
         )
     if seconds - now > CLOCK_TOLERANCE_SECONDS:
         limit = text(basic_format(now + CLOCK_TOLERANCE_SECONDS))
         raise InvalidSignatureException(
-            f"Signature not yet current: {text(date)} is still later than {limit} "
-            f"({window.format('+')})"
+            f"Signature not yet current: {date} is still later than {limit} ({window.format('+')})"
         )
 
 

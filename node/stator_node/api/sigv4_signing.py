@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from hashlib import sha256
-
 from stator_node.api import sigv4
 from stator_node.api.access_key_forms import AccessKey
 from stator_node.api.sigv4_claim import (
@@ -39,8 +37,8 @@ def with_signature(
     credential = Credential(key.access_key_id, date[:8], region.encode(), service, sigv4.TERMINATOR)
     path, query = split_target(target.encode())
     asked = method.encode(), path, query_pairs(query)
-    canonical = sha256(sigv4.canonical_request(*asked, encoded, names, body))
-    to_sign = b"\n".join((ALGORITHM, date, credential.scope, canonical.hexdigest().encode()))
+    canonical = sigv4.canonical_request(*asked, encoded, names, body)
+    to_sign = sigv4.string_to_sign(date, credential, canonical)
     signature = sigv4.derive(key.secret_access_key, credential).sign(to_sign)
     parts = ALGORITHM, key.access_key_id.encode(), credential.scope, names, signature
     authorization = b"%b Credential=%b/%b, SignedHeaders=%b, Signature=%b" % parts

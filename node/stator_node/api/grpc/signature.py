@@ -28,6 +28,7 @@ from stator_core.errors import (
     UnrecognizedClientException,
 )
 from stator_node.api.access_keys import AccessKey, AccessKeys
+from stator_node.api.sigv4 import MISMATCH, check_age
 from stator_node.api.sigv4_claim import basic_format
 
 ALGORITHM = "STATOR-HMAC-SHA256"
@@ -36,8 +37,6 @@ DATE = "x-stator-date"
 SIGNATURE = "x-stator-signature"
 SESSION_TOKEN = "x-stator-session-token"
 DATE_FORMAT = "%Y%m%dT%H%M%SZ"
-
-TOLERANCE_SECONDS = 900  # AWS: a SigV4 signature is refused more than 15 minutes from its date.
 
 
 def string_to_sign(
@@ -54,7 +53,7 @@ def signature_of(secret: str, text: str) -> str:
 
 def sign(key: AccessKey, method: str, request: bytes, now: float) -> tuple[tuple[str, str], ...]:
     """The metadata of one request. `now` is in seconds since the epoch."""
-    date = _date_text(now)
+    date = basic_format(now).decode()
     token = key.session_token or ""
     text = string_to_sign(method, date, key.access_key_id, token, request)
     signature = signature_of(key.secret_access_key, text)
@@ -99,11 +98,7 @@ def verify(
     text = string_to_sign(method, date, access_key, token, request)
     expected = signature_of(key.secret_access_key, text)
     if not hmac.compare_digest(expected.encode(), signature.encode()):
-        raise InvalidSignatureException(
-            "The request signature we calculated does not match the signature you provided. Check "
-            "your AWS Secret Access Key and signing method. Consult the service documentation for "
-            "details."
-        )
+        raise InvalidSignatureException(MISMATCH)
     if key.expiration is not None and key.expiration <= now:
         raise ExpiredTokenException("The security token included in the request is expired")
     return key
@@ -117,21 +112,7 @@ def _check_date(date: str, now: float) -> None:
             f"Date must be in ISO-8601 'basic format'. Got '{date}'. "
             "See http://en.wikipedia.org/wiki/ISO_8601"
         ) from error
-    oldest, newest = now - TOLERANCE_SECONDS, now + TOLERANCE_SECONDS
-    if moment.timestamp() < int(oldest):
-        raise InvalidSignatureException(
-            f"Signature expired: {date} is now earlier than {_date_text(oldest)} "
-            f"({_date_text(now)} - 15 min.)"
-        )
-    if moment.timestamp() > newest:
-        raise InvalidSignatureException(
-            f"Signature not yet current: {date} is still later than {_date_text(newest)} "
-            f"({_date_text(now)} + 15 min.)"
-        )
-
-
-def _date_text(seconds: float) -> str:
-    return basic_format(seconds).decode()
+    check_age(date, moment.timestamp(), int(now))
 
 
 def _text(value: str | bytes) -> str:

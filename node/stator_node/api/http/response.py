@@ -53,7 +53,7 @@ class Answers:
     """Writes answers. `request_id()` gives a new id each time."""
 
     def __init__(self, request_id: Callable[[], bytes]) -> None:
-        self._request_id = request_id
+        self.new_request_id = request_id
         self._date = b""
         self._usual: dict[bytes | None, bytes] = {}  # by content type
         self._overloaded: dict[bytes | None, bytes] = {}  # the same
@@ -73,12 +73,12 @@ class Answers:
     def usual(self, body: bytes, asked_in: bytes | None = JSON_TYPE) -> bytes:
         """A result on a connection that stays open, for a request of this content type."""
         form = self._usual.get(asked_in) or self._usual[json_type(asked_in)]
-        return form % (len(body), self._request_id(), zlib.crc32(body), body)
+        return form % (len(body), self.new_request_id(), zlib.crc32(body), body)
 
     def overloaded(self, asked_in: bytes | None) -> bytes:
         """OVERLOADED on a connection that stays open, for a request of this content type."""
         form = self._overloaded.get(asked_in) or self._overloaded[json_type(asked_in)]
-        return form % self._request_id()
+        return form % self.new_request_id()
 
     def write(self, answer: Answer, request_id: bytes | None = None) -> bytes:
         """Any other answer."""
@@ -94,15 +94,11 @@ class Answers:
             b"Content-Type: %b\r\n" % answer.content_type if answer.content_type else b"",
             len(body),
             b"close" if answer.close else b"keep-alive",
-            request_id or answer.request_id or self._request_id(),
+            request_id or answer.request_id or self.new_request_id(),
             zlib.crc32(body),
             answer.headers,
         )
         return head + body if answer.send_body else head
-
-    def new_request_id(self) -> bytes:
-        """An id for an answer that is also logged."""
-        return self._request_id()
 
 
 def json_type(asked_in: bytes | None) -> bytes:

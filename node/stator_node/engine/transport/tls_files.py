@@ -15,6 +15,8 @@ from ipaddress import ip_address
 from pathlib import Path
 from typing import NoReturn
 
+from stator_node.api.certificate_files import state_of
+
 SHOWN_CHARACTERS_MAX = 200  # of the names in a mismatched certificate
 
 
@@ -79,15 +81,7 @@ class TlsFiles:
 
     def signature(self) -> tuple[object, ...]:
         """Return a value that changes whenever a file is replaced or written to."""
-        return tuple(_state_of(path) for path in (self.certificate, self.key, self.authority))
-
-
-def _state_of(path: Path) -> object:
-    try:
-        found = path.stat()
-    except OSError as error:
-        return type(error).__name__
-    return found.st_ino, found.st_size, found.st_mtime_ns
+        return tuple(state_of(path) for path in (self.certificate, self.key, self.authority))
 
 
 def dns_names(connection: ssl.SSLObject) -> list[str]:
