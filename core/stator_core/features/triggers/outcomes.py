@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from abc import ABC, abstractmethod
 from collections.abc import Sequence
 from typing import Any, Final, NamedTuple
 
@@ -62,7 +63,7 @@ def one_line(text: str) -> str:
     return "".join(it if it.isprintable() else " " for it in text[:PROBLEM_CHARACTERS_MAX])
 
 
-class Requests:
+class Requests(ABC):
     """What has come of the requests of one call, whose records are done in any order.
 
     Records are known by their places in the batch. Those that are `_left` have met `_failure`.
@@ -74,9 +75,9 @@ class Requests:
         self._refused: dict[int, str] = {}
         self._failure: Outcome | None = None
 
+    @abstractmethod
     def note_answer(self, part: Sequence[Any], status: int, answer: bytes, /) -> None:
         """Read the answer to the request that carried `part` of the records."""
-        raise NotImplementedError
 
     def note_failure(self, failure: Outcome) -> None:
         self._failure = self._failure or failure

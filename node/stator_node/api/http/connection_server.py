@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import ssl
+from abc import ABC, abstractmethod
 from functools import partial
 from typing import Any, Generic, Protocol, TypeVar
 
@@ -30,7 +31,7 @@ class Connection(Protocol):
 C = TypeVar("C", bound=Connection)
 
 
-class ConnectionServer(Generic[C]):
+class ConnectionServer(ABC, Generic[C]):
     _listener: Listener
     _timer: asyncio.TimerHandle
 
@@ -93,9 +94,9 @@ class ConnectionServer(Generic[C]):
         if not self._connections:
             self._all_gone.set()
 
+    @abstractmethod
     def _connection(self) -> Any:
         """Make the connection for a new client: a `C` that is also an `asyncio.Protocol`."""
-        raise NotImplementedError
 
     def _sweep_again(self) -> None:
         loop = asyncio.get_running_loop()
