@@ -177,14 +177,22 @@ class Endpoint:
 
         return self.patiently(operation, send)
 
-    def describe(self, name: str) -> Description | None:
+    def call_or_none(
+        self, operation: str, body: dict[str, Any], code: str
+    ) -> dict[str, Any] | None:
+        """Return the answer, or None if the call is refused with this error code."""
         try:
-            table: Description = self.call("DescribeTable", {"TableName": name})["Table"]
+            return self.call(operation, body)
         except Refused as error:
-            if error.code == "ResourceNotFoundException":
+            if error.code == code:
                 return None
             raise
-        return table
+
+    def describe(self, name: str) -> Description | None:
+        answer = self.call_or_none(
+            "DescribeTable", {"TableName": name}, "ResourceNotFoundException"
+        )
+        return None if answer is None else answer["Table"]
 
     def table(self, name: str) -> Description:
         if (table := self.describe(name)) is None:

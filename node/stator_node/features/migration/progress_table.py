@@ -18,7 +18,7 @@ from stator_core.features.migration import progress as progress_format
 from stator_core.features.migration.failure import BEGIN_AGAIN, MigrationFailed, NeedsDecision
 from stator_core.features.migration.progress import Progress
 from stator_node.clock import SystemClock
-from stator_node.features.migration.endpoint import POLL_SECONDS, Endpoint, Refused
+from stator_node.features.migration.endpoint import POLL_SECONDS, Endpoint
 from stator_node.features.migration.settings import PROGRESS_TABLE as NAME
 
 FINISH_SECONDS: Final = 15.0
@@ -57,11 +57,7 @@ class Entry(NamedTuple):
 
 def create(endpoint: Endpoint) -> None:
     if endpoint.describe(NAME) is None:
-        try:
-            endpoint.call("CreateTable", _CREATION)
-        except Refused as error:
-            if error.code != "ResourceInUseException":
-                raise
+        endpoint.call_or_none("CreateTable", _CREATION, "ResourceInUseException")
     while (table := endpoint.describe(NAME)) is None or table["TableStatus"] == "CREATING":
         endpoint.wait_because(f"is creating {NAME}")
 
@@ -74,13 +70,9 @@ class ProgressItem:
         self._where = {"TableName": NAME, "Key": {"target": {"S": table}}}
 
     def read(self) -> Entry:
-        try:
-            answer = self.endpoint.call("GetItem", self._where | {"ConsistentRead": True})
-        except Refused as error:
-            if error.code == "ResourceNotFoundException":
-                return Entry()
-            raise
-        return _entry(answer.get("Item", {}))
+        request = self._where | {"ConsistentRead": True}
+        answer = self.endpoint.call_or_none("GetItem", request, "ResourceNotFoundException")
+        return Entry() if answer is None else _entry(answer.get("Item", {}))
 
     def count_finish(self) -> None:
         """Writers may have worked since an earlier `finish`, so what that one proved is void."""
@@ -102,12 +94,10 @@ class ProgressItem:
             "ExpressionAttributeValues": {name: _value(each) for name, each in values.items()},
             "ReturnValues": "ALL_NEW",
         }
-        try:
-            return _entry(self.endpoint.call("UpdateItem", request)["Attributes"])
-        except Refused as error:
-            if error.code == "ConditionalCheckFailedException":
-                return None
-            raise
+        answer = self.endpoint.call_or_none(
+            "UpdateItem", request, "ConditionalCheckFailedException"
+        )
+        return None if answer is None else _entry(answer["Attributes"])
 
 
 class Lease:

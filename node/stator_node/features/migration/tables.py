@@ -137,9 +137,4 @@ def _with_stream(name: str, view: str) -> dict[str, Any]:
 
 def _if_known(endpoint: Endpoint, operation: str, request: dict[str, Any]) -> dict[str, Any]:
     """A server without the operation has no such setting."""
-    try:
-        return endpoint.call(operation, request)
-    except Refused as error:
-        if error.code == "UnknownOperationException":
-            return {}
-        raise
+    return endpoint.call_or_none(operation, request, "UnknownOperationException") or {}
