@@ -60,3 +60,13 @@ def aligned(rows: Sequence[Sequence[str]]) -> str:
         for row in rows
     )
     return "".join(f"{line}\n" for line in lines)
+
+
+def table_text(head: str, rows: Sequence[Sequence[object]]) -> str:
+    """Return the rows under the words of `head`, and an empty line. Without rows it is empty."""
+    return aligned([head.split(), *([*map(str, row)] for row in rows)]) + "\n" if rows else ""
+
+
+def counted(count: int, noun: str) -> str:
+    """`1 item`, `1,200 items`."""
+    return f"{count:,} {noun}{'' if count == 1 else 's'}"

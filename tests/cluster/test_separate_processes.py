@@ -17,7 +17,7 @@ from typing import Any
 import pytest
 
 from cluster.separate import ZONES, Pods, Process, client_of, create_music, has, put
-from stator_node.cli.backups.endpoint import Endpoint
+from stator_node.cli.endpoint import Endpoint
 from support import service_clients
 from support.access_policies import deny, document
 from support.blackbox import Connection, surely, switch_insights_on, wait_for

@@ -16,7 +16,7 @@ from cluster.subjects import create, create_history, reading, user_with_key
 from cluster.zoned_pool import ADMINISTRATOR, Api, key_file, status_of, together, until
 from cluster.zones import TABLE
 from simulation import bank
-from stator_node.cli.backups.endpoint import Endpoint, Unanswered
+from stator_node.cli.endpoint import Endpoint, Unanswered
 from stator_node.engine.storage.folder import DataFolder
 from stator_node.engine.storage.rocksdb import RocksItemStore
 from stator_node.features.encryption.key_sources.file_key_source import FileKeySource

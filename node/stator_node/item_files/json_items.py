@@ -18,6 +18,7 @@ from stator_node.item_files.plain_items import as_unsaid, item_from_plain
 from stator_node.item_files.questions import Dialogue, Entry, Question
 from stator_node.item_files.schemas import Schema
 from stator_node.item_files.values import WrongValue, cut, item_from_typed, quoted
+from stator_node.printing import counted
 
 _BETWEEN: Final = re.compile(r"[ \t\r\n\ufeff\x1a]*")  # values; files may have been joined
 # What the answer of GetItem or the request of PutItem has beside `Item`.
@@ -109,7 +110,7 @@ class JsonItems:
             if len(counts) > _TABLES_OFFERED_MAX:
                 raise WrongText(line(), f"The file has {len(counts):,} tables. Leave only one.")
             options = {
-                name: f"{cut(name)}, with {count:,} item{'' if count == 1 else 's'}"
+                name: f"{cut(name)}, with {counted(count, 'item')}"
                 for name, count in counts.items()
             }
             cause = f"The file has items of {len(counts)} tables. Choose the one to take them from."

@@ -9,8 +9,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from stator_node.cli.access.arguments import ExplainSettings
-from stator_node.cli.backups.endpoint import Endpoint, Refused
-from stator_node.cli.backups.listing import Json
+from stator_node.cli.endpoint import Endpoint, Json, Refused
 from stator_node.printing import printable
 
 FILE = "file://"

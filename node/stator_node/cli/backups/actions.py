@@ -15,16 +15,11 @@ from typing import Any
 
 from stator_core.times import time_text
 from stator_node.cli.backups.arguments import ArchiveSettings
-from stator_node.cli.backups.endpoint import Endpoint, Refused, Unanswered
-from stator_node.cli.backups.listing import (
-    listing,
-    pool_restore,
-    table_text,
-    window_cells,
-)
+from stator_node.cli.backups.listing import listing, pool_restore, window_cells
 from stator_node.cli.backups.progress import StatusLine, progress_text
+from stator_node.cli.endpoint import Call, Endpoint, Json, Refused, Unanswered
+from stator_node.printing import table_text
 
-Json = dict[str, Any]
 PAUSE_SECONDS_MIN = 0.05
 PAUSE_SECONDS_MAX = 2.0
 BAR_SECONDS = 0.5
@@ -50,7 +45,7 @@ class ArchiveCommand:
     def __init__(
         self,
         settings: ArchiveSettings,
-        call: Callable[[str, Json], Json],
+        call: Call,
         sleep: Callable[[float], None] = time.sleep,
         now: Callable[[], float] = time.monotonic,
     ) -> None:

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from typing import Any
 
 from stator_core.times import time_text
-from stator_node.printing import aligned
+from stator_node.printing import table_text
 
 Json = dict[str, Any]
 _POOL_RESTORE = {
@@ -55,10 +54,6 @@ def pool_restore(restore: Json) -> str:
     text += "".join(f"Warning: {each}\n" for each in (*warnings, *restore["Warnings"]))
     pool = f"The pool {restore['Owner']} as of {time_text(restore['RestoreDateTime'])}"
     return f"{text}{pool} {_POOL_RESTORE[restore['Status']]}.\n"
-
-
-def table_text(head: str, rows: Sequence[Sequence[object]]) -> str:
-    return aligned([head.split(), *([*map(str, row)] for row in rows)]) + "\n" if rows else ""
 
 
 def window_cells(table: Json) -> tuple[str, str]:

@@ -5,16 +5,14 @@ from __future__ import annotations
 import json
 import os
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 
 from stator_core.times import time_text
-from stator_node.cli.backups.endpoint import Endpoint, Refused
-from stator_node.cli.backups.listing import Json, table_text
+from stator_node.cli.endpoint import OWN_REGION, Call, Endpoint, Json, Refused
 from stator_node.cli.global_tables.arguments import ReplicationSettings
+from stator_node.printing import table_text
 
 READS = {"status": "StatorDescribeReplication", "conflicts": "StatorListConflicts"}
-# No Region has this name, so the endpoint's own answers, unless the environment names another.
-OWN_REGION = {"AWS_DEFAULT_REGION": "own-region"}
 
 
 def run(settings: ReplicationSettings) -> int:
@@ -22,7 +20,7 @@ def run(settings: ReplicationSettings) -> int:
     return carry_out(settings, Endpoint(settings.endpoint_url, {**OWN_REGION, **os.environ}).call)
 
 
-def carry_out(settings: ReplicationSettings, call: Callable[[str, Json], Json]) -> int:
+def carry_out(settings: ReplicationSettings, call: Call) -> int:
     action = settings.action
     given = {"TableName": settings.table, "RegionName": settings.region}
     members: Json = {name: value for name, value in given.items() if value is not None}

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Final
 
 from stator_node.cli.kubectl.kubectl import Forward, Kubectl, KubectlFailed
-from stator_node.cli.kubectl.pool_view import NoSuchPod, PoolView
+from stator_node.cli.kubectl.pool_view import NoSuchPod, PoolView, is_ready
 from stator_node.processes import console
 from stator_node.roles.role import CannotStart
 from stator_node.roles.settings import ConsoleSettings
@@ -63,8 +63,7 @@ def _open(url: str) -> None:
 def _gateway(view: PoolView) -> tuple[str, dict[str, str]]:
     """A pod that serves, and its flags."""
     for pod in view.pods_of(GATEWAY):
-        conditions = {it["type"]: it["status"] for it in pod["status"].get("conditions", ())}
-        if conditions.get("Ready") == "True" and "deletionTimestamp" not in pod["metadata"]:
+        if is_ready(pod):
             words = (word for each in pod["spec"]["containers"] for word in each.get("args", ()))
             return pod["metadata"]["name"], dict(word.partition("=")[::2] for word in words)
     raise NoSuchPod(f"no gateway of pool {view.name} is ready: see `kubectl stator status`")

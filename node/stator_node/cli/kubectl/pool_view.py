@@ -136,14 +136,17 @@ def _pods(view: PoolView) -> str:
     return aligned(rows) if view.pods else "It has no pods.\n"
 
 
+def is_ready(pod: Object) -> bool:
+    conditions = {it["type"]: it["status"] for it in pod.get("status", {}).get("conditions", [])}
+    return conditions.get("Ready") == "True" and "deletionTimestamp" not in pod["metadata"]
+
+
 def _pod_of(pod: Object) -> Object:
-    status = pod.get("status", {})
-    conditions = {each["type"]: each["status"] for each in status.get("conditions", [])}
-    containers = status.get("containerStatuses", [])
+    containers = pod.get("status", {}).get("containerStatuses", [])
     return {
         "name": pod["metadata"]["name"],
         "component": _label(pod, COMPONENT_LABEL),
-        "ready": conditions.get("Ready") == "True" and "deletionTimestamp" not in pod["metadata"],
+        "ready": is_ready(pod),
         "restarts": sum(each["restartCount"] for each in containers),
         "node": pod.get("spec", {}).get("nodeName"),
     }

@@ -11,9 +11,7 @@ from dataclasses import replace
 from typing import Any
 
 from stator_node.cli.kubectl.kubectl import Kubectl, KubectlFailed
-from stator_node.cli.kubectl.pool_view import POOL_LABEL, PoolView, pool_of_pod
-
-Object = dict[str, Any]
+from stator_node.cli.kubectl.pool_view import POOL_LABEL, Object, PoolView, pool_of_pod
 
 SUPERVISOR = "supervisor"
 

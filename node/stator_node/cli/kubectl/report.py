@@ -19,8 +19,6 @@ from stator_node.cli.kubectl.kubectl import Kubectl, KubectlFailed
 from stator_node.cli.kubectl.pool_view import POOL_LABEL, PoolView, describe
 from stator_node.cli.kubectl.pools import find_pools, with_cluster
 
-Object = dict[str, Any]
-
 # Of the whole namespace: a pool's own, and what may stand in its way.
 KINDS = {
     "storagepools": "storagepools.stator.dev",

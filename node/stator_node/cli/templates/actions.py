@@ -17,7 +17,7 @@ from stator_core.features.templates import objects
 from stator_core.features.templates.template import Template
 from stator_core.located import FileRefused
 from stator_core.services import ServiceError
-from stator_node.cli.backups.endpoint import Endpoint, Refused
+from stator_node.cli.endpoint import Endpoint, Refused
 from stator_node.cli.templates.arguments import ApplySettings
 from stator_node.features.templates import files, manifests
 from stator_node.features.templates.applying import Applier

@@ -8,18 +8,15 @@ from __future__ import annotations
 import json
 import os
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from typing import Final
 
 from stator_core.features.triggers import progress
 from stator_core.times import time_text
-from stator_node.cli.backups.endpoint import Endpoint, Refused
-from stator_node.cli.backups.listing import Json, table_text
-from stator_node.cli.global_tables.actions import OWN_REGION
+from stator_node.cli.endpoint import OWN_REGION, Call, Endpoint, Json, Refused
 from stator_node.cli.triggers.arguments import TriggersSettings
-from stator_node.printing import printable
+from stator_node.printing import counted, printable, table_text
 
-Call = Callable[[str, Json], Json]
 _LOST: Final = {
     progress.DROPPED: "dropped: its table of dead letters was full",
     progress.MISSED: "missed: not delivered within 24 hours",
@@ -84,7 +81,7 @@ def _notes(trigger: Json) -> Iterator[str]:
     if "Owner" in trigger:
         yield f"belongs to the Trigger object {trigger['Owner']}"
     if "MaximumConcurrency" in trigger:
-        yield f"makes at most {_counted(trigger['MaximumConcurrency'], 'call')} at a time"
+        yield f"makes at most {counted(trigger['MaximumConcurrency'], 'call')} at a time"
     if "EndedAt" in trigger:
         yield f"its stream ended at {time_text(trigger['EndedAt'])}"
     if trigger["SendsExistingItems"]:
@@ -97,7 +94,7 @@ def _notes(trigger: Json) -> Iterator[str]:
         yield f"last error, at {time_text(trigger['LastFailedAt'])}: {trigger['LastError']}"
     for name, said in _LOST.items():
         if count := trigger["Counts"].get(name):  # An earlier release lacks some.
-            yield f"{_counted(count, 'record')} {said}"
+            yield f"{counted(count, 'record')} {said}"
 
 
 def _dead_letters(settings: TriggersSettings, call: Call) -> None:
@@ -108,11 +105,11 @@ def _dead_letters(settings: TriggersSettings, call: Call) -> None:
         if settings.output == "json":
             print(json.dumps(letter))
             continue
-        calls, when = _counted(letter["Calls"], "call"), time_text(letter["GivenUpAt"])
+        calls, when = counted(letter["Calls"], "call"), time_text(letter["GivenUpAt"])
         print(printable(f"{when}  {letter['Condition']} after {calls}: {letter['Error']}"))
         print(printable(f"  {letter['Record']}"))
     if settings.output != "json":
-        print(f"{_counted(count, 'dead letter')}.")
+        print(f"{counted(count, 'dead letter')}.")
 
 
 def _redrive(settings: TriggersSettings, call: Call) -> None:
@@ -135,10 +132,6 @@ def _count_pages(settings: TriggersSettings, call: Call, operation: str, member:
         if refused:
             raise Refused(f"the target has refused {refused:,} again, which stay: {reason}")
     finally:
-        said = f"{member} {_counted(count, 'dead letter')}."
+        said = f"{member} {counted(count, 'dead letter')}."
         if has_begun:
             print(json.dumps({member: count}) if settings.output == "json" else said)
-
-
-def _counted(count: int, what: str) -> str:
-    return f"{count:,} {what}{'' if count == 1 else 's'}"

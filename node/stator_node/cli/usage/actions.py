@@ -5,18 +5,13 @@ from __future__ import annotations
 import json
 import os
 import sys
-from collections.abc import Callable
 
 from stator_core.features.backups.archive.schedule import ArchivedLoad, requests_per_day
 from stator_core.features.capacity.cost.estimate import MONTH_HOURS
-from stator_node.cli.backups.endpoint import Endpoint, Refused
-from stator_node.cli.backups.listing import Json
-from stator_node.cli.global_tables.actions import OWN_REGION
+from stator_node.cli.endpoint import OWN_REGION, Call, Endpoint, Json, Refused
 from stator_node.cli.usage.arguments import CostSettings, HotSettings
 from stator_node.cli.usage.listing import cost_listing, hot_listing
 from stator_node.features.capacity.cost import price_file
-
-Call = Callable[[str, Json], Json]
 
 
 def run(settings: HotSettings | CostSettings) -> int:

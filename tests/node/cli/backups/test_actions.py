@@ -6,7 +6,7 @@ import pytest
 
 from stator_node.cli import commands
 from stator_node.cli.backups.actions import PATIENCE_SECONDS, ArchiveCommand
-from stator_node.cli.backups.endpoint import Unanswered
+from stator_node.cli.endpoint import Unanswered
 
 THERE = {"Configured": True}
 RUNNING = {"Status": "IN_PROGRESS", "Message": "restoring"}

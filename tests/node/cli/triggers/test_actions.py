@@ -5,8 +5,8 @@ import json
 import pytest
 
 from stator_core.features.triggers.progress import COUNTS
-from stator_node.cli.backups.endpoint import Unanswered
 from stator_node.cli.commands import parse
+from stator_node.cli.endpoint import Unanswered
 from stator_node.cli.triggers.actions import carry_out
 
 HOSTILE = "a\x1b[2J\nb\u202e"

@@ -25,6 +25,7 @@ from stator_node.item_files import json_text
 from stator_node.item_files.json_text import WrongText
 from stator_node.item_files.schemas import key_from
 from stator_node.item_files.values import WrongValue
+from stator_node.printing import counted
 
 routes = Routes()
 
@@ -116,7 +117,7 @@ def _outcome(
 def _so_far(job: Bulk, did: str) -> str:
     skipped = f" Skipped {job.skipped:,} that the table has already." if job.skipped else ""
     gone = f" Someone else had deleted {job.gone:,}." if job.gone else ""
-    return f"{did} {job.done:,} item{'' if job.done == 1 else 's'}.{skipped}{gone}"
+    return f"{did} {counted(job.done, 'item')}.{skipped}{gone}"
 
 
 def _back(visit: Visit) -> str:

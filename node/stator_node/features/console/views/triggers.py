@@ -14,6 +14,7 @@ from stator_node.features.console.tables import fields
 from stator_node.features.console.tables.parts import back, described, listed, parts, tab
 from stator_node.features.console.tables.value_text import key_text
 from stator_node.features.console.web.visit import Routes, Visit, url
+from stator_node.printing import counted
 
 routes = Routes()
 
@@ -93,14 +94,14 @@ async def _letters(visit: Visit, uuid: str) -> Json:
     return page
 
 
-async def _through_letters(visit: Visit, operation: str, counted: str) -> web.Response:
+async def _through_letters(visit: Visit, operation: str, member: str) -> web.Response:
     """What was done is said also where the rest fails."""
     asked: Json = {"UUID": (await _named(visit))["UUID"]}
     count, ends, rest = 0, time.monotonic() + WORK_SECONDS, ""
     try:
         while True:
             page = await visit.api(operation, **asked)
-            count += page[counted]
+            count += page[member]
             if "Refused" in page:
                 rest = f" Those that the target has refused again stay: {page['Reason']}"
             if "Problem" in page:
@@ -114,13 +115,13 @@ async def _through_letters(visit: Visit, operation: str, counted: str) -> web.Re
             asked["Marker"] = page.get("NextMarker", asked.get("Marker"))
     except Problem as problem:
         if count or type(problem) is Problem:
-            raise Problem(f"{_said(counted, count)} The rest stays: {problem}") from None
+            raise Problem(f"{_said(member, count)} The rest stays: {problem}") from None
         raise
-    return _to_trigger(visit, _said(counted, count) + rest)
+    return _to_trigger(visit, _said(member, count) + rest)
 
 
-def _said(counted: str, count: int) -> str:
-    return f"{counted} {count:,} dead letter{'' if count == 1 else 's'}."
+def _said(member: str, count: int) -> str:
+    return f"{member} {counted(count, 'dead letter')}."
 
 
 async def _triggers(visit: Visit) -> list[Json]:

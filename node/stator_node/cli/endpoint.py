@@ -8,7 +8,7 @@ from __future__ import annotations
 import http.client
 import ssl
 import time
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from contextlib import closing
 from typing import Any
 from urllib.parse import urlsplit
@@ -20,6 +20,11 @@ from stator_node.api.access_key_forms import AccessKey
 from stator_node.api.sigv4_signing import with_signature
 
 ANSWER_SECONDS_MAX = 60.0
+# No Region has this name, so the endpoint's own answers, unless the environment names another.
+OWN_REGION = {"AWS_DEFAULT_REGION": "own-region"}
+
+Json = dict[str, Any]
+Call = Callable[[str, Json], Json]  # `Endpoint.call`
 
 
 class Refused(Exception):
@@ -40,7 +45,7 @@ class Endpoint:
         self._parts = urlsplit(url)
         self._environment = {name: value for name, value in environment.items() if value}
 
-    def call(self, operation: str, members: dict[str, Any]) -> dict[str, Any]:
+    def call(self, operation: str, members: Json) -> Json:
         """Raises Refused."""
         try:
             body = orjson.dumps(members)
@@ -57,7 +62,7 @@ class Endpoint:
             raise Refused("a name or an AWS_ variable has characters that cannot be sent") from None
         kind = Unanswered if status >= 500 else Refused
         try:
-            answer: dict[str, Any] = {**orjson.loads(text or b"{}")}  # TagResource answers nothing.
+            answer: Json = {**orjson.loads(text or b"{}")}  # TagResource answers nothing.
             if status == 200:
                 return answer
             name = str(answer["__type"]).rpartition("#")[2]

@@ -2,7 +2,7 @@
 
 import pytest
 
-from stator_node.cli.backups.endpoint import Endpoint, Refused, Unanswered
+from stator_node.cli.endpoint import Endpoint, Refused, Unanswered
 from support.blackbox import ACCESS_KEY, SECRET
 from support.certificates import Authority
 
