@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from aiohttp import web
 
+from stator_node.features.console.client.protocols import Json
 from stator_node.features.console.tables import fields
 from stator_node.features.console.tables.parts import back, described, tab
 from stator_node.features.console.web.visit import Routes, Visit
@@ -24,26 +25,14 @@ async def create(visit: Visit) -> web.Response:
     index = fields.index(visit, "", attributes.schema(visit))
     if fields.is_provisioned(table):
         index["ProvisionedThroughput"] = fields.units(visit)
-    await visit.api(
-        "UpdateTable",
-        TableName=visit.table,
-        AttributeDefinitions=attributes.definitions(),
-        GlobalSecondaryIndexUpdates=[{"Create": index}],
-    )
-    return back(visit, "indexes", f"The index {index['IndexName']} was added.")
+    return await _add(visit, "GlobalSecondaryIndexUpdates", index, attributes)
 
 
 @routes.post("/tables/{table}/indexes/vector")
 async def create_vector_index(visit: Visit) -> web.Response:
     attributes = fields.Attributes((await described(visit))["AttributeDefinitions"])
     index = fields.vector_index(visit, attributes.search_schema(visit))
-    await visit.api(
-        "UpdateTable",
-        TableName=visit.table,
-        AttributeDefinitions=attributes.definitions(),
-        VectorIndexUpdates=[{"Create": index}],
-    )
-    return back(visit, "indexes", f"The index {index['IndexName']} was added.")
+    return await _add(visit, "VectorIndexUpdates", index, attributes)
 
 
 @routes.post("/tables/{table}/indexes/delete")
@@ -55,3 +44,9 @@ async def delete(visit: Visit) -> web.Response:
     updates = {member: [{"Delete": {"IndexName": name}}]}
     await visit.api("UpdateTable", TableName=visit.table, **updates)
     return back(visit, "indexes", f"The index {name} was deleted.")
+
+
+async def _add(visit: Visit, member: str, index: Json, keys: fields.Attributes) -> web.Response:
+    asked = {"AttributeDefinitions": keys.definitions(), member: [{"Create": index}]}
+    await visit.api("UpdateTable", TableName=visit.table, **asked)
+    return back(visit, "indexes", f"The index {index['IndexName']} was added.")
