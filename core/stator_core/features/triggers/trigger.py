@@ -126,6 +126,10 @@ class Definition:
     on_failure: Target | None = None
     has_fed_index: bool = False
 
+    @property
+    def feeds_index(self) -> bool:
+        return self.target is not None and self.target.is_index
+
 
 def trigger_of(stored: Json) -> Trigger:
     feed, settings = TableTrigger(**stored["feed"]), _settings_of(stored["settings"])

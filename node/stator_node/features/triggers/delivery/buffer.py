@@ -61,11 +61,11 @@ class Buffer:
 
     async def measure(self, counts: Counter[str]) -> None:
         """Read the new changes until an object is due, or to their end, or for `READ_SECONDS`."""
-        tally, settings = self._tally, self.definition.settings
+        tally, definition = self._tally, self.definition
         self.has_unread, ends_at = True, self._now() + READ_SECONDS
         while self.has_unread and self.seconds_left() and self._now() < ends_at:
             filtered = Counter[str]()
-            read = await self._group.changes(tally, settings, STAMPS, filtered, self._measured)
+            read = await self._group.changes(tally, definition, STAMPS, filtered, self._measured)
             self._measured, self.has_unread = read.until, not read.is_all
             if tally.records:
                 self._found_at = min(self._found_at, self._now())
@@ -81,7 +81,7 @@ class Buffer:
         batch, ends_at = self.new_batch(), self._now() + READ_SECONDS
         while True:
             known = len(batch.records)
-            following, last = await self._group.items(batch, self.definition.settings, start, after)
+            following, last = await self._group.items(batch, self.definition, start, after)
             batch.records[known:] = [s3.read_at(each, last) for each in batch.records[known:]]
             if following is None or batch.is_full or self._now() >= ends_at:
                 return batch.records, following

@@ -177,9 +177,7 @@ class Deliverer(Consumer):
         """Some of those that exist, each after its changes so far and before all later ones."""
         await self.await_earlier_writes()
         batch = Batch(definition.settings)
-        following, until = await self._group.items(
-            batch, definition.settings, start, self._sent, is_index=_is_index(definition)
-        )
+        following, until = await self._group.items(batch, definition, start, self._sent)
         while not await self._send_changes(definition, until):
             pass
         if batch.records:
@@ -232,7 +230,7 @@ class Deliverer(Consumer):
         batch = batch or Batch(definition.settings)
         read = await self._gather(batch, definition, until)
         if batch.records:
-            if _is_index(definition) and any(each.is_removal for each in batch.records):
+            if definition.feeds_index and any(each.is_removal for each in batch.records):
                 # Else a successor may repeat an older put when the index has forgotten the delete.
                 self.save_cursor()
                 await settle(self.source.commit)
@@ -246,9 +244,9 @@ class Deliverer(Consumer):
     async def _gather(self, batch: Batch, definition: Definition, until: int) -> Changes:
         """From its first record on, a batch waits for its batching window or until it is full."""
         now, settings = self.now, definition.settings
-        is_index, counts = _is_index(definition), self._calls.counts
-        apart = INDEX_GATHER_SECONDS if is_index and until == STAMPS else GATHER_SECONDS
-        read = partial(self._group.changes, batch, settings, until, counts, is_index=is_index)
+        gathers_longer = definition.feeds_index and until == STAMPS
+        apart = INDEX_GATHER_SECONDS if gathers_longer else GATHER_SECONDS
+        read = partial(self._group.changes, batch, definition, until, self._calls.counts)
         found = await read(self._sent)
         due = now() + (settings.batching_window_seconds if until == STAMPS else 0)
         if batch.records and not batch.is_full and (left := self._called_at + apart - now()) > 0:
@@ -309,7 +307,7 @@ class Deliverer(Consumer):
             outcome = await self._context.call(definition, event, self.confirm)
         calls.called_at = clock.now()
         calls.counts[DELIVERED] += outcome.delivered
-        if definition.target.is_index:
+        if definition.feeds_index:
             calls.counts[delivered_to(definition.target.place)] += outcome.delivered
         calls.counts[SKIPPED] += outcome.skipped
         if self._window is not None and (outcome.done or outcome.problem is None):
@@ -363,7 +361,3 @@ class Deliverer(Consumer):
 
     def _milliseconds(self) -> int:
         return int(self._context.clock.now() * 1000)
-
-
-def _is_index(definition: Definition) -> bool:
-    return definition.target is not None and definition.target.is_index

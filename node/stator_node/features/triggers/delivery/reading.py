@@ -10,7 +10,7 @@ from collections import Counter
 from stator_core.features.triggers.batches import Batch
 from stator_core.features.triggers.progress import FILTERED
 from stator_core.features.triggers.records import KinesisRecords, StreamRecords
-from stator_core.features.triggers.trigger import Settings
+from stator_core.features.triggers.trigger import Definition, Settings
 from stator_core.model.formats import change_format
 from stator_core.model.keys.key_format import hash_of
 from stator_core.model.tables.table import TableTrigger
@@ -34,18 +34,11 @@ class GroupReader:
         return GroupReader(FeedReader(self._reader.source), self._trigger, self._group)
 
     async def changes(
-        self,
-        batch: Batch,
-        settings: Settings,
-        until: int,
-        counts: Counter[str],
-        after: int,
-        *,
-        is_index: bool = False,
+        self, batch: Batch, definition: Definition, until: int, counts: Counter[str], after: int
     ) -> Changes:
         """Add those of one portion to a batch, up to the stamp `until`."""
         changes = await self._reader.changes(after, CHANGES, until)
-        records = self._records(settings, is_index=is_index)
+        records = self._records(definition.settings, is_lean=definition.feeds_index)
         async for entry in changes:
             if batch.is_full:
                 break
@@ -67,7 +60,7 @@ class GroupReader:
         return changes, count
 
     async def items(
-        self, batch: Batch, settings: Settings, start: bytes, after: int, *, is_index: bool = False
+        self, batch: Batch, definition: Definition, start: bytes, after: int
     ) -> tuple[bytes | None, int]:
         """Add those of one portion from a key on.
 
@@ -76,8 +69,9 @@ class GroupReader:
         """
         items = await self._reader.items(start, ITEMS)
         # In the turn of the snapshot: a later change must not be sent before the older item.
-        records, last = self._records(settings, is_index=is_index), self._reader.last_stamp(after)
-        at = last if is_index else None
+        last = self._reader.last_stamp(after)
+        records = self._records(definition.settings, is_lean=definition.feeds_index)
+        at = last if definition.feeds_index else None
         async for entry in items:
             record = records.of_item(*entry, at) if self._is_own(entry[0]) else None
             if record is not None and not batch.add(record):
@@ -89,9 +83,9 @@ class GroupReader:
         return groups == 1 or hash_of(item_key) % groups == self._group
 
     def _records(
-        self, settings: Settings, *, is_index: bool = False
+        self, settings: Settings, *, is_lean: bool = False
     ) -> StreamRecords | KinesisRecords:
         source, label = self._reader.source, self._trigger.stream_label
         if label is None:
             return KinesisRecords(source.table(), source.partition_id, settings)
-        return StreamRecords(source.table(), label, source.shards(), settings, is_lean=is_index)
+        return StreamRecords(source.table(), label, source.shards(), settings, is_lean=is_lean)
