@@ -43,7 +43,7 @@ def _with_steps(settings: LocalSettings, at_end: contextlib.ExitStack) -> LocalS
     has_files = settings.templates or settings.seed_files
     if not has_files and not os.path.exists(settings.folder / UNFINISHED_SEEDS):
         return settings
-    from stator_node.processes.seeds import Seeds
+    from stator_node.processes.table_seeds import Seeds
 
     seeds, create, requests = Seeds(settings.folder), None, {}
     if settings.templates is not None:

@@ -1,4 +1,4 @@
-"""The flags `--seed` and `--seed-option` of `stator local`, for `processes/seeds.py`."""
+"""The flags `--seed` and `--seed-option` of `stator local`, for `processes/table_seeds.py`."""
 
 from __future__ import annotations
 

@@ -36,7 +36,7 @@ COPY_VERSION = 3  # a supervisor's whose record has begun to move; older release
 DATABASE = "rocksdb"
 KEYS = "keys"
 VECTOR_GRAPHS = "vectors"  # the files of `features/vectors/graph_files.py`
-UNFINISHED_SEEDS = "unfinished-seeds"  # the marks of `processes/seeds.py`
+UNFINISHED_SEEDS = "unfinished-seeds"  # the marks of `processes/table_seeds.py`
 # What a folder may hold before it has a FORMAT: our own beginnings, and what a file system puts
 # into its root.
 OWN_NAMES = frozenset(("LOCK", "FORMAT.new", "lost+found", "buckets", "archive", "archive-keys"))

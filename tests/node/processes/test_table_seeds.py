@@ -11,8 +11,8 @@ import orjson
 import pytest
 
 from stator_node.interfaces import Caller
-from stator_node.processes import seeds as module
-from stator_node.processes.seeds import Seeds
+from stator_node.processes import table_seeds as module
+from stator_node.processes.table_seeds import Seeds
 from stator_node.roles.role import CannotStart
 from stator_node.roles.settings import SeedFile
 from stator_node.roles.steps import OwnClient
