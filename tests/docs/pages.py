@@ -8,7 +8,10 @@ tests/kubernetes, on a cluster of three zones.
 
 from __future__ import annotations
 
+import io
 import re
+from collections.abc import Callable
+from contextlib import redirect_stdout, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -82,3 +85,16 @@ def table_rows(text: str, first_cell: str) -> list[list[str]]:
             break
         rows.append([cell.strip() for cell in line.strip("|").split(" | ")])
     return rows
+
+
+def options_in_help(parse: Callable[[list[str]], object], command: str) -> dict[str, str]:
+    """What `--help` says of each option. The pages leave that to it."""
+    with redirect_stdout(io.StringIO()) as printed, suppress(SystemExit):
+        parse([*command.split(), "--help"])
+    entries = re.findall(r"^  (--\S+(?: \S+)*)(.*(?:\n {3}.*)*)", printed.getvalue(), re.MULTILINE)
+    assert entries
+    return {
+        name: " ".join(text.split())
+        for names, text in entries
+        for name in re.findall(r"--[a-z-]+", names)
+    }

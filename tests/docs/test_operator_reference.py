@@ -4,9 +4,7 @@ from __future__ import annotations
 
 import re
 
-import pytest
-
-from docs.pages import ROOT, table_rows
+from docs.pages import ROOT, options_in_help
 from stator_operator.kubernetes.event_reasons import EVENTS
 from stator_operator.kubernetes.watch_freshness import BEHIND_SECONDS_MAX
 from stator_operator.operator_process import LEASE_LOST
@@ -19,30 +17,24 @@ POD = {"POD_NAME": "one", "POD_NAMESPACE": "ours"}
 
 
 def options() -> dict[str, str]:
-    """The options of the page and their defaults."""
-    found = table_rows(PAGE, "option")
-    return {row[0].strip("`").split()[0]: row[1].strip("`") for row in found}
+    return options_in_help(lambda words: parse(words, {}), "")
 
 
-def test_every_option_is_on_the_page(capsys: pytest.CaptureFixture[str]) -> None:
-    with pytest.raises(SystemExit):
-        parse(["--help"], {})
-    offered = set(re.findall(r"(?<![\w-])--[a-z-]+", capsys.readouterr().out))
-
-    assert options().keys() == offered - {"--help"}
+def test_every_option_is_explained_by_help_or_on_the_page() -> None:
+    assert [name for name, text in options().items() if not text and f"`{name}`" not in PAGE] == []
 
 
-def test_the_defaults_are_on_the_page() -> None:
+def test_the_defaults_are_in_help_or_on_the_page() -> None:
     settings = parse(["--all-namespaces", "--image=x"], POD)
-    page = options()
+    shown = {name: text.rpartition("(")[2].rstrip(")") for name, text in options().items()}
 
-    assert page["--lease-name"] == settings.lease_name
-    assert int(page["--port"]) == settings.port
-    assert float(page["--resync-seconds"]) == settings.resync_seconds
-    assert int(page["--workers"]) == settings.workers
-    assert page["--image-pull-policy"] == settings.pods.image_pull_policy
-    assert int(page["--volume-group"]) == settings.pods.group
-    assert float(page["--secret-spread-seconds"]) == settings.pods.secret_spread_seconds
+    assert shown["--lease-name"] == settings.lease_name
+    assert int(shown["--port"]) == settings.port
+    assert float(shown["--resync-seconds"]) == settings.resync_seconds
+    assert int(shown["--workers"]) == settings.workers
+    assert f"`--image-pull-policy` is `{settings.pods.image_pull_policy}`" in PAGE
+    assert int(shown["--volume-group"]) == settings.pods.group
+    assert float(shown["--secret-spread-seconds"]) == settings.pods.secret_spread_seconds
 
 
 def test_every_reason_is_on_a_page() -> None:

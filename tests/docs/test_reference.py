@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from docs.pages import ROOT, table_rows
+from docs.pages import ROOT, options_in_help, table_rows
 from stator_core import errors, limits
 from stator_core.errors import DynamoDBError
 from stator_node.api.http.limits import HttpLimits
@@ -24,6 +24,12 @@ from stator_node.features.triggers.flags import targets_of
 from stator_node.roles.settings import LocalSettings
 
 REFERENCE = ROOT / "docs" / "reference"
+CLI_PAGE = (REFERENCE / "cli.md").read_text(encoding="utf-8")
+OFF_BY_DEFAULT = """
+    in_memory console_port access_keys access kinesis_endpoint kinesis_credentials
+    deduplicate_retries cors_origins preload split_operations memory disk_reserve metrics_port
+    encryption_key kms_socket old_kms_socket pool_key enforce_capacity strict prices test_clock
+"""
 
 
 def rows(page: str, first_cell: str) -> dict[str, list[str]]:
@@ -37,63 +43,48 @@ def number(cell: str) -> float:
     return float(cell.split(maxsplit=1)[0].replace(",", ""))
 
 
-def test_every_option_of_the_command_line_is_on_its_page(
-    capsys: pytest.CaptureFixture[str],
-) -> None:
-    with pytest.raises(SystemExit):
-        cli.parse(["local", "--help"])
-    options = set(re.findall(r"(?<![\w-])--[a-z-]+", capsys.readouterr().out.split("options:")[1]))
-    page = table_rows((REFERENCE / "cli.md").read_text(encoding="utf-8"), "option")
+def test_the_page_names_only_options_that_exist() -> None:
+    commands = ("local", "gateway", "console", "archive restore")
+    offered = {name for each in commands for name in options_in_help(cli.parse, each)}
 
-    assert {name for row in page for name in re.findall(r"--[a-z-]+", row[0])} == options - {
-        "--help"
-    }
+    assert set(re.findall(r"`(--[a-z-]+)[` ]", CLI_PAGE)) - offered == {"--help"}
 
 
-def test_the_defaults_of_the_options_are_on_their_page() -> None:
-    settings = cli.parse(["local"])
-    page = rows("cli.md", "option")
-    of_features = asdict(targets_of(settings)) | asdict(keys_of(settings))
-    of_features |= {"access": access_of(settings).files, "prices": prices_of(settings)}
+def test_help_explains_every_option_of_stator_local_and_has_its_default() -> None:
+    settings, options = cli.parse(["local"]), options_in_help(cli.parse, "local")
 
-    for option, (default, _) in page.items():
-        if not re.search("sync|tls|https|archive|otlp|audit|function|cache|seed|template", option):
-            name = option.removeprefix("--").replace("-", "_")
-            value = of_features[name] if name in of_features else getattr(settings, name)
-            assert default == ("none" if value is None or value is False else f"`{value}`"), option
+    assert all(options.values())
+    for name in ("host", "port", "grpc_port", "zones", "ttl_round_seconds"):
+        assert options[f"--{name.replace('_', '-')}"].endswith(f"({getattr(settings, name)})")
+    assert options["--folder"].endswith(f"(./{settings.folder})")
+    assert f"{settings.table_delay_seconds:g} in a single" in options["--table-delay-seconds"]
+    assert f"`--region` is `{settings.region}` and `--account` is `{settings.account}`" in CLI_PAGE
     assert isinstance(settings, LocalSettings)
     assert settings.sync
 
 
-CLUSTER = {
-    "status": ["status"],
-    "backups": ["backups"],
-    "hot": ["hot"],
-    "drain": ["drain", "zone-1"],
-    "remove": ["remove", "zone-1"],
-    "split": ["split", "Music"],
-    "merge": ["merge", "7"],
-    "transfer": ["transfer", "7", "zone-1"],
-}
+@pytest.mark.parametrize("name", OFF_BY_DEFAULT.split())
+def test_an_option_is_off_by_default(name: str) -> None:
+    settings = cli.parse(["local"])
+    of_features = asdict(targets_of(settings)) | asdict(keys_of(settings))
+    of_features |= {"access": access_of(settings).files, "prices": prices_of(settings)}
+    value = of_features[name] if name in of_features else getattr(settings, name)
+
+    assert value is None or value is False
 
 
-def test_every_command_for_a_cluster_is_on_its_page(capsys: pytest.CaptureFixture[str]) -> None:
-    text = (REFERENCE / "cli.md").read_text(encoding="utf-8")
-    commands = {row[0].strip("`").split()[0] for row in table_rows(text, "command")}
-    flags = rows("cli.md", "flag")
-    offered: set[str] = set()
-    for action, words in CLUSTER.items():
-        with pytest.raises(SystemExit):
-            cli.parse(["cluster", action, "--help"])
-        listed = capsys.readouterr().out.split("options:")[1]
-        offered |= set(re.findall(r"(?<![\w-])--[a-z-]+", listed)) - {"--help"}
-        settings = cli.parse(["cluster", *words])
-        assert isinstance(settings, ClusterSettings)
-        assert f"`{settings.folder}`" == flags["--folder"][0]
-        assert f"`{settings.output}`" == flags["--output"][0]
+@pytest.mark.parametrize(
+    "words",
+    ["status", "backups", "hot", "drain z", "remove z", "split Music", "merge 7", "transfer 7 z"],
+)
+def test_help_explains_every_option_of_stator_cluster_and_has_its_default(words: str) -> None:
+    settings = cli.parse(["cluster", *words.split()])
+    options = options_in_help(cli.parse, f"cluster {words}")
 
-    assert commands == set(CLUSTER)
-    assert set(flags) == offered
+    assert all(options.values())
+    assert isinstance(settings, ClusterSettings)
+    assert options["--folder"].endswith(f"(./{settings.folder})")
+    assert options["--output"].endswith(f"({settings.output})")
 
 
 def stated_limits() -> dict[str, int]:
@@ -150,10 +141,12 @@ def all_errors() -> dict[str, Any]:
     }
 
 
-def test_every_error_is_on_its_page_with_its_status_and_its_text_member() -> None:
-    page = rows("errors.md", "error")
+def test_every_error_has_the_status_and_the_text_member_that_its_page_says() -> None:
+    page = dict.fromkeys(all_errors(), ("400", "message"))
+    for names, cells in rows("errors.md", "error").items():
+        page |= dict.fromkeys(names.split("`, `"), tuple(cells))
 
-    assert {name: tuple(cells[:2]) for name, cells in page.items()} == {
+    assert page == {
         name: (str(error.http_status), error.message_member) for name, error in all_errors().items()
     }
 
@@ -171,22 +164,8 @@ PLUGIN = {
 }
 
 
-def test_every_action_and_option_of_the_plugin_is_on_its_page(
-    capsys: pytest.CaptureFixture[str],
-) -> None:
-    text = (REFERENCE / "cli.md").read_text(encoding="utf-8")
-    actions = [row[0].strip("`").split()[0] for row in table_rows(text, "action")]
-    options = {
-        name
-        for row in table_rows(text, "plugin option")
-        for name in re.findall(r"--[a-z-]+", row[0])
-    }
-    for words in PLUGIN.values():
-        command_line.parse(words)
-        with pytest.raises(SystemExit):
-            command_line.parse([words[0], "--help"])
-    taken = set(re.findall(r"(?<![\w-])--[a-z-]+", capsys.readouterr().out))
+@pytest.mark.parametrize("action", PLUGIN)
+def test_help_explains_every_option_of_the_plugin(action: str) -> None:
+    command_line.parse(PLUGIN[action])
 
-    assert actions == list(PLUGIN)
-    assert options == taken - {"--help", "--cancel"}
-    assert "--cancel" in text
+    assert all(options_in_help(command_line.parse, action).values())

@@ -1,10 +1,8 @@
 """The words of `stator archive` and `stator rehearse`, and their page."""
 
-import re
-
 import pytest
 
-from docs.pages import ROOT, table_rows
+from docs.pages import options_in_help
 from stator_node.cli import commands
 
 
@@ -40,11 +38,6 @@ def test_wrong_words_are_named(words, said, capsys):
     assert said in capsys.readouterr().err
 
 
-def test_every_option_is_on_the_page(capsys):
+def test_help_explains_every_option():
     for words in ("archive status", "archive list", "archive restore", "rehearse"):
-        with pytest.raises(SystemExit):
-            commands.parse([*words.split(), "--help"])
-    offered = set(re.findall(r"--[a-z-]+", capsys.readouterr().out)) - {"--help"}
-    page = (ROOT / "docs" / "reference" / "cli.md").read_text(encoding="utf-8")
-
-    assert {row[0].strip("`") for row in table_rows(page, "archive option")} == offered
+        assert all(options_in_help(commands.parse, words).values())
