@@ -13,7 +13,7 @@ ROWS = table_rows((DOCS / "differences.md").read_text(encoding="utf-8"), "at AWS
 WORKING = {
     "develop/streams.md": "Streams",
     "develop/time-to-live.md": "time to live",
-    "develop/transactions.md": "TransactWriteItems",
+    "develop/clients.md": "TransactWriteItems",
     "develop/partiql.md": "PartiQL",
     "develop/dynamodb-local.md": "DynamoDB Local",
     "global-tables/replicate.md": "global table",

@@ -8,4 +8,7 @@ There are two ways in. They share the unpacking, the decoding, and the parsers o
   that the request names. They refuse what AWS refuses, and their memory does not grow with a file.
 
 Either way, the time grows in line with the size of the file, whatever it holds.
+
+Types and code pages are never guessed, because that would silently change data. Nor do quotes in
+CSV tell a type, since a spreadsheet drops them.
 """

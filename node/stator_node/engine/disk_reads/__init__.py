@@ -17,4 +17,17 @@ promise holds only if it checks again after that wait whatever it had checked be
 
 A wrong guess costs only time: the second try reads whatever is still missing on the event loop, and
 raises any error that a thread has ignored. See docs/design/disk-reads.md.
+
+These are still read on the event loop (`test_loop_reads.py` meets the first four):
+
+- Small records of tables, members, sizes and jobs. They are few, and mostly read once.
+- What a start reads, and a table's first description in one process. That happens once, and others
+  need the result.
+- Locks. A leader needs them before it serves, and they were written a moment ago.
+- The stamp at an end of a feed. Reports and trimming keep asking for the same block.
+- The term of a log entry from before the start. Only an election or the first compactions need one.
+- Whether a range is empty, when a table or its keys are deleted or a strong table begins. That is
+  rare.
+- A write's old value, while a scrub begins or a folder is being encrypted. Applying an entry cannot
+  wait.
 """

@@ -10,4 +10,13 @@ RocksDB alone does not ensure that. It forgives a torn end in any write-ahead lo
 in a record's length, or a lost end of an older log, could drop writes silently. `rocksdb.py`
 therefore opens a database only after `log_files.py` has told damage from a torn end, and
 `log_holes.py` has set aside the logs that follow a gap.
+
+A table file's index and filter are cut into pieces of 4 KB, so a get reads a few small blocks
+however much a pod stores. With RocksDB's default of one block for each, they outgrow a cache of 256
+MiB at about 45 GB, and every get reads them anew.
+
+Some of RocksDB's options are left off on purpose. `kAbsoluteConsistency` refuses what `kill -9`
+leaves, and `track_and_verify_wals` skips the last log. In one process, `manual_wal_flush` would
+find a full disk after the writes had become readable. Nor may RocksDB stall a write, because that
+holds the interpreter.
 """

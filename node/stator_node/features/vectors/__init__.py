@@ -2,4 +2,12 @@
 
 This feature holds their vectors in memory, follows the writes, and finds the nearest. Only
 `arrays/` imports NumPy and FAISS, and it is imported when a vector index is first loaded.
+
+A vector index is a global index, so the engine feeds, splits, moves, encrypts and backs it up. Each
+replica derives its own HNSW graph, so none is replicated. FAISS builds it, because usearch's Python
+API has no filter. Writes go to new arrays and a copy of the graph, so a search takes no lock and
+waits for no build. Loading needs the interpreter, so it runs in the scheduler's slices.
+
+Only a graph's links and a fingerprint of each node are saved. Its file therefore needs no
+encryption, is a tenth as large as with the vectors, and costs only a build if it is lost.
 """

@@ -41,7 +41,7 @@ from support.vectors import search, vector, vector_index
 from support.virtual_regions import Region, linked, until
 from support.watched_disk import STAYS_SECONDS, WatchedDisk
 
-# docs/design/disk-reads.md gives the reasons.
+# `disk_reads/__init__.py` gives the reasons.
 FAMILIES_THAT_MAY = {"meta"}  # small records: of tables, members, sizes, jobs
 PLACES_THAT_MAY = {
     # After a start: the replicas' records, entries that were not applied, and the first sizes.

@@ -2,4 +2,14 @@
 
 In: the `Replication` of a table's descriptor, and batches from other Regions. Out: batches, and how
 far each link has come. Who the replicas are is decided in `membership/`.
+
+An item's version is a stamp and its Region's number, and the greater one wins. The rules:
+
+- A write's version exceeds the one that it replaces, so no clock has to follow another Region's.
+- A write that changes nothing is sent too, because it must beat older ones in flight.
+- An expiry gets the least possible version, so a renewal elsewhere wins.
+- Repair rounds offer everybody's writes, since a lost Region may have told only one peer.
+- Batches name both TableIds, so a replica that was given up cannot write.
+- Arriving writes wait only for older locks, so a busy item cannot hold up the link.
+- A transaction's items get its commit time, so finishing late replaces nothing newer.
 """
