@@ -21,7 +21,7 @@ class OutsideRange(Exception):
 class KeyGuard:
     """Guards the hashes [start, end) of a partition. Checks raise OutsideRange or ItemsLocked.
 
-    `partition_requests.py` sets two attributes for each request: `guard` if there are locks that it
+    `partition_requests.py` sets two attributes for each request: `locks` if there are any that it
     must respect, and `is_eventual` if any replica may answer it.
     """
 
@@ -29,7 +29,7 @@ class KeyGuard:
         """`note` gets each hash that passes, so that the planner learns where the traffic is."""
         self._held = held
         self._note = note
-        self.guard: LockCheck | None = None
+        self.locks: LockCheck | None = None
         self.is_eventual = False
 
     def check(self, key: bytes) -> None:
@@ -39,8 +39,8 @@ class KeyGuard:
         if not start <= place < end:
             raise OutsideRange
         self._note(place)
-        if self.guard is not None:
-            self.guard.check((key,))
+        if self.locks is not None:
+            self.locks.check((key,))
 
     def check_held(self, key: bytes) -> None:
         """Check the range alone: no locks, and no traffic is noted."""
@@ -53,8 +53,8 @@ class KeyGuard:
         for key in keys:
             self.check_held(key)
             self._note(hash_of(key))
-        if self.guard is not None:
-            self.guard.check(keys)
+        if self.locks is not None:
+            self.locks.check(keys)
 
     def check_query(self, read: RangeRead) -> None:
         """Check a read within one partition key."""
@@ -84,9 +84,9 @@ class KeyGuard:
         return read
 
     def _check_walk(self, read: RangeRead) -> None:
-        if self.guard is None:
+        if self.locks is None:
             return
         ranges = read.ranges
         if read.index is not None:  # Any item of a collection may get any entry of a local index.
             ranges = [(low[:PREFIX_BYTES], successor(high[:PREFIX_BYTES])) for low, high in ranges]
-        self.guard.check_ranges(ranges)
+        self.locks.check_ranges(ranges)

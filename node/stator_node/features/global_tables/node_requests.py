@@ -67,7 +67,7 @@ class ReplicationRequests:
             if executor.disk_reads.is_checking:
                 executor.disk_reads.need(reads_of(table, writes))
             stamps = {batches.stored_key(table, each): each.version[0] for each in writes}
-            guard.guard = None  # One busy item would hold up all that is behind it.
+            guard.locks = None  # One busy item would hold up all that is behind it.
             guard.check_all(list(stamps))
             _check_older_locks(executor, stamps)
             return self._replicator.applier.take(executor, table, head, writes)

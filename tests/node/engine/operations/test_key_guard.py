@@ -44,7 +44,7 @@ def test_only_the_hashes_of_its_range_pass(guard, kind):
 @pytest.mark.parametrize("kind", CHECKS)
 def test_a_locked_item_does_not_pass(guard, kind):
     _, name, stored = lock_write(lock_on(key(12)))
-    guard.guard = LockCheck({key(12)}, {name: stored}.get)
+    guard.locks = LockCheck({key(12)}, {name: stored}.get)
 
     CHECKS[kind](guard, 13)
     with pytest.raises(ItemsLocked):

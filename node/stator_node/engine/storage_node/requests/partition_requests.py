@@ -263,7 +263,7 @@ class PartitionRequests:
             disk.begin()
         try:
             _, operations, guard, _ = self._of(hosted)
-            guard.guard = (
+            guard.locks = (
                 self._lock_check(hosted, request, asked) if hosted.commit.open.locks else None
             )
             guard.is_eventual = request.flags & EVENTUAL != 0
