@@ -7,32 +7,26 @@ reason on standard error: a pod that cannot be drained is ended all the same, an
 
 from __future__ import annotations
 
-import http.client
 import sys
 
 from stator_node.cli.settings import DrainSettings
+from stator_node.http_client import fetch
 
 DRAIN_SECONDS_MAX = 30.0
 
 
 def run(settings: DrainSettings) -> int:
     """Ask, wait, and say how it went by the exit code."""
-    connection = http.client.HTTPConnection(
-        "localhost", settings.health_port, timeout=DRAIN_SECONDS_MAX
-    )
     try:
-        connection.request("POST", "/drain")
-        answer = connection.getresponse()
-        text = answer.read().decode("utf-8", "replace").strip()
-    except (OSError, http.client.HTTPException) as error:
+        answer = fetch("POST", f"http://localhost:{settings.health_port}/drain", DRAIN_SECONDS_MAX)
+    except OSError as error:
         print(
             f"stator: the pod on health port {settings.health_port} cannot be drained: {error}",
             file=sys.stderr,
         )
         return 1
-    finally:
-        connection.close()
     if answer.status != 200:
+        text = answer.body.decode("utf-8", "replace").strip()
         print(f"stator: the pod refuses to be drained: {text}", file=sys.stderr)
         return 1
     return 0

@@ -5,11 +5,9 @@ Commands use it for Stator's own operations, which no SDK knows, and so that the
 
 from __future__ import annotations
 
-import http.client
 import ssl
 import time
 from collections.abc import Callable, Mapping
-from contextlib import closing
 from typing import Any
 from urllib.parse import urlsplit
 
@@ -18,6 +16,7 @@ import orjson
 from stator_node.api import sigv4
 from stator_node.api.access_key_forms import AccessKey
 from stator_node.api.sigv4_signing import with_signature
+from stator_node.http_client import fetch
 
 ANSWER_SECONDS_MAX = 60.0
 # No Region has this name, so the endpoint's own answers, unless the environment names another.
@@ -49,14 +48,13 @@ class Endpoint:
         """Raises Refused."""
         try:
             body = orjson.dumps(members)
-            with closing(self._connection()) as connection:
-                connection.request("POST", "/", body, self._signed(operation, body))
-                response = connection.getresponse()
-                status, text = response.status, response.read()
+            url, tls = f"{self._parts.scheme}://{self._parts.netloc}/", self._tls()
+            headers = self._signed(operation, body)
+            status, _, text = fetch("POST", url, ANSWER_SECONDS_MAX, body, headers, tls=tls)
         except ssl.SSLCertVerificationError as error:
             hint = "AWS_CA_BUNDLE names a file of authorities"
             raise Refused(f"{self._url} is not trusted ({error.verify_message}); {hint}") from None
-        except (OSError, http.client.HTTPException) as error:
+        except OSError as error:
             raise Unanswered(f"no answer from {self._url}: {error}") from None
         except (ValueError, orjson.JSONEncodeError):  # Their texts may show a session token.
             raise Refused("a name or an AWS_ variable has characters that cannot be sent") from None
@@ -70,16 +68,14 @@ class Endpoint:
             raise kind(f"{self._url} answers {status}, and not as Stator does") from None
         raise kind(f"{name}: {answer.get('message') or answer.get('Message') or operation}", name)
 
-    def _connection(self) -> http.client.HTTPConnection:
-        host = self._parts.netloc
+    def _tls(self) -> ssl.SSLContext | None:
         if self._parts.scheme == "http":
-            return http.client.HTTPConnection(host, timeout=ANSWER_SECONDS_MAX)
+            return None
         authorities = self._environment.get("AWS_CA_BUNDLE")
         try:
-            context = ssl.create_default_context(cafile=authorities)
+            return ssl.create_default_context(cafile=authorities)
         except OSError as error:
             raise Refused(f"AWS_CA_BUNDLE: {authorities} cannot be read: {error}") from None
-        return http.client.HTTPSConnection(host, timeout=ANSWER_SECONDS_MAX, context=context)
 
     def _signed(self, operation: str, body: bytes) -> dict[str, bytes]:
         """The headers. Without a key they suit a server that takes any."""

@@ -12,8 +12,6 @@ import asyncio
 import http.client
 import os
 import re
-import urllib.error
-import urllib.request
 from collections.abc import Awaitable, Callable, Sequence
 from datetime import timedelta
 from functools import partial
@@ -41,6 +39,7 @@ from stator_node.engine.object_store.obstore_buckets import (
     bare_etag,
     check_name,
 )
+from stator_node.http_client import Response, fetch
 
 T = TypeVar("T")
 LESSONS_MAX = 2  # the Region, and the checksum
@@ -178,8 +177,8 @@ class ClientsS3Bucket(S3Bucket):
     def _signed(self, method: Literal["GET", "HEAD"], url: str) -> str:
         if self._is_on("skip_signature"):
             return url
-        lifecycle = timedelta(minutes=15)  # as much as S3 lets clocks differ
-        return obstore.sign(self._client_at(url), method, "-", lifecycle).partition("#")[0]
+        lifetime = timedelta(minutes=15)  # as much as S3 lets clocks differ
+        return obstore.sign(self._client_at(url), method, "-", lifetime).partition("#")[0]
 
     async def _ask(self, name: str, request: Request[T], *, reads: bool = False) -> T:
         if not (reads and NO_NAME.search(name)):
@@ -211,24 +210,9 @@ def _with_full_names(config: dict[str, str]) -> dict[str, str]:
     return {f"aws_{name}": value for name, value in config.items()}
 
 
-class _NoRedirects(urllib.request.HTTPRedirectHandler):
-    def redirect_request(self, *_: object, **_named: object) -> None:
-        return None
-
-
-def _fetch(method: str, url: str) -> tuple[int, http.client.HTTPMessage, bytes]:
-    """Raises OSError."""
-    opener, request = urllib.request.build_opener(_NoRedirects), urllib.request.Request(url)
-    request.method = method
-    try:
-        try:
-            answer = opener.open(request, timeout=clouds.REQUEST_SECONDS_MAX)
-        except urllib.error.HTTPError as refusal:
-            answer = refusal
-        with answer:
-            return answer.status, answer.headers, answer.read(PAGE_BYTES_MAX)
-    except http.client.HTTPException as error:
-        raise OSError(f"its answer broke off ({type(error).__name__})") from None
+def _fetch(method: str, url: str) -> Response:
+    """Raises OSError. It takes the environment's proxy, as obstore does."""
+    return fetch(method, url, clouds.REQUEST_SECONDS_MAX, uses_proxy=True, bytes_max=PAGE_BYTES_MAX)
 
 
 def _listed(body: bytes) -> tuple[list[Tagged], str]:
