@@ -21,6 +21,8 @@ NUMBER = "111122223333"
 ARN = f"arn:aws:iam::{NUMBER}:"
 TABLE = f"arn:aws:dynamodb:us-east-1:{NUMBER}:table/Music"
 NOW = 1_800_000_000
+FULL_ACCESS = "arn:aws:iam::aws:policy/AmazonDynamoDBFullAccess"
+TITLES = ("User", "Group", "Role")
 
 
 def document(effect="Allow", action="dynamodb:GetItem", **more):
@@ -83,3 +85,10 @@ class Iam:
     def may(self, key, action="dynamodb:GetItem"):
         principal = self.directory.find(key, "").principal
         return decide(principal, AccessRequest(action, TABLE)).allowed
+
+
+def create(iam, title, name="it", **more):
+    """The member that names it."""
+    more |= {"AssumeRolePolicyDocument": trust()} if title == "Role" else {}
+    getattr(iam, f"Create{title}")(**{f"{title}Name": name}, **more)
+    return {f"{title}Name": name}

@@ -13,10 +13,13 @@ from stator_core.features.triggers.batches import Event, Window
 from stator_core.features.triggers.outcomes import Outcome
 from stator_core.features.triggers.records import Record
 from stator_core.features.triggers.trigger import Definition, Settings, Target
+from stator_node.features.triggers.flags import FunctionSettings
 from stator_node.features.triggers.local_functions.listener import Listener
+from stator_node.features.triggers.local_functions.runtime_api import Runtimes
 from stator_node.features.triggers.targets.calls import TargetCalls
 
 ARN = "arn:aws:lambda:eu-west-1:111122223333:function:f"
+NEXT = "/2018-06-01/runtime/invocation/next"
 
 
 @dataclass
@@ -38,3 +41,11 @@ async def calling(listener: Listener) -> AsyncIterator[Caller]:
     finally:
         await calls.close()
         await listener.close()
+
+
+@asynccontextmanager
+async def listening(port: int, seconds: float = 60) -> AsyncIterator[Caller]:
+    function = FunctionSettings("f", seconds, 64, runtime_port=port)
+    runtimes = Runtimes(function, ARN)
+    async with calling(Listener(function, runtimes, runtimes.routes())) as call:
+        yield call

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import pytest
+
 from stator_core.model.policies.documents import parse
+from stator_core.model.policies.policy import PolicyRefused
 from stator_core.model.policies.principal import Named, Principal, PrincipalType
 
 ACCOUNT = "111122223333"
@@ -50,3 +53,9 @@ def session(*statements: dict, **members) -> Principal:
         policies=policies,
         **members,
     )
+
+
+def refusal(written, kind: str = "identity") -> str:
+    with pytest.raises(PolicyRefused) as refused:
+        parse(written, kind)
+    return str(refused.value)

@@ -27,6 +27,31 @@ KEY = """\
       AttributeDefinitions: [{AttributeName: id, AttributeType: S}]
       KeySchema: [{AttributeName: id, KeyType: HASH}]
 """
+SERVERLESS_SERVICE = """\
+service: shop
+provider: {name: aws, region: eu-west-1, stackTags: {team: "${self:service}"}}
+params: {default: {size: small}, prod: {size: large}}
+functions: ${file(functions.js)}
+custom:
+  names: {dev: first, prod: second}
+  list: [zero, one]
+  secret: ${ssm:/needed/by/no/table}
+  circle: ${self:custom.circle}
+  config: ${file(./config/${sls:stage}.json)}
+"""
+GLOBAL_PROPERTIES = (
+    "StreamSpecification: {StreamViewType: KEYS_ONLY}",
+    (
+        "WriteProvisionedThroughputSettings: {WriteCapacityAutoScalingSettings: {MinCapacity: 2,"
+        " MaxCapacity: 9, TargetTrackingScalingPolicyConfiguration: {TargetValue: 70.0}}}"
+    ),
+    "Replicas:",
+    "- {Region: eu-west-1, ReadProvisionedThroughputSettings: {ReadCapacityUnits: 1}}",
+    (
+        "- {Region: us-east-1, ReadProvisionedThroughputSettings: {ReadCapacityUnits: '7'},"
+        " Tags: [{Key: here, Value: 1.10}]}"
+    ),
+)
 
 
 def table(*properties: str, name="Things", kind="Table", mode="PAY_PER_REQUEST") -> str:

@@ -14,6 +14,7 @@ import orjson
 from stator_core.clock import stamp_at
 from stator_core.features.triggers import outcomes
 from stator_core.features.triggers.trigger import Settings, Target, Trigger
+from stator_core.model.formats import change_format
 from stator_core.model.tables.table import TableTrigger
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.system_partition.leadership import Leadership
@@ -30,6 +31,7 @@ AWAY = object()
 SETTINGS = SimpleNamespace(
     pool_key=None, account="111122223333", region="us-east-1", strict=False, of={}.get
 )
+DAY = 86_400
 
 
 class Function:
@@ -244,3 +246,13 @@ def in_a_cluster(story):
         virtual_hosts.run(main())
 
     return test
+
+
+def feed_of(music):
+    bounds = change_format.feed_bounds(music.table.identifier)
+    return [*music.process.store.cursor("changes", *bounds)]
+
+
+async def backlog(music, *numbers, **how):
+    await music.put(*numbers)
+    await music.add(start=0, **how)

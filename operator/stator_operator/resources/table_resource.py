@@ -3,7 +3,7 @@
 `attributeDefinitions` is AttributeDefinitions and so on, values are DynamoDB's (`HASH`,
 `PAY_PER_REQUEST`), so that `table_objects.py` turns one into the other without a table of its own.
 Invariant: what CreateTable would refuse for a reason that a schema can know, the API server
-refuses; `tests/operator/tables/test_request.py` compares the two. A definition that no key uses is
+refuses; `specs/test_table_objects.py` compares the two. A definition that no key uses is
 taken, though: an index may be taken out without its attributes, as by UpdateTable.
 
 AWS: API reference, CreateTable, UpdateTable; Service, account, and table quotas.

@@ -1,7 +1,7 @@
 """The data keys of one table (a *key set*), and the ciphertext format, version 1.
 
 All follow from one secret by HKDF-SHA256. Golden bytes in
-tests/node/features/encryption/test_data_keys.py pin the layout: DO NOT CHANGE IT, make a version 2.
+tests/node/features/encryption/test_entries.py pin the layout: DO NOT CHANGE IT, make a version 2.
 
     a value   version u8 | key set u32 | generation, 8 bytes | nonce, 12 bytes | AES-256-GCM
     a token   length u16 | AES-256-SIV of the version and a partition key

@@ -5,7 +5,7 @@
 
 `key` is the name of the source's key, or null where the folder's own key set wraps the secret. They
 are not in the database, which would keep old wrappings until some compaction. Golden bytes in
-tests/node/features/encryption/test_data_keys.py pin the layout: DO NOT CHANGE IT, make a version 2.
+tests/node/features/encryption/test_key_files.py pin the layout: DO NOT CHANGE IT, make a version 2.
 """
 
 from __future__ import annotations

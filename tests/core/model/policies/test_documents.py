@@ -8,15 +8,8 @@ import json
 import pytest
 
 from stator_core.model.policies.documents import parse
-from stator_core.model.policies.policy import PolicyRefused, PolicyTooLarge
-from support.policy_words import ACCOUNT, OWN_ITEMS, ROOT, USER, allow, deny, document
-from support.readers import READERS
-
-
-def refusal(written, kind: str = "identity") -> str:
-    with pytest.raises(PolicyRefused) as refused:
-        parse(written, kind)
-    return str(refused.value)
+from stator_core.model.policies.policy import PolicyTooLarge
+from support.policy_words import OWN_ITEMS, USER, allow, deny, document, refusal
 
 
 @pytest.mark.parametrize(
@@ -67,50 +60,6 @@ def test_a_wrong_statement_is_refused_by_its_number(statement: dict, expected: s
 
 
 @pytest.mark.parametrize(
-    "operator, key, value, expected",
-    [
-        ("StringEqual", "a:b", "c", 'no operator "StringEqual"; did you mean StringEquals?'),
-        ("NullIfExists", "a:b", True, "there is no operator"),
-        ("ForSomeValues:Bool", "a:b", True, "there is no operator"),
-        ("StringEquals", "a:b", [], "the list is empty"),
-        ("StringEquals", "a:b", None, "it must be a string or a list of strings"),
-        ("NumericEquals", "a:b", "NaN", '"NaN" is not a number'),
-        ("DateLessThan", "aws:CurrentTime", "2030-02-30", "is not a time"),
-        ("Bool", "a:b", "yes", "is not true or false"),
-        ("BinaryEquals", "a:b", "!", "is not base64"),
-        ("ArnLike", "a:b", "role/app", "is not an ARN"),
-        ("IpAddress", "aws:SourceIp", "10.0.0.0/33", "is not an address"),
-        ("IpAddress", "aws:SourceIp", "::/129", "is not an address"),
-        ("IpAddress", "aws:SourceIp", "::ffff:10.0.0.1", "is not an address"),
-        ("StringEquals", "dynamodb:LeadingKeys", "a", "write ForAllValues:StringEquals or"),
-        ("ForAllValues:StringLike", "dynamodb:LeadingKey", "a", "mean dynamodb:LeadingKeys?"),
-        ("StringEquals", "dynamodb:ResourceTag/a", "b", "there is no context key"),
-        ("StringEquals", "a:b", "${aws:user_name}", "did you mean aws:username?"),
-        ("StringEquals", "a:b", "${aws:TagKeys}", "has several values, so it cannot be a variable"),
-        ("StringNotEquals", "dynamodb:Select", "count", 'this key is never "count", only ALL_'),
-        ("NumericEquals", "aws:SourceIp", 10, "NumericEquals cannot read this key's values"),
-    ],
-)
-def test_a_condition_that_cannot_work_is_refused(operator, key, value, expected) -> None:
-    said = refusal(allow(Condition={operator: {key: value}}))
-
-    assert said.startswith("statement 1, Condition")
-    assert expected in said
-
-
-def test_conditions_that_exclude_each_other_are_refused() -> None:
-    def between(start: str, end: str) -> dict:
-        time = "aws:CurrentTime"
-        return allow(Condition={"DateGreaterThan": {time: start}, "DateLessThan": {time: end}})
-
-    absent = {"Null": {"a:b": True}}
-    assert "both this and DateGreaterThan" in refusal(between("2031-01-01", "2030-01-01"))
-    assert "both this and Null" in refusal(allow(Condition=absent | {"Bool": {"a:b": True}}))
-    parse(between("2030-01-01", "2031-01"), "identity")
-    parse(allow(Condition=absent | {"BoolIfExists": {"a:b": True}}), "identity")
-
-
-@pytest.mark.parametrize(
     "kind, statement, expected",
     [
         ("resource", allow(), "either Principal or NotPrincipal"),
@@ -125,12 +74,6 @@ def test_conditions_that_exclude_each_other_are_refused() -> None:
 )
 def test_principals_are_checked(kind: str, statement: dict, expected: str) -> None:
     assert expected in refusal(document(statement), kind)
-
-
-def test_a_policy_tells_whom_it_names() -> None:
-    written = allow(Principal={"AWS": [ACCOUNT, USER, "*"], "Service": "lambda.amazonaws.com"})
-
-    assert parse(written, "resource").principal_arns == {ROOT, USER}
 
 
 @pytest.mark.parametrize(
@@ -154,12 +97,6 @@ def test_each_kind_has_its_size(kind: str, most: int, counts_spaces: bool) -> No
         parse(full + " " if counts_spaces else full.replace("aa", "aaa", 1), kind)
 
 
-def test_a_stored_policy_is_not_searched_for_mistakes_but_must_be_understood() -> None:
-    parse(allow(Action="dynamodb:StatorOfALaterRelease"), "identity", stored=True, size_max=1)
-    with pytest.raises(PolicyRefused):
-        parse(allow(Condition={"OfALaterRelease": {"a:b": "c"}}), "identity", stored=True)
-
-
 def test_policies_are_accepted_as_guides_and_yaml_give_them() -> None:
     bare = allow(Resource="arn:aws:dynamodb:us-east-1:123:table/UserData", Condition=OWN_ITEMS)
     actions = ["dax:*", "iam:PassRole", "dynamodb:DescribeReservedCapacity", "kms:Anything"]
@@ -168,9 +105,3 @@ def test_policies_are_accepted_as_guides_and_yaml_give_them() -> None:
     assert parse(json.dumps(bare), "identity").statements[0].conditions[0].variables
     parse({"Version": datetime.date(2012, 10, 17), "Statement": bare}, "identity")
     parse(document(allow(Action=actions, Condition=passing)), "identity")
-
-
-def test_a_policy_can_name_each_of_stators_own_operations() -> None:
-    own = [f"dynamodb:{name}" for name in READERS if name.startswith("Stator")]
-
-    parse(allow(Action=[*own, "dynamodb:StatorExplainAccess"]), "identity")

@@ -1,11 +1,10 @@
-"""What a statement is refused for before its table is looked up, and what its literals are."""
+"""What a statement is refused for before its table is looked up."""
 
 from __future__ import annotations
 
 import pytest
 
-from support.statements import refusal, request
-from support.transaction_bodies import item
+from support.statements import refusal
 
 WHERE, SET, VALUE = "DELETE FROM t WHERE\n", "UPDATE t SET\n", "INSERT INTO t VALUE\n"
 TYPE = "Incorrect operand type for operator or function; operator or function: "
@@ -59,20 +58,3 @@ def test_the_first_fault_is_told_without_a_table(text):
 
 def test_too_many_operators_are_always_301():
     assert refusal(WHERE + "NOT " * 400 + "a = 1").endswith("operator count: 301")
-
-
-@pytest.mark.parametrize("surplus", [(), ("unused",)])
-def test_literals_become_canonical_values(surplus):
-    text = "{'pk': '''', 'n': -.50e1, 's': <<2.0, 1>>, 'l': [TRUE, null, {'?': 007}]}"
-    elements = [{"BOOL": True}, {"NULL": True}, {"M": {"?": {"N": "7"}}}]
-
-    _, body = request("INSERT INTO Music VALUE " + text, *surplus)
-
-    assert body["Item"] == item(pk="'", n=-5, s={"NS": ["1", "2"]}, l={"L": elements})
-
-
-def test_parameters_go_by_the_order_of_the_text():
-    _, first = request("UPDATE Music SET a = ? WHERE pk = ?", "one", "two")
-    _, second = request("FROM Music WHERE pk = ? SET a = ?", "one", "two")
-
-    assert (first["Key"], second["Key"]) == (item(pk="two"), item(pk="one"))

@@ -8,52 +8,15 @@ import pytest
 
 from stator_core.engine.scheduling import LEAST_SHARES, WorkClass
 from stator_core.errors import ValidationException
-from stator_core.model.formats.change_format import change_key
-from stator_core.model.keys import keys
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.features.encryption.data_keys import FOLDER_KEY_SET
-from stator_node.features.encryption.key_manager import REMOVAL_ROUNDS, KeyManager
 from stator_node.features.encryption.key_sources.key_source import Wrapped
-from stator_node.interfaces import StorageLocked
-from stator_node.memory import ManualClock, MemoryItemStore
+from stator_node.memory import ManualClock
 from stator_node.scheduler import scheduler_of
-from support.encrypted_stores import Encryption
-from support.partition_states import INDEXED, table_of
+from support.keyed_folder import OWN, OWN_KEY, WRITES, Folder
 from support.sealed_pods import SealedPods
 from support.small_cluster import SmallCluster
 from support.virtual_hosts import run
-
-OWN = INDEXED.changed(name="Own", key_name="own")
-USUAL = table_of(9)
-OWN_KEY, USUAL_KEY = (keys.item_key(each, {"pk": {"S": "a"}}) for each in (OWN, USUAL))
-INDEX_KEY = OWN.global_indexes[0].identifier.to_bytes(4, "big") + OWN_KEY[4:]
-WRITES = [("items", key, b"item") for key in (OWN_KEY, USUAL_KEY, INDEX_KEY)]
-WRITES.append(("changes", change_key(OWN.identifier, 1), b"change"))
-
-
-class Folder:
-    def __init__(self, *, is_plain: bool = False) -> None:
-        self.below, self.sealing = MemoryItemStore(), Encryption()
-        self.keys = self.sealing.keys
-        first = self.below if is_plain else self.sealing(self.below)
-        for table in (OWN, USUAL):
-            Catalog(first).save(table)
-        first.write(WRITES, sync=True)
-        self.start().round()
-
-    def start(self) -> Folder:
-        self.store = self.sealing(self.below)
-        self.key_manager = KeyManager(self.store, self.keys, is_whole=False)
-        return self
-
-    def round(self) -> None:
-        run(self.key_manager.round())
-
-    def wrappers(self) -> dict[int, str | None]:
-        return {number: each.key for number, each in self.sealing.key_files.items()}
-
-    def has_all(self) -> bool:
-        return all(self.store.get_from(family, key) == value for family, key, value in WRITES)
 
 
 def test_a_table_and_its_index_are_wrapped_by_the_key_that_it_names() -> None:
@@ -126,82 +89,6 @@ def test_a_wrapping_that_does_not_unwrap_is_not_stored() -> None:
     folder.round()
 
     assert folder.sealing.key_files == before
-
-
-def test_a_key_that_is_away_at_the_start_locks_its_table_alone() -> None:
-    folder = Folder()
-    folder.keys.away.add("own")
-    store = folder.start().store
-
-    assert not folder.key_manager.refusal(OWN).briefly
-    assert (folder.key_manager.refusal(USUAL), store.get(USUAL_KEY)) == (None, b"item")
-    for family, key, _ in (WRITES[0], *WRITES[2:]):
-        with pytest.raises(StorageLocked):
-            store.get_from(family, key)
-        with pytest.raises(StorageLocked):
-            store.cursor(family, key[:4], key + b"\0").take(1)
-        with pytest.raises(StorageLocked):
-            store.write([(family, key, b"other")], sync=True)
-
-    folder.keys.away.clear()
-    folder.round()
-    assert folder.key_manager.refusal(OWN) is None
-    assert folder.has_all()
-
-
-def test_a_table_can_be_deleted_without_its_key() -> None:
-    folder = Folder()
-    folder.keys.away.add("own")
-    store = folder.start().store
-
-    store.delete_range("items", OWN_KEY[:4], USUAL_KEY[:4])
-    Catalog(store).remove("Own")
-    folder.round()
-
-    assert ([*store.cursor("items", b"", b"\xff")], folder.key_manager.away) == (
-        [(USUAL_KEY, b"item")],
-        {},
-    )
-
-
-@pytest.mark.parametrize(
-    "family, key",
-    [
-        ("items", OWN_KEY),
-        ("indexes", OWN_KEY),
-        ("changes", change_key(OWN.identifier, 1)),
-        ("expiries", OWN.identifier.to_bytes(8, "big") + bytes(8) + OWN_KEY),
-        ("log", OWN.identifier.to_bytes(8, "big") + b"E" + bytes(8)),
-        ("transactions", b"memo/" + OWN_KEY[:12] + b"token"),
-        ("transactions", b"tombstone/" + OWN_KEY),
-    ],
-)
-def test_a_deleted_table_s_keys_go_with_its_last_entry_once_that_is_durable(family, key) -> None:
-    folder = Folder()
-
-    def rings_left(*, is_synced: bool = True) -> set[int]:
-        async def sync() -> bool:
-            return is_synced
-
-        async def rounds() -> None:
-            for _ in range(REMOVAL_ROUNDS[-1]):
-                await folder.key_manager.remove_unused(sync)
-
-        run(rounds())
-        return folder.wrappers().keys() - {FOLDER_KEY_SET}
-
-    folder.store.write([(*each[:2], None) for each in WRITES], sync=True)
-    assert rings_left() == {3, 4, 9}
-    folder.store.write([(family, key, b"left")], sync=True)
-    Catalog(folder.store).remove("Own")
-    folder.start()
-    assert (rings_left(), folder.store.get_from(family, key)) == ({3, 9}, b"left")
-
-    folder.store.write([(family, key, None)], sync=False)
-    assert rings_left(is_synced=False) == {3, 9}
-    assert rings_left() == {9}
-    folder.store.write([(family, key, b"back")], sync=True)  # as a replica that returns
-    assert folder.start().store.get_from(family, key) == b"back"
 
 
 def test_a_migration_passes_over_a_locked_table_and_comes_back_to_it() -> None:

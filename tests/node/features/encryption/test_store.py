@@ -13,37 +13,15 @@ from xxhash import xxh3_64_digest
 
 from stator_core.model.formats.log_format import LogDamaged, entry_key
 from stator_core.model.keys.key_format import Layout, successor
-from stator_core.model.tables.table import KeyAttribute
 from stator_node.engine.storage.queued_store import QueuedStore
 from stator_node.engine.storage.rocksdb import RocksItemStore
-from stator_node.features.encryption import entries, key_layout, store, walk
 from stator_node.features.encryption.data_keys import NONCE_AT, TEXT_AT
 from stator_node.features.encryption.key_layout import ENCRYPTED
-from stator_node.interfaces import FAMILIES, StorageDamaged, StorageFailed
+from stator_node.interfaces import FAMILIES, StorageDamaged
 from stator_node.memory import MemoryItemStore
 from support.encrypted_stores import Encryption
+from support.stored_keys import END, IN_ITEMS, ITEMS, TABLE, B, N, R, S, keys_of
 
-END = b"\xff" * 9
-S, N, B, R = (KeyAttribute(*each) for each in (("s", "S"), ("n", "N"), ("b", "B"), ("r", "S")))
-TABLE = Layout(1, (S,), (R,))
-ITEMS = [
-    {"s": {"S": s}, "n": {"N": n}, "b": {"B": b}, "r": {"S": r}}
-    for s, n, b in (
-        ("hidden", "7", "AAE="),
-        ("hidden\0", "-0.5", "AQ=="),
-        ("\2hidden", "0", "/w=="),
-    )
-    for r in ("a", "a\0", "ab", "b", "c", "d", "e")
-]
-
-
-def keys_of(*layouts: Layout) -> list[bytes]:
-    return sorted({layout.key(item) for layout in layouts for item in ITEMS})
-
-
-# The last ones have an item's hash, and are other partition keys.
-IN_ITEMS = keys_of(TABLE, Layout(2, (N,), ()), Layout(3, (B, S, N), (R, S)))
-IN_ITEMS += [TABLE.key(ITEMS[0])[:12] + each for each in (b"", b"h", b"hidden", b"z\0\1a")]
 LOCAL = [Layout(1, (S,), (R, R), index) for index in (4, 5, 6)]
 KEYS = [
     *(("items", key) for key in IN_ITEMS),
@@ -90,12 +68,7 @@ def compare(sealed, plain, chance: random.Random) -> None:
         assert found == [*plain.cursor(family, start, end, reverse=reverse)]
 
 
-@pytest.fixture(autouse=True)
-def _small_steps(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(walk, "FIRST_ENTRIES", 2)
-    monkeypatch.setattr(walk, "ENTRIES_MAX", 8)
-    monkeypatch.setattr(store, "MOVED_ENTRIES", 15)
-    monkeypatch.setattr(entries, "COLLECTIONS_MAX", 4)
+pytestmark = pytest.mark.usefixtures("small_steps")
 
 
 STEPS = st.lists(st.sampled_from(("write", "move", "move", "range", "cut", "hold")), min_size=8)
@@ -206,27 +179,6 @@ def test_it_answers_alike_over_the_queue_of_a_pod(tmp_path: Path) -> None:
     encrypted.close()
 
 
-def test_partition_keys_of_one_hash_keep_their_order(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(key_layout, "xxh3_64_digest", lambda _: bytes(8))
-    keys = [bytes(12) + b"%d\0\1%02d" % (key, at) for key in range(9) for at in range(20)]
-    encrypted = Encryption()(MemoryItemStore())
-
-    encrypted.write([("items", key, b"") for key in keys], sync=False)
-
-    assert [key for key, _ in encrypted.cursor("items", keys[7], keys[-7])] == keys[7:-7]
-    assert [key for key, _ in encrypted.cursor("items", b"", END, reverse=True)] == keys[::-1]
-
-
-@pytest.mark.parametrize("hashed", [(S,), (N,), (B,), (N, S), (S, B, N, R)])
-@pytest.mark.parametrize("index", [None, 9])
-def test_the_partition_key_is_found_without_a_descriptor(hashed: tuple, index: int | None) -> None:
-    layout = Layout(1, hashed, (R, S), index)
-    for item in ITEMS:
-        end = key_layout.partition_key_end("indexes" if index else "items", layout.key(item), 12)
-
-        assert layout.key(item)[:end] == layout.collection([item[each.name] for each in hashed])
-
-
 def test_values_and_partition_keys_do_not_show_below() -> None:
     below, key = MemoryItemStore(), TABLE.key(ITEMS[3])
     below.write([("items", IN_ITEMS[-1], b"")], sync=True)  # So it is amid a migration.
@@ -253,42 +205,6 @@ def test_a_value_that_is_changed_or_misplaced_is_damaged(family: str, error: typ
         below.write([(family, stored, wrong)], sync=False)
         with pytest.raises(error):
             encrypted.get_from(family, one)
-
-
-def test_a_walk_that_has_met_damage_does_not_seem_to_end() -> None:
-    below = MemoryItemStore()
-    encrypted = Encryption()(below)
-    encrypted.write([("items", IN_ITEMS[0], b"1")], sync=True)
-    ((stored, value),) = below.cursor("items", b"", END)
-    below.write([("items", stored[:25] + b"?" + stored[26:], value)], sync=True)
-    cursor = encrypted.cursor("items", b"", END)
-
-    for _ in range(2):
-        with pytest.raises(StorageFailed, match="is not what was sealed"):
-            cursor.take(1)
-
-
-def test_items_whose_data_key_is_gone_are_not_taken_for_absent() -> None:
-    below, sealing = MemoryItemStore(), Encryption()
-    sealing(below).write([("items", IN_ITEMS[0], b"1")], sync=True)
-
-    del sealing.key_files[1]
-
-    with pytest.raises(StorageDamaged, match="keys/1 is missing"):
-        sealing(below)
-
-
-def test_a_walk_in_stored_order_tells_of_damage() -> None:
-    below = MemoryItemStore()
-    encrypted = Encryption()(below)
-    encrypted.write([("changes", entry_key(1, index), b"1") for index in range(3)], sync=True)
-    assert len(encrypted.cursor("changes", b"", END).take(9)) == 3
-    _, (stored, value), (_, others) = below.cursor("changes", b"", END)
-
-    for wrong in (others, value[:14], value[:-1]):
-        below.write([("changes", stored, wrong)], sync=False)
-        with pytest.raises(StorageDamaged):
-            encrypted.cursor("changes", b"", END).take(9)
 
 
 def test_each_value_of_a_batch_has_its_own_nonce() -> None:

@@ -1,9 +1,10 @@
-"""Two servers for a file, and the command between them."""
+"""Two servers for a file and the command between them, or a model in virtual time."""
 
 from __future__ import annotations
 
 import pytest
 
+from simulation.migration_world import World
 from support.blackbox import Stator
 from support.migrating import Migrate, Side
 
@@ -30,3 +31,8 @@ def target(tmp_path_factory):
 def migrate(tmp_path, source, target):
     with Migrate(tmp_path, source, target) as made:
         yield made
+
+
+@pytest.fixture
+def world():
+    return World()

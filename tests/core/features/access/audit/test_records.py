@@ -1,19 +1,14 @@
-"""What a record shows of a request, and which requests have one."""
+"""What a record shows of a request."""
 
 from __future__ import annotations
 
 import json
 
-import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from stator_core.features.access.audit import event_selection, management, records
-from stator_core.features.access.audit.event_selection import EventSelector
 from stator_core.features.access.audit.records import AuditEvent, Outcome, Recorder, Who
-from stator_core.features.access.audit.statements import REDACTED, seen
-from stator_core.features.access.authorization.operations import OF_THE_ACCOUNT
-from support.readers import READERS
 
 WHO = Who(None, "AKIA1", "111122223333", "us-east-1", "10.0.0.7", "tool/1")
 DONE = Outcome(b"{}")
@@ -45,46 +40,6 @@ def test_the_bytes_of_a_record():
         b'}],"eventType":"AwsApiCall","apiVersion":"2012-08-10","managementEvent":false,'
         b'"recipientAccountId":"111122223333","eventCategory":"Data"}'
     )
-
-
-@pytest.mark.parametrize(
-    "text, shown",
-    [
-        ("SELECT a FROM \"T.1\" WHERE b='x''y' -- z", 'SELECT a FROM "T.1" WHERE b=#'),
-        ("INSERT INTO T /* z */ VALUE {'a': [1, true, ?]}", "INSERT INTO T VALUE {#: [#, #, ?]}"),
-        ('DELETE FROM T WHERE a = 1 AND "b" = "meant"', 'DELETE FROM T WHERE a = # AND "b" = #'),
-        ("SELECT * FROM T WHERE a = it's", "#"),
-    ],
-)
-def test_a_statement_is_shown_without_values(text, shown):
-    assert seen(text).text == shown.replace("#", REDACTED)
-
-
-def test_the_choice_of_acts_on_data():
-    select, delete = (
-        {"Statement": f"{verb} FROM Music WHERE a=1"} for verb in ("SELECT *", "DELETE")
-    )
-    writes = EventSelector(frozenset({"writes"}), frozenset({"Music"}))
-    refusals = EventSelector(frozenset({"refusals"}))
-    by_arn = {"TableName": "arn:aws:dynamodb:us-east-1:111122223333:table/Music"}
-
-    assert EventSelector().passed_over() == event_selection.DATA
-    assert writes.passed_over() == event_selection.READS
-    assert writes.takes("ExecuteStatement", delete, is_refused=False)
-    assert not writes.takes("ExecuteStatement", select, is_refused=True)
-    assert writes.takes("PutItem", by_arn, is_refused=False)
-    assert not writes.takes("PutItem", {"TableName": "Other"}, is_refused=False)
-    assert writes.takes("DescribeTable", {"TableName": "Other"}, is_refused=False)
-    assert refusals.takes("Scan", by_arn, is_refused=True)
-    assert not refusals.takes("Scan", by_arn, is_refused=False)
-
-
-def test_what_is_not_known_to_read_is_a_change():
-    names = {*READERS, *OF_THE_ACCOUNT} - event_selection.DATA
-    reads = {name for name in names if event_selection.only_reads(name, {})}
-
-    assert {"StatorListArchive", "iam:GetUser", "sts:AssumeRole", "DescribeStream"} <= reads
-    assert {"StatorRestore", "iam:CreateAccessKey", "monitoring:SetAlarmState"} <= names - reads
 
 
 def test_padding_one_member_hides_no_other():

@@ -3,26 +3,19 @@
 import asyncio
 from dataclasses import replace
 
-import orjson
 import pytest
 
-from stator_core.features.triggers import dead_letters
-from stator_core.model.formats import change_format
-from stator_node.engine.feeds import consumer
-from support.one_node import item, key
-from support.triggering import AWAY, STREAM, in_one_process, number_of, poisoned, trigger_on
-
-DAY = 86_400
-
-
-def feed_of(music):
-    bounds = change_format.feed_bounds(music.table.identifier)
-    return [*music.process.store.cursor("changes", *bounds)]
-
-
-async def backlog(music, *numbers, **how):
-    await music.put(*numbers)
-    await music.add(start=0, **how)
+from support.one_node import item
+from support.triggering import (
+    AWAY,
+    DAY,
+    backlog,
+    feed_of,
+    in_one_process,
+    number_of,
+    poisoned,
+    trigger_on,
+)
 
 
 @in_one_process
@@ -41,19 +34,6 @@ async def test_a_change_is_sent_when_it_is_durable_as_the_stream_shows_it(music)
     asked = {"StreamArn": arn, "ShardId": shard["ShardId"], "ShardIteratorType": "TRIM_HORIZON"}
     iterator = await music.call("GetShardIterator", **asked)
     assert (await music.call("GetRecords", **iterator))["Records"][1:] == [record]
-
-
-@in_one_process
-async def test_a_write_whose_sync_is_under_way_is_not_sent(music):
-    await music.add()
-    music.process.store.hold()
-    puts = [asyncio.create_task(music.put(1, pk=pk)) for pk in "ab"]
-    await asyncio.sleep(1)
-    assert feed_of(music) and not music.function.events
-
-    music.process.store.release()
-    await asyncio.gather(*puts)
-    await music.has_taken(1, 1)
 
 
 @in_one_process
@@ -146,49 +126,6 @@ async def test_bisecting_gives_up_only_the_record_that_fails_and_keeps_it(music)
 
 
 @in_one_process
-async def test_a_record_larger_than_an_item_is_kept_whole_and_letters_come_in_pages(music):
-    music.function.handler = poisoned(1, 2, 3)
-    await music.add(retries=0)
-    for number in (1, 2, 3):
-        await music.call("PutItem", TableName="Music", Item=item(n=number, s="ü" * 190_000))
-    await music.until(lambda: music.status.counts["DeadLetters"] == 3)
-
-    first, marker = await music.letters(2)
-    last, end = await music.letters(2, marker)
-    sent = [record for each in music.function.events for record in each["Records"]]
-    assert [orjson.loads(each.record.json) for each in first + last] == sent and not end
-    await music.kept.dead_letters.delete("Music", first)
-    assert await music.letters() == (last, "")
-
-
-@in_one_process
-async def test_a_table_of_that_name_that_somebody_else_made_gets_no_dead_letter(music):
-    await music.call("CreateTable", **dead_letters.definition("Music"))
-    music.function.handler = poisoned(1)
-    await backlog(music, 1, 2, retries=0, batch_size=1)
-    await asyncio.sleep(10)
-    assert "Somebody else has made a table" in music.status.progress.problem
-    assert not (await music.call("Scan", TableName="Music.dead-letters"))["Items"]
-
-    await music.call("DeleteTable", TableName="Music.dead-letters")
-    await music.has_taken(2)
-    assert len((await music.letters())[0]) == 1
-
-
-@in_one_process
-async def test_dead_letters_beyond_their_bound_are_dropped_and_counted(music):
-    music.function.handler = poisoned(1, 2)
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(dead_letters, "TABLE_BYTES_MAX", 100)
-        await backlog(music, 1, retries=0)
-        await music.until(lambda: music.status.counts["DeadLetters"])
-        await asyncio.sleep(2)
-        await music.put(2)
-        await music.until(lambda: music.status.counts["Dropped"] == 1)
-    assert len((await music.letters())[0]) == 1
-
-
-@in_one_process
 async def test_a_target_that_is_away_uses_no_retry_but_records_age(music):
     music.function.handler = lambda _: AWAY
     await backlog(music, 1, retries=0, record_age_seconds=60)
@@ -277,29 +214,6 @@ async def test_a_window_ends_early_when_its_state_is_over_a_megabyte(music):
 
 
 @in_one_process
-async def test_items_that_exist_are_sent_and_none_goes_back_to_an_older_state(music):
-    for pk in range(20):
-        await music.put(0, pk=str(pk))
-    await music.call("DeleteItem", TableName="Music", Key=key("19"))
-    music.function.handler = lambda _: asyncio.sleep(0.1)
-    adding = asyncio.create_task(music.add(has_items=True, batch_size=2))
-    await asyncio.sleep(0.1)
-    for pk in range(10):
-        await music.put(1, 2, pk=str(pk))
-        await music.put(0, pk=str(10 + pk % 9))  # It changes nothing but the item's stamp.
-        await asyncio.sleep(0.05)
-    await adding
-    await asyncio.sleep(10)
-
-    seen = {}
-    for record in music.function.taken:
-        seen.setdefault(int(record["dynamodb"]["Keys"]["pk"]["S"]), []).append(number_of(record))
-    assert all(its == sorted(its) for its in seen.values())
-    assert {pk: its[-1] for pk, its in seen.items()} == {pk: 2 * (pk < 10) for pk in range(19)}
-    assert not music.status.progress.sends_items
-
-
-@in_one_process
 async def test_a_clean_stop_sends_nothing_twice_and_a_crash_loses_nothing(music):
     await backlog(music, 1)
     await music.has_taken(1)
@@ -347,20 +261,6 @@ async def test_the_last_records_of_a_deleted_table_arrive_and_then_its_feed_goes
 
 
 @in_one_process
-async def test_a_later_stream_of_the_table_is_not_its_stream(music):
-    await music.add()
-    await music.put(1)
-    for wish in ({"StreamEnabled": False}, STREAM):
-        await music.call("UpdateTable", TableName="Music", StreamSpecification=wish)
-        await music.process.rest()
-    await music.put(2)
-
-    await music.has_taken(1)
-    music.process.clock.ahead += DAY + 3700
-    await music.until(lambda: not music.table.triggers)
-
-
-@in_one_process
 async def test_without_a_stream_the_feed_has_both_images_until_they_are_delivered(music):
     await music.call("UpdateTable", TableName="Music", StreamSpecification={"StreamEnabled": False})
     await music.process.rest()
@@ -389,17 +289,3 @@ def test_the_log_does_not_quote_a_functions_error(caplog):
     in_one_process(story)()
 
     assert "trigger uuid-1 waits" in caplog.text and "poison" not in caplog.text
-
-
-@in_one_process
-async def test_items_are_read_only_when_the_writes_before_the_trigger_are_applied(music):
-    """Such a write may have no record."""
-    await music.put(0)
-    settled = asyncio.Event()
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(consumer, "settle", lambda _: settled.wait())
-        await music.add(has_items=True)
-        await asyncio.sleep(1)
-        assert music.function.taken == []
-        settled.set()
-        await music.until(lambda: music.function.taken)

@@ -1,40 +1,24 @@
-"""Lambda's Runtime API, with AWS's own client unchanged, and whom the listener refuses."""
+"""Lambda's Runtime API, with AWS's own client unchanged."""
 
 from __future__ import annotations
 
 import asyncio
 import os
 import sys
-from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
-from dataclasses import replace
 from pathlib import Path
 
 import aiohttp
 import pytest
 import uvloop
 
-from stator_node.features.triggers.flags import FunctionSettings
-from stator_node.features.triggers.local_functions.listener import Listener
-from stator_node.features.triggers.local_functions.runtime_api import Runtimes
-from stator_node.roles.role import CannotStart
 from support.blackbox import free_port
-from support.local_functions import ARN, Caller, calling
+from support.local_functions import ARN, NEXT, listening
 
 APP = """
 def handler(event, context):
     assert context.get_remaining_time_in_millis() > 0
     return {"state": [6 / event["Records"][0], context.invoked_function_arn]}
 """
-NEXT = "/2018-06-01/runtime/invocation/next"
-
-
-@asynccontextmanager
-async def listening(port: int, seconds: float = 60) -> AsyncIterator[Caller]:
-    function = FunctionSettings("f", seconds, 64, runtime_port=port)
-    runtimes = Runtimes(function, ARN)
-    async with calling(Listener(function, runtimes, runtimes.routes())) as call:
-        yield call
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="awslambdaric is made for Linux; CI runs it")
@@ -79,28 +63,3 @@ def test_no_runtime_uses_no_retry_but_a_silent_one_does_and_may_go_on() -> None:
 
     port = free_port()
     uvloop.run(run())
-
-
-def test_browsers_and_callers_without_the_secret_are_refused() -> None:
-    of_browsers = {"Origin": "http://a.test"}, {"Sec-Fetch-Site": "none"}, {"Host": "a.test"}
-
-    async def run() -> None:
-        async with listening(port) as call, aiohttp.ClientSession() as browser:
-            for headers in of_browsers:
-                async with browser.get(f"http://127.0.0.1:{port}{NEXT}", headers=headers) as got:
-                    assert got.status == 403
-            call.target = replace(call.target, headers={})
-            assert (await call()).problem == "The target answers 403"
-
-    port = free_port()
-    uvloop.run(run())
-
-
-def test_a_port_that_is_taken_is_named() -> None:
-    async def run() -> None:
-        async with listening(port), listening(port):
-            pass
-
-    port = free_port()
-    with pytest.raises(CannotStart, match=rf"127.0.0.1:{port} \(--function f\)"):
-        uvloop.run(run())

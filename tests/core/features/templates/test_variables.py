@@ -6,25 +6,15 @@ import textwrap
 
 import pytest
 
-from support.templates import read, refusal, table
+from support.templates import SERVERLESS_SERVICE, read, refusal, table
 
-SERVICE = """\
-service: shop
-provider: {name: aws, region: eu-west-1, stackTags: {team: "${self:service}"}}
-params: {default: {size: small}, prod: {size: large}}
-functions: ${file(functions.js)}
-custom:
-  names: {dev: first, prod: second}
-  list: [zero, one]
-  secret: ${ssm:/needed/by/no/table}
-  circle: ${self:custom.circle}
-  config: ${file(./config/${sls:stage}.json)}
-"""
 BESIDE = {"app/config/dev.json": '{"table": {"name": "${self:service}-file"}}'}
 
 
 def service(name: str, more: str = "") -> str:
-    return f"{SERVICE}{more}resources:\n" + textwrap.indent(table(f"TableName: {name}"), "  ")
+    return f"{SERVERLESS_SERVICE}{more}resources:\n" + textwrap.indent(
+        table(f"TableName: {name}"), "  "
+    )
 
 
 @pytest.mark.parametrize(
@@ -74,20 +64,3 @@ def test_variables_that_double_at_each_level_are_refused():
     said = refusal(service("${self:custom.v0}", f"{levels}  v30: {'x' * 100}\n"))
 
     assert "a text of more than 65536 characters" in said
-
-
-def test_parts_of_the_resources_are_merged_and_an_extension_replaces_properties():
-    first = table("TableName: first", "Tags: [{Key: a, Value: b}]")
-    second = """\
-Resources:
-  Things: {DeletionPolicy: Retain, Properties: {TableName: second, KeySchema: [{KeyType: HASH}]}}
-extensions:
-  Things: {Properties: {Tags: []}}
-  OfAFunctionLogGroup: {Properties: {RetentionInDays: "${env:UNSET}"}}
-"""
-    text = SERVICE + "resources: ['${file(first.yml)}', '${file(second.yml)}']"
-
-    (found,) = read(text, beside={"app/first.yml": first, "app/second.yml": second}).tables
-
-    assert (found.name, found.as_created().hash_key.name) == ("second", "id")
-    assert [key for key, _ in found.as_created().tags] == ["STAGE", "team"]

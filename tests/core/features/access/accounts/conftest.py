@@ -1,0 +1,12 @@
+"""An empty account for each test."""
+
+import pytest
+
+from support.accounts import (
+    Iam,
+)
+
+
+@pytest.fixture
+def iam():
+    return Iam()

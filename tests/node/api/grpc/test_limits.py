@@ -1,0 +1,84 @@
+"""What is over a limit of the gRPC server is refused."""
+
+from __future__ import annotations
+
+import grpc
+import grpc.aio
+
+from stator_node.api.generated.stator.v1 import data_pb2
+from stator_node.api.grpc.limits import GrpcLimits
+from stator_node.api.grpc.server import GrpcServer
+from stator_node.pending import Pending
+from support.grpc_calls import call, item, refusal, serve, until
+from support.small_table import TABLE, SmallTable
+
+
+def test_a_request_over_the_limit_is_not_read() -> None:
+    table = SmallTable()
+
+    async def scenario(_: GrpcServer, channel: grpc.aio.Channel) -> None:
+        large = data_pb2.PutItemRequest(table_name=TABLE, item=item("x" * 2_000))
+        error = await refusal(call(channel, "PutItem", large))
+        assert error.code() is grpc.StatusCode.RESOURCE_EXHAUSTED
+
+    serve(table, scenario, limits=GrpcLimits(request_bytes_max=1_000))
+    assert table.asked == []
+
+
+def test_a_small_request_that_unpacks_to_a_large_one_is_not_read() -> None:
+    table = SmallTable()
+
+    async def scenario(_: GrpcServer, channel: grpc.aio.Channel) -> None:
+        large = data_pb2.PutItemRequest(table_name=TABLE, item=item("x" * 1_000_000))
+        answer = call(channel, "PutItem", large, compression=grpc.Compression.Gzip)
+        assert (await refusal(answer)).code() is grpc.StatusCode.RESOURCE_EXHAUSTED
+
+    serve(table, scenario, limits=GrpcLimits(request_bytes_max=100_000))
+    assert table.asked == []
+
+
+def test_sixteen_megabytes_are_a_request() -> None:
+    table = SmallTable()
+
+    async def scenario(_: GrpcServer, channel: grpc.aio.Channel) -> None:
+        large = data_pb2.PutItemRequest(table_name=TABLE, item=item("x" * (16 * 1_048_576 - 100)))
+        await call(channel, "PutItem", large)
+
+    serve(table, scenario)
+    assert len(table.asked) == 1
+
+
+def test_more_requests_at_once_than_the_limit_are_refused() -> None:
+    table = SmallTable()
+    pending: Pending[bytes] = Pending()
+    table.later.append(pending)
+
+    async def scenario(_: GrpcServer, channel: grpc.aio.Channel) -> None:
+        waiting = call(channel, "DescribeLimits")
+        await until(lambda: table.asked)
+        error = await refusal(call(channel, "DescribeLimits"))
+        assert error.code() is grpc.StatusCode.RESOURCE_EXHAUSTED
+        pending.resolve(b"{}")
+        await waiting
+
+    serve(table, scenario, limits=GrpcLimits(requests_max=1))
+    assert len(table.asked) == 1
+
+
+def test_metadata_over_the_limit_is_refused() -> None:
+    table = SmallTable()
+
+    async def scenario(_: GrpcServer, channel: grpc.aio.Channel) -> None:
+        error = await refusal(call(channel, "DescribeLimits", metadata=(("x", "y" * 20_000),)))
+        assert error.code() is grpc.StatusCode.RESOURCE_EXHAUSTED
+
+    serve(table, scenario)
+    assert table.asked == []
+
+
+def test_every_limit_is_told_to_grpc() -> None:
+    options = dict(GrpcLimits(ping_seconds_min=1.5).options())
+    assert options["grpc.max_receive_message_length"] == 16 * 1_048_576
+    assert options["grpc.http2.min_recv_ping_interval_without_data_ms"] == 1_500
+    assert options["grpc.http2.max_ping_strikes"] == 2
+    assert options["grpc.max_connection_idle_ms"] == 900_000

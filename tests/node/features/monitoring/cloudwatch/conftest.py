@@ -1,0 +1,10 @@
+"""A new service for each test."""
+
+import pytest
+
+from support.cloudwatch_world import World
+
+
+@pytest.fixture
+def world():
+    return World()

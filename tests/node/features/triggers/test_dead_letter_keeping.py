@@ -1,0 +1,39 @@
+"""When a table of dead letters takes none."""
+
+import asyncio
+
+import pytest
+
+from stator_core.features.triggers import dead_letters
+from support.triggering import (
+    backlog,
+    in_one_process,
+    poisoned,
+)
+
+
+@in_one_process
+async def test_a_table_of_that_name_that_somebody_else_made_gets_no_dead_letter(music):
+    await music.call("CreateTable", **dead_letters.definition("Music"))
+    music.function.handler = poisoned(1)
+    await backlog(music, 1, 2, retries=0, batch_size=1)
+    await asyncio.sleep(10)
+    assert "Somebody else has made a table" in music.status.progress.problem
+    assert not (await music.call("Scan", TableName="Music.dead-letters"))["Items"]
+
+    await music.call("DeleteTable", TableName="Music.dead-letters")
+    await music.has_taken(2)
+    assert len((await music.letters())[0]) == 1
+
+
+@in_one_process
+async def test_dead_letters_beyond_their_bound_are_dropped_and_counted(music):
+    music.function.handler = poisoned(1, 2)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(dead_letters, "TABLE_BYTES_MAX", 100)
+        await backlog(music, 1, retries=0)
+        await music.until(lambda: music.status.counts["DeadLetters"])
+        await asyncio.sleep(2)
+        await music.put(2)
+        await music.until(lambda: music.status.counts["Dropped"] == 1)
+    assert len((await music.letters())[0]) == 1
