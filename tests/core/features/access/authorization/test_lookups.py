@@ -1,0 +1,46 @@
+"""What another Region answers about a table can refuse a request, but never allow it."""
+
+import orjson
+import pytest
+
+from stator_core.errors import ServiceUnavailable
+from stator_core.features.access.authorization.lookups import Away, Resource, completed, found_of
+from stator_core.features.access.authorization.required import TABLE, Lookup, Permission
+
+LOOKUP = Lookup("us-west-1", TABLE, "Music")
+ARN = "arn:aws:dynamodb:us-west-1:111122223333:table/Music"
+THEIRS = Resource(ARN.replace("1111", "9999"), (("team", "a"),), "policy")
+
+
+def needs(found, is_implied=False):
+    need = Permission(
+        "dynamodb:UpdateTable", ARN, is_known=False, lookup=LOOKUP, is_implied=is_implied
+    )
+    return list(completed([need], {LOOKUP: found}, "111122223333"))
+
+
+def test_its_policy_counts_only_where_no_allow_is_needed():
+    assert [(it.resource, it.tags, it.policy, it.is_implied) for it in needs([THEIRS])] == [
+        (ARN, THEIRS.tags, None, False),
+        (*THEIRS[:3], True),
+    ]
+
+
+@pytest.mark.parametrize("found, is_known", [([], True), (None, False)])
+def test_a_permission_is_still_needed_without_a_table_or_an_answer(found, is_known):
+    assert [(it.resource, it.is_known) for it in needs(found)] == [(ARN, is_known)]
+
+
+def test_a_region_that_is_away_stops_only_a_request_that_names_it():
+    assert [it.is_known for it in needs(Away("cut off"), is_implied=True)] == [False]
+    with pytest.raises(ServiceUnavailable, match="cut off"):
+        needs(Away("cut off"))
+
+
+@pytest.mark.parametrize("keys, members", [((), 3), ((("a", "b"),), 4)])
+def test_a_resource_without_keys_is_sent_as_earlier_releases_read_it(keys, members):
+    resource = THEIRS._replace(keys=keys)
+
+    sent = orjson.loads(orjson.dumps(resource.told()))
+
+    assert (len(sent), found_of([sent])) == (members, [resource])

@@ -1,0 +1,71 @@
+"""A replica serves only when it is filled, and leaves only when its peers have all of it."""
+
+import pytest
+
+from stator_core.errors import ValidationException
+from stator_core.features.global_tables.membership import membership
+from stator_core.model.replicas.agreement import State
+from support.agreements import MUSIC, agreement_at, replica
+from support.table_bodies import DAY, NOW
+
+
+@pytest.mark.parametrize(
+    "is_made, received, delivered, state",
+    [
+        (True, {"north"}, {"west"}, State.FILLING),
+        (True, {"west"}, (), State.FILLED),
+        (False, {"west"}, (), State.FILLING),
+        (False, {"west"}, {"west"}, State.FILLED),
+    ],
+)
+def test_it_is_filled_when_it_has_its_sources_items_and_the_source_has_its_own(
+    is_made, received, delivered, state
+):
+    agreement = agreement_at("east", is_made=is_made, east=State.FILLING, north=State.ACTIVE)
+
+    membership.advance(agreement, MUSIC, received, delivered)
+
+    assert agreement.me.state is state
+
+
+def test_without_its_source_it_waits_for_all_others():
+    agreement = agreement_at(
+        "east", west=State.GONE, east=State.FILLING, north=State.ACTIVE, south=State.ACTIVE
+    )
+
+    membership.advance(agreement, MUSIC, {"west", "north"}, ())
+    assert agreement.me.state is State.FILLING
+    membership.advance(agreement, MUSIC, {"north", "south"}, ())
+    assert agreement.me.state is State.FILLED
+
+
+@pytest.mark.parametrize("state", [State.ACTIVE, State.LEAVING, State.DELETING])
+def test_of_the_members_that_are_gone_only_one_that_was_deleting_loses_its_table(state):
+    agreement = agreement_at("east", east=state)
+    before = replica(agreement)
+
+    agreement.move("east", State.GONE)
+    after = replica(agreement, before)
+
+    assert after.replication is None
+    assert (after.status == "DELETING") == (state is State.DELETING)
+
+
+def test_one_that_leaves_begins_new_rounds_and_waits_for_each():
+    agreement = agreement_at("west", east=State.ACTIVE, north=State.ACTIVE)
+    before = replica(agreement)
+
+    agreement.move("west", State.LEAVING)
+    after = replica(agreement, before, NOW + 5)
+    membership.advance(agreement, after, (), {"east"})
+
+    assert [peer.round for peer in after.replication.peers] == [(NOW + 5) * 1000] * 2
+    assert agreement.me.state is State.LEAVING
+
+
+def test_a_source_stays_for_a_day():
+    agreement = agreement_at("west", east=State.ACTIVE)
+
+    membership.check_no_source(agreement, "west", NOW + DAY)
+    with pytest.raises(ValidationException, match="has acted as a source"):
+        membership.check_no_source(agreement, "west", NOW + DAY - 1)
