@@ -1,0 +1,33 @@
+"""A forwarded request keeps all that a table's Deny can ask about its caller."""
+
+from dataclasses import replace
+
+import orjson
+import pytest
+
+from stator_core.errors import ValidationException
+from stator_node.features.global_tables.links.callers import (
+    decode_caller,
+    encode_caller,
+    is_stand_in,
+)
+from stator_node.interfaces import Caller
+from support.policy_words import ACCOUNT, allow, session
+
+CALLER = Caller("key", ACCOUNT, "eu-west-2")
+
+
+def test_the_stand_in_has_the_callers_names_and_keys():
+    own = session(allow(), tags={"team": "a"})
+
+    sent = orjson.dumps(encode_caller(replace(CALLER, principal=own)))
+    there = decode_caller(orjson.loads(sent), CALLER).principal
+
+    assert (there.arn, there.role_arn, there.keys) == (own.arn, own.role_arn, own.keys)
+    assert is_stand_in(there) and not is_stand_in(own)
+
+
+@pytest.mark.parametrize("principal", ["", "[]", 7, {}, '["Nobody", "", "", null, {}]'])
+def test_a_caller_that_cannot_be_read_is_not_taken_for_the_administrator(principal):
+    with pytest.raises(ValidationException, match="cannot be read"):
+        decode_caller({"principal": principal}, CALLER)
