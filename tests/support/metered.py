@@ -12,15 +12,23 @@ import inspect
 import pytest
 
 from stator_core.engine.throttling.sharing import ROUND_SECONDS
+from stator_core.errors import (
+    ProvisionedThroughputExceededException,
+    ThrottlingException,
+)
 from stator_node.engine.usage.deltas import Sinks, Sources
 from stator_node.engine.usage.meters import Meters
 from stator_node.features.capacity.throttling.sharing import Sharing
 from support import virtual_hosts
 from support.one_node import Node
-from support.table_bodies import create_body
-from support.two_tables import TwoTables
+from support.table_bodies import attributes, create_body, index
+from support.two_tables import TwoTables, at
 
 TABLE = "Music"
+EXCEEDED = ProvisionedThroughputExceededException
+WRITES, READS = "ConsumedWriteCapacityUnits", "ConsumedReadCapacityUnits"
+ABSENT = {"ConditionExpression": "attribute_not_exists(pk)"}
+NAMES = "abcdefgh"  # of both halves of the hash space
 
 
 def units(read=1, write=1):
@@ -140,3 +148,23 @@ def on(*kinds):
 
 
 on_both = on(OneProcess, Cluster)
+
+
+async def reason_of(call):
+    with pytest.raises((EXCEEDED, ThrottlingException)) as raised:
+        await call
+    ((reason,),) = raised.value.members.values()
+    return reason["reason"], reason["resource"].partition(":table/")[2]
+
+
+async def use_up_reads(served):
+    await served.put(sized("big", 390))
+    for _ in range(2):
+        await served.call("TransactGetItems", TransactItems=[{"Get": at(TABLE, "big")}])
+        await served.pass_()
+
+
+def with_index(**members):
+    by_a = index("by-a", "a", ProvisionedThroughput=units())
+    definitions = attributes(pk="S", a="S")
+    return provisioned(GlobalSecondaryIndexes=[by_a], AttributeDefinitions=definitions, **members)

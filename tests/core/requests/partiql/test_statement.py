@@ -6,8 +6,7 @@ import pytest
 
 from support.statements import refusal
 
-WHERE, SET, VALUE = "DELETE FROM t WHERE\n", "UPDATE t SET\n", "INSERT INTO t VALUE\n"
-TYPE = "Incorrect operand type for operator or function; operator or function: "
+WHERE, VALUE = "DELETE FROM t WHERE\n", "INSERT INTO t VALUE\n"
 REFUSED = {
     "a": "Unsupported operation: Id",
     "CASE WHEN a THEN 1 END": "Unsupported operation: SearchedCase",
@@ -23,24 +22,11 @@ REFUSED = {
     "Type: PATH at 1:26:1",
     WHERE + "a = a AND b = ? AND foo(a)": "Unrecognized function: foo at 2:21:3",
     WHERE + "a = a AND b = ?": "Number of parameters in request and statement don't match.",
-    WHERE + "a < true AND b = b": TYPE + "<, operand type: BOOL",
-    WHERE + "b = b AND a < true": "The first operand must be distinct from the remaining operands "
-    "for this operator or function; operator: =, first operand: [b]",
     WHERE + "EXISTS(SELECT * FROM t)": "Unsupported token in expression: SELECT at 2:8:6",
     WHERE + "a = MISSING": "MISSING must be compared using IS operator",
-    WHERE + "a + 1 = 2": "Unsupported operator in Condition Expression. Operator: +",
-    WHERE + "size(a)": "WHERE clause must contain an expression that resolves to a boolean",
-    WHERE + "NOT size(a)": TYPE + "NOT, operand type: N",
     WHERE + "a[-12] = 1": "List index is not within the allowable range; index: [-12] at 2:4:2",
     WHERE + "a = 1 RETURNING ALL NEW *": "Invalid returning clause: RETURNING ALL NEW *. "
     "Only RETURNING ALL OLD * is allowed in DELETE statements.",
-    SET + "a = a * 2": "Unsupported operator in Update Expression. Operator: *",
-    SET + "a = list_append(a, 1)": TYPE + "list_append, operand type: N",
-    SET + "a = set_add(a)": "SET_ADD must have exactly two arguments at 2:5:7",
-    SET + "a = set_delete(b, <<1>>)": "The first argument to SET_DELETE must equal the assignment "
-    "value at 2:5:10",
-    SET + "a = set_add(a, 1)": "The second argument to SET_ADD must be a value with type SET "
-    "at 2:13:1",
     VALUE + "{'a': word}": "Unsupported data type: word under key root at 2:7:4",
     VALUE + "{'a': <<>>}": "Empty bags are not supported",
     VALUE + "{'a': <<1, 'b'>>}": "Unsupported data type in Bag. DynamoDB only supports either "

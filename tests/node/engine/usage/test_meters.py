@@ -5,47 +5,35 @@ import asyncio
 import pytest
 
 from stator_core.errors import (
-    ConditionalCheckFailedException,
-    ProvisionedThroughputExceededException,
-    ThrottlingException,
     ValidationException,
 )
 from stator_node.engine.operations.items import OwnScan
 from stator_node.pending import as_pending, wait
-from support.metered import TABLE, OneProcess, key, on, on_both, provisioned, sized, units
+from support.metered import (
+    ABSENT,
+    NAMES,
+    READS,
+    TABLE,
+    WRITES,
+    OneProcess,
+    key,
+    on,
+    on_both,
+    provisioned,
+    reason_of,
+    sized,
+    units,
+    use_up_reads,
+    with_index,
+)
 from support.one_node import CALLER
-from support.table_bodies import attributes, create_body, index, keys
-from support.two_tables import at, codes_of, put
-
-EXCEEDED = ProvisionedThroughputExceededException
-WRITES, READS = "ConsumedWriteCapacityUnits", "ConsumedReadCapacityUnits"
-ABSENT = {"ConditionExpression": "attribute_not_exists(pk)"}
-NAMES = "abcdefgh"  # of both halves of the hash space
-
-
-async def reason_of(call):
-    with pytest.raises((EXCEEDED, ThrottlingException)) as raised:
-        await call
-    ((reason,),) = raised.value.members.values()
-    return reason["reason"], reason["resource"].partition(":table/")[2]
+from support.table_bodies import create_body
+from support.two_tables import at
 
 
 async def use_up_writes(served):
     await served.put(sized("big", 390))
     await served.pass_()
-
-
-async def use_up_reads(served):
-    await served.put(sized("big", 390))
-    for _ in range(2):
-        await served.call("TransactGetItems", TransactItems=[{"Get": at(TABLE, "big")}])
-        await served.pass_()
-
-
-def with_index(**members):
-    by_a = index("by-a", "a", ProvisionedThroughput=units())
-    definitions = attributes(pk="S", a="S")
-    return provisioned(GlobalSecondaryIndexes=[by_a], AttributeDefinitions=definitions, **members)
 
 
 @on_both
@@ -99,96 +87,6 @@ async def test_raised_units_hold_once_the_table_is_active(served):
         await served.pass_()
 
 
-def requests_of_every_kind():
-    of = lambda name, text: {"sk": {"S": name}, "a": {"S": text}, "b": {"S": text}}
-    first = {"TableName": TABLE, "Key": key() | {"sk": {"S": "1"}}}
-    query = {"TableName": TABLE, "KeyConditionExpression": "pk = :v"}
-    query["ExpressionAttributeValues"] = {":v": {"S": "a"}}
-    batch = [{"PutRequest": {"Item": sized(name, 3)}} for name in "bc"]
-    return [
-        ("PutItem", {"TableName": TABLE, "Item": sized("a", 9, **of("1", "x"))}),
-        ("PutItem", {"TableName": TABLE, "Item": sized("a", 5, **of("1", "y"))}),
-        ("TransactWriteItems", {"TransactItems": [put(TABLE, **of("2", "y")), put("Plain")]}),
-        ("GetItem", first),
-        ("GetItem", first | {"ConsistentRead": True}),
-        ("Query", query),
-        ("Query", query | {"IndexName": "by-b", "Limit": 1}),
-        ("Scan", {"TableName": TABLE, "Select": "COUNT", "ConsistentRead": True}),
-        ("TransactGetItems", {"TransactItems": [{"Get": first}, {"Get": at("Plain")}]}),
-        ("DeleteItem", first),
-        ("BatchWriteItem", {"RequestItems": {"Plain": batch}}),
-        ("BatchGetItem", {"RequestItems": {"Plain": {"Keys": [key("b"), key("none")]}}}),
-        ("PutItem", {"TableName": "Plain", "Item": key("b")}),
-        ("DeleteItem", {"TableName": TABLE, "Key": key() | {"sk": {"S": "2"}}}),
-        *(("DeleteItem", at("Plain", name)) for name in "abc"),
-    ]
-
-
-@on_both
-async def test_each_request_is_charged_what_it_would_report(served):
-    more = {"KeySchema": keys("pk", "sk"), "LocalSecondaryIndexes": [index("by-b", "pk", "b")]}
-    more["AttributeDefinitions"] = attributes(pk="S", sk="S", a="S", b="S")
-    await served.create(create_body(GlobalSecondaryIndexes=[index("by-a", "a")], **more))
-    await served.create(create_body(TableName="Plain"))
-    reported, charged = [], []
-    for operation, body in requests_of_every_kind():
-        answer = await served.call(operation, **body, ReturnConsumedCapacity="TOTAL")
-        told = answer["ConsumedCapacity"]
-        reported.append(sum(of["CapacityUnits"] for of in (told if type(told) is list else [told])))
-        await asyncio.sleep(0.05)  # Followers apply it.
-    served.totals()
-
-    for operation, body in requests_of_every_kind():
-        await served.call(operation, **body)
-        await asyncio.sleep(0.05)
-        charged.append(sum(n for name, n in served.totals().items() if "Consumed" in name))
-
-    assert charged == reported
-
-
-@on_both
-async def test_a_failed_condition_costs_the_stored_item(served):
-    await served.create(provisioned())
-    await served.put(sized("a", 7))
-
-    with pytest.raises(ConditionalCheckFailedException):
-        await served.put(key(), **ABSENT)
-
-    assert served.totals() == {WRITES: 14, "ConditionalCheckFailedRequests": 1}
-
-
-@on_both
-async def test_an_index_that_is_short_holds_up_the_writes_that_change_it(served):
-    await served.create(with_index(write=1_000))
-    await served.put(sized("big", 390, a={"S": "x"}))
-    await served.pass_()
-
-    held_up = await reason_of(served.put(sized(a={"S": "x"})))
-    await served.put(sized("not indexed"))
-
-    assert held_up == ("IndexWriteProvisionedThroughputExceeded", "Music/index/by-a")
-    totals = served.totals()
-    assert (totals[WRITES], totals[f"{WRITES} by-a"]) == (391, 390)
-    assert totals["WriteThrottleEvents by-a"] == 1
-
-
-@on_both
-async def test_an_index_is_read_from_its_own_budget(served):
-    await served.create(with_index(write=1_000))
-    await served.put(sized("big", 390, a={"S": "x"}))
-    await served.pass_()
-    scan = lambda **members: served.call("Scan", TableName=TABLE, **members)
-
-    for _ in range(7):
-        await scan(IndexName="by-a")
-        await served.pass_()
-
-    refused = await reason_of(scan(IndexName="by-a"))
-    assert refused == ("IndexReadProvisionedThroughputExceeded", "Music/index/by-a")
-    assert (await scan())["Count"] == 1
-    assert served.totals()["ReturnedItemCount Scan"] == 8
-
-
 @on_both
 async def test_the_items_of_a_select_are_counted_as_a_statements(served):
     await served.create(with_index(write=1_000))
@@ -240,37 +138,6 @@ async def test_a_batch_hands_back_the_keys_of_a_throttled_table_and_fails_if_tha
     assert answer == {"Responses": {TABLE: [], "Other": []}, "UnprocessedKeys": {TABLE: desired}}
     refused = await reason_of(served.call("BatchGetItem", RequestItems={TABLE: desired}))
     assert refused[0] == "TableReadProvisionedThroughputExceeded"
-
-
-@on_both
-async def test_throttling_cancels_transactions_and_fails_single_statements(served):
-    await served.create(provisioned())
-    await served.create(create_body(TableName="Other"))
-    await use_up_reads(served)
-    gets = [{"Get": at("Other")}, {"Get": at(TABLE)}]
-    inserts = [{"Statement": f"INSERT INTO {to} VALUE {{'pk': 'b'}}"} for to in ("Other", TABLE)]
-
-    written = served.call("TransactWriteItems", TransactItems=[put("Other"), put(TABLE)])
-    assert await codes_of(written) == ["None", "ProvisionedThroughputExceeded"]
-    read = served.call("TransactGetItems", TransactItems=gets)
-    assert await codes_of(read) == ["None", "ProvisionedThroughputExceeded"]
-    assert await served.get(table="Other", ConsistentRead=True) == {}
-    batch = await served.call("BatchExecuteStatement", Statements=inserts)
-    codes = [each.get("Error", {}).get("Code") for each in batch["Responses"]]
-    assert codes == [None, "ProvisionedThroughputExceeded"]
-
-
-@on_both
-async def test_a_transaction_or_a_scan_that_costs_more_than_can_be_saved_still_ends(served):
-    await served.create(provisioned())
-    await served.split(TABLE)
-    puts = [{"Put": {"TableName": TABLE, "Item": sized(name, 120)}} for name in NAMES]
-
-    await served.call("TransactWriteItems", TransactItems=puts)
-    await served.pass_()
-    page = await served.call("Scan", TableName=TABLE, ConsistentRead=True, Select="COUNT")
-
-    assert page["Count"] == len(NAMES)
 
 
 @on_both

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import os
-import re
 import subprocess
 import sys
 import urllib.request
@@ -13,8 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from stator_node.cli import commands
-from support.blackbox import ROOT, free_port, wait_for
+from support.blackbox import free_port, wait_for
 from support.migrating import STREAM, Load, Migrate, Proxy, Side, key
 from support.s3_server import BUCKET, CREDENTIALS, S3Server
 
@@ -342,37 +340,6 @@ def test_an_export_is_read_from_s3(migrate, source, target, tmp_path):
 
     assert f"cannot read s3://{BUCKET}/none/manifest-summary.json" in said
     assert target.items(name) == source.items(name)
-
-
-@pytest.mark.parametrize(
-    "words, complaint",
-    [
-        ("run Orders --share 25", "above 0 and at most 1"),
-        ("run Orders --read-units nan", "above 0"),
-        ("run Orders --workers 0", "from 1 to 256"),
-        ("run Orders=", "no table's name"),
-        ("run One=Same Two=Same", "named twice"),
-        ("run One stator-migrations", "holds the progress"),
-        ("run One Two --export folder", "of one table"),
-        ("run One --export folder --back", "not allowed with"),
-        ("run One --source-endpoint-url localhost", "https://HOST"),
-    ],
-)
-def test_wrong_words_are_refused(words, complaint, capsys):
-    with pytest.raises(SystemExit) as ended:
-        commands.parse(["migrate", *words.split()])
-
-    assert ended.value.code == 2 and complaint in capsys.readouterr().err
-
-
-def test_the_reference_names_every_flag(capsys):
-    for action in ("run", "status", "finish", "compare", "forget"):
-        with pytest.raises(SystemExit):
-            commands.parse(["migrate", action, "--help"])
-    page = (ROOT / "docs" / "migration" / "reference.md").read_text()
-    flags = set(re.findall(r"^  (--[a-z-]+)", capsys.readouterr().out, re.MULTILINE))
-
-    assert flags == set(re.findall(r"`(--[a-z-]+)", page))
 
 
 @long

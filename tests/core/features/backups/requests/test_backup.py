@@ -1,6 +1,5 @@
 """When a backup is available, and when it is gone."""
 
-
 import pytest
 
 from stator_core.errors import BackupNotFoundException
