@@ -28,8 +28,9 @@ FIRST_STEPS = Section(
         Command(
             r"""aws dynamodb put-item \
   --table-name Users \
-  --item '{"UserID": {"S": "U001"}, "Name": {"S": "Vilas"}, "Skills": {"L": [{"S": "AWS"}, {"S": "Kubernetes"}]}}' \
-  --endpoint-url http://localhost:8000""",  # noqa: E501
+  --item '{"UserID": {"S": "U001"}, "Name": {"S": "Vilas"},"""
+            r""" "Skills": {"L": [{"S": "AWS"}, {"S": "Kubernetes"}]}}' \
+  --endpoint-url http://localhost:8000""",
         ),
         Command(
             r"""aws dynamodb get-item \

@@ -29,8 +29,9 @@ TABLE_SETTINGS = Section(
         Command(
             r"""aws dynamodb create-table \
   --table-name SecureTable \
-  --sse-specification Enabled=true,SSEType=KMS,KMSMasterKeyId=arn:aws:kms:us-east-2:123456789012:key/abcd-1
-""",  # noqa: E501
+  --sse-specification Enabled=true,SSEType=KMS,"""
+            r"""KMSMasterKeyId=arn:aws:kms:us-east-2:123456789012:key/abcd-1
+""",
             {"TableDescription": {"TableName": "SecureTable", "TableStatus": "CREATING"}},
             mended="aws dynamodb create-table --table-name SecureTable "
             "--sse-specification Enabled=true,SSEType=KMS,"
@@ -75,23 +76,27 @@ ORDERS_TABLE = Section(
         Command(
             r"""aws dynamodb put-item \
 --table-name OrdersTable \
---item '{"OrderId": {"S": "ORD1001"}, "UserId": {"S": "U001"}, "Total": {"N": "450"}, "Date": {"S": "2025-01-01T00:00:00Z"}}
-""",  # noqa: E501
+--item '{"OrderId": {"S": "ORD1001"}, "UserId": {"S": "U001"},"""
+            r""" "Total": {"N": "450"}, "Date": {"S": "2025-01-01T00:00:00Z"}}
+""",
             mended=r"""aws dynamodb put-item \
 --table-name OrdersTable \
---item '{"OrderId": {"S": "ORD1001"}, "UserId": {"S": "U001"}, "Total": {"N": "450"}, "Date": {"S": "2025-01-01T00:00:00Z"}}'
-""",  # noqa: E501
+--item '{"OrderId": {"S": "ORD1001"}, "UserId": {"S": "U001"},"""
+            r""" "Total": {"N": "450"}, "Date": {"S": "2025-01-01T00:00:00Z"}}'
+""",
             flaw="the closing quote",
         ),
         Command(
             r"""aws dynamodb put-item \
 --table-name OrdersTable \
---item '{"OrderId": {"S": "ORD1002"}, "UserId": {"S": "U002"}, "Total": {"N": "999"}, "Date": {"S": "2025-01-02T00:00:00Z"}'}
-""",  # noqa: E501
+--item '{"OrderId": {"S": "ORD1002"}, "UserId": {"S": "U002"},"""
+            r""" "Total": {"N": "999"}, "Date": {"S": "2025-01-02T00:00:00Z"}'}
+""",
             mended=r"""aws dynamodb put-item \
 --table-name OrdersTable \
---item '{"OrderId": {"S": "ORD1002"}, "UserId": {"S": "U002"}, "Total": {"N": "999"}, "Date": {"S": "2025-01-02T00:00:00Z"}}'
-""",  # noqa: E501
+--item '{"OrderId": {"S": "ORD1002"}, "UserId": {"S": "U002"},"""
+            r""" "Total": {"N": "999"}, "Date": {"S": "2025-01-02T00:00:00Z"}}'
+""",
             flaw="the last brace and the closing quote stand in the wrong order",
         ),
         Command("aws dynamodb list-tables", {"TableNames": ["OrdersTable"]}),
@@ -146,14 +151,16 @@ EXPIRY=$(($(date +%s) + 3600))
 
 aws dynamodb put-item \
 --table-name OrdersCDC \
---item '{"OrderId":{"S":"ORD2001"}, "UserId":{"S":"U002"}, "Total":{"N":"999"}, "expiresAt":{"N":"'${EXPIRY}'"}}
-""",  # noqa: E501
+--item '{"OrderId":{"S":"ORD2001"}, "UserId":{"S":"U002"},"""
+            r""" "Total":{"N":"999"}, "expiresAt":{"N":"'${EXPIRY}'"}}
+""",
             mended=r"""EXPIRY=$(($(date +%s) + 3600))
 
 aws dynamodb put-item \
 --table-name OrdersCDC \
---item '{"OrderId":{"S":"ORD2001"}, "UserId":{"S":"U002"}, "Total":{"N":"999"}, "expiresAt":{"N":"'${EXPIRY}'"}}'
-""",  # noqa: E501
+--item '{"OrderId":{"S":"ORD2001"}, "UserId":{"S":"U002"},"""
+            r""" "Total":{"N":"999"}, "expiresAt":{"N":"'${EXPIRY}'"}}'
+""",
             flaw="the closing quote",
         ),
     ),
