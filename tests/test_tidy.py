@@ -1,8 +1,7 @@
 """The project's style, as tests about the source itself.
 
-What ruff, mypy and import-linter cannot say: sizes that fit a mind, modules that tell their place
-in the story, words that say what they mean. A rule that a file must break stands in a table below
-with its reason; a reason that no longer applies fails too, so the tables cannot rot.
+They check what ruff, mypy and import-linter cannot: sizes, names, words, and where tests lie. The
+exceptions stand in the tables below. An entry that is no longer needed fails too.
 """
 
 from __future__ import annotations
@@ -13,12 +12,15 @@ import gc
 import graphlib
 import re
 import subprocess
+import tomllib
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
 from stator_node.features import FEATURES
+from stator_node.features.triggers.targets import protocols
+from stator_operator.resources import custom_resources
 
 ROOT = Path(__file__).resolve().parent.parent
 PRODUCT = ("core", "node", "operator")
@@ -31,233 +33,182 @@ LINE_COLUMNS_MAX = 100
 FUNCTION_LINES_MAX = 70  # docstring not counted; 50 is the aim
 FILE_LINES_MAX = 600  # 400 is the aim
 
-# path -> why it may be longer than FILE_LINES_MAX.
-LONG_FILES: dict[str, str] = {}
-# path -> why its lines may be wider than LINE_COLUMNS_MAX.
-WIDE_FILES: dict[str, str] = {
-    "tests/guides/item_commands.py": "commands to the letter, as guides print them",
-    "tests/guides/setting_commands.py": "commands to the letter, as guides print them",
-    "pyproject.toml": "one module list that TOML cannot break in a readable way",
-}
-# "path:function" -> why it may be longer than FUNCTION_LINES_MAX.
-LONG_FUNCTIONS: dict[str, str] = {}
-# Modules that nothing in the product imports, and who does.
-ENTRANCES: dict[str, str] = {
-    "stator_node.__main__": "the `stator` command",
-    "stator_node.cli.kubectl.__main__": "the `kubectl-stator` command",
-    "stator_node.client": "imported by users: the asynchronous Python client",
-    "stator_node.features.triggers.targets.opensearch": "protocols.py imports it by its name",
-    "stator_node.testing.plugin": "pytest, by its entry point",
-    "stator_node.testing.forking": "the fixture starts it as a process",
-    "stator_core.raft.memory_storage": "the log's in-memory twin, likewise",
-    "stator_node.memory": "the interfaces' twins in memory: tests, and whoever needs no disk",
-    "stator_operator.caches.feature": "operator_process.py imports it by its name",
-    "stator_operator.install.write_crds": "`make crds`",
-    "stator_operator.apply_crds": "the chart's Job, before an install or an upgrade",
-    "stator_operator.__main__": "the `stator-operator` command",
-    "stator_operator.install.access_rules": "the chart's roles are held against it",
+# Modules that the product neither imports nor runs, and who imports them.
+IMPORTED_FROM_OUTSIDE = {
+    "stator_node.client": "users",
+    "stator_core.raft.memory_storage": "the tests and the benchmark of Raft",
 }
 
-# Modules that need no test file of their own name, and why; a folder stands for all in it.
-TESTED_ELSEWHERE: dict[str, str] = {
-    "node/api/grpc/calls.py": "over a socket: test_server",
-    "node/api/grpc/limits.py": "likewise",
-    "node/features/capacity/cost/watched.py": "test_costs",
-    "core/engine/throttling/bill.py": "by what clients get: node/throttling/test_meters",
-    "core/engine/throttling/meter.py": "by what clients get: node/throttling/test_meters",
-    "core/model/keys/vector_rules.py": "as clients meet it: conformance/test_vector_indexes",
-    "core/requests/tables/vector_index.py": "likewise",
-    "core/features/vectors/": "as clients meet it: conformance/test_search_vectors",
-    "node/features/vectors/arrays/": "against a search by hand: test_arrays",
-    "node/features/vectors/": "test_held_index, test_hosted, faults/test_vector_graphs",
-    "core/features/access/accounts/": (
-        "through IAM and declarations: tests/core/features/access/accounts"
-    ),
-    "core/features/access/audit/": (
-        "by what a record shows: test_records, and node/features/access/audit"
-    ),
-    "core/features/access/authorization/": (
-        "by what is refused: test_operations, and node/features/access/authorization"
-    ),
-    "core/features/backups/archive/timelines.py": "types alone; test_objects",
-    "core/features/backups/requests/": "as clients meet them: conformance/test_backups",
-    "core/features/backups/transfers/members.py": "test_export_table, test_import_table",
-    "core/features/cache/clusters/changes.py": "as clients meet it: test_cluster_operations",
-    "core/features/cache/clusters/descriptions.py": "likewise",
-    "core/features/cache/clusters/site.py": "likewise",
-    "core/features/cache/clusters/permissions.py": "by what is refused: test_every_operation",
-    "core/features/capacity/scaling/changes.py": "as clients meet it: node/scaling/test_operations",
-    "core/features/capacity/scaling/descriptions.py": (
-        "as clients meet it: node/scaling/test_operations"
-    ),
-    "core/features/capacity/scaling/members.py": "as clients meet it: node/scaling/test_operations",
-    "core/features/capacity/scaling/replica": "two Regions together: the node's test_replicas",
-    "core/features/capacity/scaling/settings.py": (
-        "as clients meet it: node/scaling/test_operations"
-    ),
-    "core/features/capacity/scaling/specs.py": "node/scaling/test_objects",
-    "core/features/capacity/scaling/targets.py": "types, and their JSON: node/scaling/test_book",
-    "core/features/global_tables/legacy_requests.py": "conformance/test_global_tables",
-    "core/engine/placement/first_partitions.py": "test_table_loader",
-    "core/features/global_tables/membership/copying.py": "by what arrives: test_copy_sending",
-    "core/features/global_tables/membership/membership.py": (
-        "tests/node/features/global_tables/membership"
-    ),
-    "core/features/global_tables/membership/repair_rounds.py": (
-        "tests/node/features/global_tables/membership"
-    ),
-    "core/features/global_tables/membership/strong.py": (
-        "tests/node/features/global_tables/membership"
-    ),
-    "core/features/global_tables/replicated_writes.py": "judged by what arrives: test_sender",
-    "core/features/global_tables/strong/": (
-        "one machine: tests/node/features/global_tables/strong, and the simulator"
-    ),
-    "core/features/monitoring/cloudwatch/": (
-        "stages of one answer: test_figures, test_metric_math there"
-    ),
-    "core/features/operator_api/specs/replica_steps.py": (
-        "tests/node/features/global_tables/membership"
-    ),
-    "core/features/operator_api/specs/table_objects.py": "operator/tables/test_request",
-    "core/features/templates/": "from a file to its tables: tests/node/features/templates",
-    "core/located.py": "as files are read: node/test_documents",
-    "core/features/triggers/batches.py": "by what a function gets: test_deliverer",
-    "core/features/triggers/members.py": "by Lambda's errors: test_mappings",
-    "core/features/triggers/progress.py": "by a trigger's status: test_deliverer",
-    "core/model/expressions/reserved_words.py": "data; test_substitutions and test_parser",
-    "core/model/policies/": "one evaluation: test_documents, test_decisions and test_model",
-    "core/model/replicas/settings.py": "tests/node/features/global_tables/membership",
-    "core/model/tables/replication.py": "types alone; test_batches",
-    "core/raft/": "one machine: transcripts and a seeded world in tests/core/raft",
-    "core/requests/partiql/": (
-        "stages of one translation: tests/core/requests/partiql, test_partiql"
-    ),
-    "core/requests/references/": "node/access/test_every_operation, strict/test_regions_apart",
-    "core/requests/tables/kinesis_destinations.py": "conformance, and node/test_destinations",
-    "core/requests/tables/replica_updates.py": "conformance/test_global_tables",
-    "core/services.py": "likewise, and test_partition_call",
-    "node/api/http/services/": "as clients speak to it: test_dispatcher there",
-    "node/cli/access/": "node/access/test_explaining",
-    "node/cli/backups/listing.py": "test_actions, and the plugin's test_main",
-    "node/cli/cluster.py": "tests/cluster/test_cluster_command.py",
-    "node/cli/global_tables/actions.py": "regions/test_own_operations",
-    "node/cli/global_tables/arguments.py": "regions/test_own_operations",
-    "node/cli/local.py": "as processes: test_in_memory, testing/test_plugin",
-    "node/cli/migration/": "node/features/migration/test_command",
-    "node/features/migration/": "one command: the tests there, and cluster/test_migration",
-    "core/features/migration/failure.py": "types alone",
-    "node/cli/command.py": "test_commands",
-    "node/cli/settings.py": "dataclasses alone; test_arguments makes them",
-    "node/cli/usage/arguments.py": "test_actions, test_insights_and_cost",
-    "node/clock.py": "the machine's own: tests/cluster/test_machine_faults.py",
-    "node/engine/cluster_client/metrics.py": "between processes: tests/cluster/test_metrics.py",
-    "node/engine/routing/own_tables.py": "system/test_replicated_store",
-    "node/features/access/accounts/replica_account.py": "simulation/test_election",
-    "node/cli/triggers/arguments.py": "test_actions",
-    "node/engine/feeds/index_reading.py": "test_index_rounds",
-    "node/engine/feeds/local_index_filling.py": "backups/jobs/test_run_writing",
-    "node/engine/ingestion/": "on running pods: backups/jobs/test_run_writing",
-    "node/engine/storage_node/requests/ingestion_requests.py": "likewise",
-    "core/model/formats/object_format.py": "backups/archive/test_objects",
-    "node/engine/local/table_work.py": "the work of test_table_life, which runs on it",
-    "node/engine/object_store/atomic_files.py": "on a folder and on S3: test_store",
-    "node/engine/object_store/bucket.py": "Protocols alone",
-    "node/engine/object_store/clouds.py": "on a folder and on S3: test_store",
-    "node/engine/object_store/obstore_buckets.py": "on a folder and on S3: test_store",
-    "node/engine/object_store/settings.py": "on a folder and on S3: test_store",
-    "node/engine/operations/own_region.py": (
-        "node/access/test_every_operation, strict/test_regions_apart"
-    ),
-    "node/engine/operations/request_counts.py": "test_request_metrics",
-    "node/engine/operations/transaction_engine.py": (
-        "a Protocol alone; both engines have their tests"
-    ),
-    "node/engine/replicas/context.py": "Protocols alone; replica_host.py has its tests",
-    "node/engine/replicas/scrub_entries.py": "on running pods: test_scrub_comparison",
-    "node/engine/replicas/snapshots.py": "on running pods: test_replica_host",
-    "node/engine/storage_node/requests/item_requests.py": "test_partition_requests",
-    "node/engine/storage_node/requests/transaction_requests.py": (
-        "wiring; tests/node/engine/transactions"
-    ),
-    "node/engine/supervisor/requests.py": (
-        "asked by the command, as people ask: tests/cluster/test_cluster_command.py"
-    ),
-    "node/engine/tables/no_regions.py": "conformance/test_global_tables",
-    "node/engine/tables/stale_counts.py": "through boto3: test_local_rules",
-    "node/engine/usage/delivery.py": "between processes: tests/cluster/test_capacity.py",
-    "node/features/access/audit/stage.py": "wiring; tests/node/features/access/audit",
-    "node/features/access/authorization/definitions.py": "test_authorizer",
-    "node/features/access/authorization/fast_path.py": "test_authorizer",
-    "node/features/backups/archive/": (
-        "judged by what comes back: test_reader, test_keeper, test_cluster"
-    ),
-    "node/features/backups/archive/node_requests.py": "asked by the keeper: test_cluster",
-    "node/item_files/": "stages of reading a file: tests/node/item_files, by format",
-    "node/features/backups/jobs/context.py": "every test of its package",
-    "node/features/backups/jobs/facts.py": "types alone; mypy checks their users",
-    "node/features/backups/jobs/transfer/export_task.py": "test_exports, test_workers",
-    "node/features/backups/jobs/fill_requests.py": "likewise: backups/test_filling",
-    "node/features/backups/jobs/transfer/import_run.py": "test_imports",
-    "node/features/backups/jobs/transfer/import_task.py": "test_imports, test_workers",
-    "node/features/backups/jobs/item_sinks.py": "test_filling, test_restores",
-    "node/features/backups/jobs/operations.py": "names alone; processes/test_control",
-    "node/features/backups/jobs/restore/restore_task.py": "test_restores, test_workers",
-    "node/features/backups/jobs/service.py": "wiring; every test of its package asks it",
-    "node/features/backups/jobs/task_requests.py": "asked over the wire: test_workers",
-    "node/features/backups/jobs/transfer/transfers.py": "test_exports, test_imports",
-    "node/features/cache/dax/context.py": "a dataclass alone; every test of its package",
-    "node/features/cache/dax/limits.py": "likewise; test_connection meets each",
-    "node/features/encryption/": "one store: test_store, test_key_manager, test_data_keys",
-    "node/features/encryption/opening.py": "wiring: node/sealing/test_folder",
-    "node/features/global_tables/links/callers.py": "access/test_guard",
-    "node/features/global_tables/links/link.py": "test_calls, test_port",
-    "node/features/global_tables/links/listening.py": "tests/cluster/test_regions.py",
-    "node/features/console/tables/": "by the pages that use them: console/views",
-    "node/features/global_tables/links/protocol.py": "test_calls, test_port",
-    "node/features/global_tables/membership/context.py": "every test of its package",
-    "node/features/global_tables/membership/joining.py": "test_replica_changes, test_specs",
-    "node/features/global_tables/membership/service.py": (
-        "wiring; every test of its package asks it"
-    ),
-    "node/features/global_tables/node_requests.py": "the simulator's Regions",
-    "node/features/triggers/dead_letter": "from a failure to its letter: test_deliverer",
-    "node/features/triggers/delivery/": "by what a function gets: test_deliverer",
-    "node/features/triggers/leaders.py": "test_deliverer and test_node_requests",
-    "node/features/triggers/renewed_target.py": "test_kinesis_endpoint",
-    "node/features/triggers/service.py": "test_deliverer",
-    "node/features/triggers/targets/": "against servers that answer badly: test_calls",
-    "node/features/triggers/local_functions/": "by calls: test_handlers, test_runtime_api",
-    "node/features/triggers/wiring.py": "likewise",
-    "node/features/global_tables/replication/": (
-        "likewise: test_sender, and the simulator's Regions"
-    ),
-    "node/features/global_tables/replication/local.py": "likewise: test_sender",
-    "node/features/global_tables/replication/region_log_client.py": (
-        "tests/node/features/global_tables/strong"
-    ),
-    "node/features/global_tables/strong/": "three Regions together: test_items, and the simulator",
-    "node/features/monitoring/cloudwatch/": "through its operations: test_service",
-    "node/features/monitoring/usage/collector.py": (
-        "insights/test_rules, conformance/test_cloudwatch"
-    ),
-    "node/features/cache/counters.py": "numbers alone; test_metrics",
-    "node/features/cache/stage.py": "by its answers: test_reads, test_writes",
-    "node/features/operator_api/backups.py": "tests/operator/backups/test_reconcile.py",
-    "node/features/cache/operator_requests.py": "tests/operator/caches/test_reconcile.py",
-    "node/features/operator_api/triggers.py": "tests/operator/triggers/test_reconcile.py",
-    "node/features/operator_api/creations.py": "test_operator_tables, operator/tables",
-    "node/interfaces.py": "Protocols alone; each implementation has its tests",
-    "node/processes/": "processes/test_control, and every black-box test",
-    "node/processes/gateway.py": "wiring; test_separate_processes",
-    "node/processes/local_zones.py": "wiring; every test in tests/cluster starts it",
-    "node/processes/supervisor.py": "wiring; test_separate_processes",
-    "node/roles/": "roles/test_role, processes/test_control, and every black-box test",
-    "node/roles/settings.py": "dataclasses alone; test_arguments makes them",
-    "node/telemetry/collector_outages.py": "with a real exporter: test_span_export",
-    "node/telemetry/log_lines.py": "test_spans, gateway/test_trace_context",
-    "node/telemetry/metric_export.py": "test_metrics",
-    "node/testing/": "as people's tests meet it: test_plugin, test_servers",
+# Modules with logic that have no test file of their name yet: by folder, the modules and the tests
+# that reach them. A test without a folder lies in the modules' own test folder.
+TESTED_ELSEWHERE = {
+    "core": {"services": "node/api/http/services/test_dispatcher.py"},
+    "core/features/access/accounts": {"descriptions rules": "test_operations.py"},
+    "core/features/access/authorization": {
+        "items shapes statements": "test_operations.py",
+        "backups tables": "node/features/access/authorization/test_full_evaluation.py",
+        "explain_access": "node/features/access/authorization/test_explain.py",
+        "replicas": "node/features/access/authorization/test_other_regions.py",
+        "services": "node/features/access/authorization/test_resource_lookup.py",
+        "triggers": "node/features/access/authorization/test_every_operation.py",
+    },
+    "core/features/backups/archive": {
+        "timelines": "node/features/backups/archive/reading/test_reader.py"
+    },
+    "core/features/cache/clusters": {"changes descriptions": "test_cluster_operations.py"},
+    "core/features/capacity/scaling": {
+        "changes descriptions members settings": "node/features/capacity/scaling/",
+        "replica_requests": "node/features/capacity/scaling/test_replicas.py",
+        "targets": "node/features/capacity/scaling/test_target_store.py",
+    },
+    "core/features/monitoring/cloudwatch": {
+        "alarm_filters": "node/features/monitoring/cloudwatch/test_alarms.py"
+    },
+    "core/features/templates": {
+        "changes": "node/cli/templates/test_actions.py",
+        "descriptions objects": "node/features/templates/test_manifests.py",
+        "template values": "test_stacks.py",
+    },
+    "core/features/triggers": {"members": "test_mappings.py"},
+    "core/features/vectors": {"permissions": "node/features/vectors/test_with_other_features.py"},
+    "core/model/keys": {"vector_rules": "conformance/test_vector_indexes.py"},
+    "core/model/policies": {"checks context": "test_model.py"},
+    "core/raft": {
+        "election lease reconfiguration replication": "test_paper.py",
+        "messages ready refusals state": "test_raft.py",
+    },
+    "core/requests/partiql": {
+        "forms key_tests single": "test_writes.py",
+        "support": "test_statement.py",
+    },
+    "core/requests/partiql/grammar": {"tree": "core/requests/partiql/test_statement.py"},
+    "core/requests/tables": {"vector_index": "conformance/test_vector_indexes.py"},
+    "node/api/http/services": {"dialect": "test_dispatcher.py"},
+    "node/cli": {
+        "cluster": "cluster/test_cluster_command.py",
+        "local": "node/processes/test_local.py",
+    },
+    "node/cli/access": {"arguments explain": "node/features/access/authorization/test_explain.py"},
+    "node/cli/backups": {"listing": "node/cli/kubectl/test_main.py"},
+    "node/cli/global_tables": {
+        "actions arguments": "node/features/global_tables/membership/test_stator_operations.py"
+    },
+    "node/cli/migration": {"actions": "node/features/migration/test_command.py"},
+    "node/cli/triggers": {"arguments": "test_actions.py"},
+    "node/cli/usage": {"arguments": "test_actions.py"},
+    "node/engine/cluster_client": {"metrics": "cluster/test_metrics.py"},
+    "node/engine/feeds": {
+        "index_reading": "test_index_rounds.py",
+        "local_index_filling": "node/features/backups/jobs/test_run_writing.py",
+    },
+    "node/engine/ingestion": {"file_maker": "node/features/backups/jobs/test_run_writing.py"},
+    "node/engine/local": {"table_work": "node/engine/tables/test_lifecycle.py"},
+    "node/engine/object_store": {"bucket clouds obstore_buckets settings": "test_store.py"},
+    "node/engine/operations": {
+        "own_region": "node/features/access/authorization/test_every_operation.py",
+        "request_counts": "test_request_metrics.py",
+    },
+    "node/engine/replicas": {
+        "scrub_entries": "test_scrub_comparison.py",
+        "snapshots": "test_replica_host.py",
+    },
+    "node/engine/storage_node/requests": {
+        "ingestion_requests": "node/engine/ingestion/test_file_receiver.py",
+        "item_requests": "test_partition_requests.py",
+        "transaction_requests": "node/engine/transactions/",
+    },
+    "node/engine/supervisor": {"requests": "cluster/test_cluster_command.py"},
+    "node/engine/tables": {"no_regions": "conformance/test_global_tables.py"},
+    "node/engine/usage": {"delivery": "cluster/test_capacity.py"},
+    "node/features/access/accounts": {"replica_account": "simulation/test_election.py"},
+    "node/features/access/audit": {"stage": "node/features/access/audit/"},
+    "node/features/access/authorization": {"fast_path": "test_authorizer.py"},
+    "node/features/backups/archive": {
+        "local node_requests partitions": "node/features/backups/archive/"
+    },
+    "node/features/backups/archive/management": {
+        "missing_segments record record_recovery": "node/features/backups/archive/management/"
+    },
+    "node/features/backups/archive/reading": {"walk": "test_reader.py"},
+    "node/features/backups/jobs": {
+        "context service": "node/features/backups/jobs/restore/test_restores.py",
+        "fill_requests item_sinks task_requests": "test_workers.py",
+    },
+    "node/features/backups/jobs/restore": {"restore_task": "test_restores.py"},
+    "node/features/backups/jobs/transfer": {
+        "export_task transfers": "test_exports.py",
+        "import_run import_task": "test_imports.py",
+    },
+    "node/features/cache": {
+        "operator_requests": "operator/caches/test_reconcile.py",
+        "stage": "test_reads.py",
+    },
+    "node/features/capacity/cost": {"watched": "test_costs.py"},
+    "node/features/console/tables": {
+        "archive fields parts samples": "node/features/console/views/"
+    },
+    "node/features/encryption": {"opening purge": "test_encrypted_folder.py"},
+    "node/features/encryption/key_sources": {"key_source": "node/features/encryption/key_sources/"},
+    "node/features/global_tables": {"node_requests": "cluster/test_regions.py"},
+    "node/features/global_tables/links": {"listening": "cluster/test_regions.py"},
+    "node/features/global_tables/membership": {
+        "context joining service": "test_replica_changes.py"
+    },
+    "node/features/global_tables/replication": {
+        "cluster copy_reading": "test_copy_sending.py",
+        "local reading replicator senders": "test_sender.py",
+        "region_log_client": "node/features/global_tables/strong/test_items.py",
+    },
+    "node/features/global_tables/strong": {"hosted_member": "test_items.py"},
+    "node/features/migration": {
+        "comparing progress_table running": "test_table_migration.py",
+        "endpoint listing": "test_bad_days.py",
+        "export_files preparing settings tables": "test_command.py",
+    },
+    "node/features/monitoring/cloudwatch": {"reading": "test_alarms.py"},
+    "node/features/monitoring/usage": {
+        "collector": "node/features/monitoring/insights/test_rules.py"
+    },
+    "node/features/operator_api": {
+        "backups": "operator/backups/test_reconcile.py",
+        "triggers": "operator/triggers/test_reconcile.py",
+    },
+    "node/features/triggers": {
+        "leaders service wiring": "node/features/triggers/delivery/test_deliverer.py"
+    },
+    "node/features/triggers/delivery": {
+        "context": "node/features/triggers/",
+        "deliverers": "test_deliverer.py",
+    },
+    "node/features/triggers/local_functions": {"invocations serving": "test_handlers.py"},
+    "node/features/triggers/targets": {
+        "kinesis": "node/features/triggers/test_kinesis_endpoint.py",
+        "posts": "test_connections.py",
+    },
+    "node/features/vectors": {
+        "loaded_range memory threads": "test_held_index.py",
+        "searches": "test_hosted.py",
+    },
+    "node/item_files": {
+        "csv_header csv_table": "test_csv_rows.py",
+        "ion_values": "test_ion_rows.py",
+    },
+    "node/processes": {
+        "console": "test_console_child.py",
+        "features": "test_control.py",
+        "gateway supervisor": "cluster/test_separate_processes.py",
+        "local_zones": "cluster/",
+        "node_flags": "node/telemetry/test_settings.py",
+        "serving": "test_local.py",
+    },
+    "node/roles": {
+        "archived_records": "node/features/backups/jobs/restore/test_pool_restores.py",
+        "control settings": "node/processes/test_control.py",
+        "storage": "node/processes/test_storage.py",
+        "topics": "node/cli/test_commands.py",
+    },
+    "node/telemetry": {"collector_outages": "test_span_export.py"},
+    "node/testing": {"forking": "test_servers.py"},
 }
 
 BANNED_FILE_NAMES = {"utils", "util", "helpers", "helper", "common", "manager", "misc", "base"}
@@ -355,6 +306,26 @@ def imports_of(path: str) -> set[str]:
     return found
 
 
+def has_logic(tree: ast.Module) -> bool:
+    """Types, Protocols, constants and errors that only keep their arguments have none."""
+    keeping = re.compile(r"self\.\w+ = \w+|super\(\)\.__init__\(\w*\)")
+    return any(isinstance(node, ast.Lambda) for node in ast.walk(tree)) or any(
+        not (isinstance(statement, ast.Expr) and isinstance(statement.value, ast.Constant))
+        and not (function.name == "__init__" and keeping.fullmatch(ast.unparse(statement)))
+        for function in functions(tree)
+        for statement in function.body
+    )
+
+
+def entry_points() -> set[str]:
+    """The modules that pyproject.toml names, and those that run as programs."""
+    project = tomllib.loads(text_of("pyproject.toml"))["project"]
+    groups = project["scripts"], *project["entry-points"].values()
+    guard = '\nif __name__ == "__main__":'
+    programs = {module_name(path) for path in python_files(*PRODUCT) if guard in text_of(path)}
+    return programs | {target.partition(":")[0] for group in groups for target in group.values()}
+
+
 def test_no_file_holds_both_sides_of_a_merge() -> None:
     mark = re.compile(r"^(?:<{7}|>{7}) ", re.MULTILINE)
     texts = [path for path in tracked() if path.endswith((".py", ".md", ".toml", ".yaml", ".json"))]
@@ -368,7 +339,7 @@ def test_no_line_is_wider_than_a_hundred_columns() -> None:
         for path in tracked()
         if path.endswith((".py", ".toml", ".proto")) and not path.startswith(GENERATED)
         for number, line in enumerate(text_of(path).splitlines(), 1)
-        if len(line) > LINE_COLUMNS_MAX and path not in WIDE_FILES
+        if len(line) > LINE_COLUMNS_MAX
     ]
 
     assert wide == []
@@ -382,8 +353,7 @@ def test_no_function_is_too_long() -> None:
         if body_lines(function) > FUNCTION_LINES_MAX
     }
 
-    assert {name: lines for name, lines in long.items() if name not in LONG_FUNCTIONS} == {}
-    assert set(LONG_FUNCTIONS) <= set(long), "an excuse that is no longer needed"
+    assert long == {}
 
 
 def test_no_file_is_too_long() -> None:
@@ -393,9 +363,7 @@ def test_no_file_is_too_long() -> None:
         if len(text_of(path).splitlines()) > FILE_LINES_MAX
     }
 
-    assert {path: lines for path, lines in long.items() if path not in LONG_FILES} == {}
-    known = {path for path in LONG_FILES if path in tracked()}
-    assert known <= set(long), "an excuse that is no longer needed"
+    assert long == {}
 
 
 def test_every_module_has_a_docstring() -> None:
@@ -493,8 +461,10 @@ def test_no_module_is_dead() -> None:
     by_name = {
         f"stator_node.features.{it}.{part}" for it in FEATURES for part in ("feature", "flags")
     }
+    by_name |= {f"stator_operator.{it}.feature" for it in custom_resources.FEATURES}
+    by_name |= {protocols.module_of(each).__name__ for each in protocols.BY_SCHEME.values()}
 
-    assert dead - by_name - set(ENTRANCES) == set()
+    assert dead - by_name - entry_points() == set(IMPORTED_FROM_OUTSIDE)
 
 
 def test_the_scripts_in_strings_import_what_is_there() -> None:
@@ -541,14 +511,44 @@ def test_the_core_reads_no_clock_and_has_no_coroutine() -> None:
     assert coroutines == []
 
 
-def test_every_core_and_node_module_has_a_test_file_of_its_name() -> None:
+def test_every_core_and_node_module_with_logic_has_a_test_file_of_its_name() -> None:
     """Tests lie in the same folders as what they test, so both are easy to find."""
-    untested = [
-        path
+    without = {
+        re.sub(r"/stator_\w+", "", path, count=1)
         for path in python_files("core", "node")
         if not path.endswith(("__init__.py", "__main__.py", "/feature.py"))
-        and not re.sub(r"/stator_\w+", "", path).startswith(tuple(TESTED_ELSEWHERE))
         and re.sub(r"(\w+)/\w+/(.*/)?(.+)", r"tests/\1/\2test_\3", path) not in tracked()
+        and has_logic(tree_of(path))
+    }
+    listed = {
+        f"{folder}/{name}.py"
+        for folder, entries in TESTED_ELSEWHERE.items()
+        for name in " ".join(entries).split()
+    }
+
+    assert without - listed == set(), "these need a test file"
+    assert listed - without == set(), "take these out of TESTED_ELSEWHERE"
+
+
+def test_the_tests_that_stand_in_for_a_modules_own_are_there() -> None:
+    named = [
+        f"tests/{tests}" if "/" in tests else f"tests/{folder}/{tests}"
+        for folder, entries in TESTED_ELSEWHERE.items()
+        for tests in entries.values()
     ]
 
-    assert untested == []
+    assert [each for each in named if not any(path.startswith(each) for path in tracked())] == []
+
+
+@pytest.mark.parametrize(
+    "source, expected",
+    [
+        ("class A(Protocol):\n def f(self): ...\n def g(self): 'Says why.'\nMAX = 1 << 20", False),
+        ("class A(Exception):\n def __init__(self, a): super().__init__(a); self.a = a", False),
+        ("class A:\n def __init__(self, a): self.a = checked(a)", True),
+        ("class A:\n async def set(self, a): self.a = a", True),
+        ("READERS = {'a': lambda body: body}", True),
+    ],
+)
+def test_logic_is_told_from_declarations(source: str, expected: bool) -> None:
+    assert has_logic(ast.parse(source)) == expected
