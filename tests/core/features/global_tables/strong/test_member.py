@@ -22,6 +22,7 @@ class Regions:
             for name, records in self.records.items()
         }
         self.written = {name: [] for name in GROUP.regions}
+        self.sent = []
         self.run(6)
 
     def run(self, seconds):
@@ -36,6 +37,7 @@ class Regions:
         member.stored(self.now, turn)
         head = Head("Music", GROUP.group, name, turn.mark.applied.entry, member.settled)
         for number, note in turn.early + turn.late:
+            self.sent.append(note)
             if self.cut_off.isdisjoint({name, receiver := member.region_of(number)}):
                 self.members[receiver].receive(self.now, head, [note])
         if done := member.unapplied():
@@ -76,7 +78,7 @@ def test_versions_grow_along_the_log_whatever_the_writers_clocks_say(regions):
     assert [each.version[0] for each in regions.written["north"]] == [900, 901]
 
 
-def test_a_leader_that_is_cut_off_answers_nothing_and_its_write_is_not_sent_in_a_later_term(
+def test_a_leader_that_is_cut_off_answers_nothing_and_then_learns_that_its_write_is_lost(
     regions,
 ):
     name = regions.members["east"].leader
@@ -111,3 +113,17 @@ def test_a_member_that_has_less_than_it_once_reported_is_damaged(regions):
 
     with pytest.raises(ReplicaDamaged, match="forgotten"):
         east.receive(regions.now, Head("Music", GROUP.group, "west", beyond, beyond), [])
+
+
+def test_a_write_is_never_sent_in_a_second_term_but_a_read_is(regions):
+    regions.cut_off = set(GROUP.regions)
+    for name, member in regions.members.items():
+        regions.write(name)
+        member.ask(LogRequest(Kind.READ))
+    regions.run(6)
+
+    regions.cut_off = set()
+    regions.run(8)
+
+    sent = {(it.term, it.kind) for it in regions.sent if isinstance(it, LogRequest)}
+    assert [kind for _, kind in sorted(sent)] == [Kind.READ, Kind.WRITE, Kind.READ]
