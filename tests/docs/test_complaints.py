@@ -21,11 +21,11 @@ def test_every_test_that_is_named_exists() -> None:
         for path in (ROOT / "tests").rglob("test_*.py")
         for name in DEFINITION.findall(path.read_text(encoding="utf-8"))
     }
-    named = {name for row in ROWS for name in re.findall(r"`(test_\w+)`", row[2])}
+    named = {name for row in ROWS for name in re.findall(r"`(test_\w+)`", row[1])}
 
     assert named - known == set()
 
 
 def test_a_row_without_a_test_says_why_it_cannot_be() -> None:
     for row in ROWS:
-        assert "`test_" in row[2] or row[1].startswith("Cannot:"), row[0]
+        assert "`test_" in row[1] or row[1].startswith("Cannot:"), row[0]

@@ -40,18 +40,18 @@ from support.vectors import search, vector, vector_index
 from support.virtual_regions import in_regions, linked, refusal, strongly_linked, together
 
 PAGE = (ROOT / "docs" / "differences.md").read_text(encoding="utf-8")
-BEHAVIOUR = "here"
+# The table that a row stands in says whether `--strict` restores it.
+BEHAVIOUR = [*table_rows(PAGE, "by default"), *table_rows(PAGE, "here")]
 
 
 def test_every_row_of_behaviour_names_a_test_of_this_file() -> None:
-    named = [row[2].strip("`") for row in table_rows(PAGE, BEHAVIOUR)]
+    named = [row[2].strip("`") for row in BEHAVIOUR]
     source = Path(__file__).read_text(encoding="utf-8")
     below = source.rpartition("behaviour, row by row")[2]
     below += Path(__file__).with_stem("test_differences_of_services").read_text(encoding="utf-8")
     written = re.findall(r"^(?:async )?def (test_\w+)", below, re.MULTILINE)
 
     assert sorted(named) == sorted(written)
-    assert all(re.match(r"yes|no", row[3]) for row in table_rows(PAGE, BEHAVIOUR)), "--strict"
 
 
 @pytest.mark.long
