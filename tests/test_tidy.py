@@ -126,10 +126,6 @@ TESTED_ELSEWHERE = {
     "node/features/backups/archive": {
         "local node_requests partitions": "node/features/backups/archive/"
     },
-    "node/features/backups/archive/management": {
-        "missing_segments record record_recovery": "node/features/backups/archive/management/"
-    },
-    "node/features/backups/archive/reading": {"walk": "test_reader.py"},
     "node/features/backups/jobs": {
         "context service": "node/features/backups/jobs/restore/test_restores.py",
         "fill_requests item_sinks task_requests": "test_workers.py",

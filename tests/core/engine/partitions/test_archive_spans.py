@@ -5,6 +5,7 @@ from __future__ import annotations
 import random
 
 from stator_core.engine.partitions import archive_spans, changes, merge, state
+from stator_core.engine.partitions.archive_spans import Span
 from stator_core.engine.partitions.state import FeedCursor, archive_consumer
 from stator_core.model.formats.entry_format import EntryKind
 from stator_core.model.tables import table
@@ -68,3 +69,18 @@ def test_a_timeline_is_stored_as_a_tag_which_older_code_hands_on():
     stored = table.to_json(ARCHIVED)
     assert stored == table.to_json(MUSIC.table) | {"tags": [["aws:archive", "7 owner/line"]]}
     assert table.from_json(stored) == ARCHIVED
+
+
+def test_a_split_is_owed_up_to_its_stamp_and_no_further():
+    spans = archive_spans.split((Span(0, 5), Span(5, 9)), 5, 20)
+    assert spans == (Span(0, 5), Span(5, 9, 20))
+    assert archive_spans.covers(spans, 10, 20, 15) == [(0, 5, 10, 20, 15), (5, 9, 10, 20, 15)]
+    assert [len(archive_spans.remaining(spans, cursor)) for cursor in (19, 20)] == [2, 0]
+
+
+def test_merged_hashes_are_covered_from_their_own_cursor_by_the_segment_that_reaches_the_merge():
+    spans = archive_spans.inherited((Span(5, 9),), 7, 20)
+    assert archive_spans.covers(spans, 10, 19, 1) == []
+    assert archive_spans.covers(spans, 10, 20, 1) == [(5, 9, 7, 20, 1)]
+    assert archive_spans.covers(spans, 20, 30, 1) == [(5, 9, 20, 30, 1)]
+    assert [archive_spans.remaining(spans, cursor) for cursor in (19, 20)] == [spans, ()]

@@ -7,12 +7,27 @@ import asyncio
 import pytest
 
 from stator_core.clock import stamp_at
-from stator_core.features.backups.archive.timelines import Moment
+from stator_core.errors import DynamoDBError, ServiceUnavailable
+from stator_core.features.backups.archive.timelines import Moment, Window
 from stator_core.model.formats.object_format import NotRestorable
 from stator_node.engine.object_store.bucket import StoreFailed
+from stator_node.features.backups.archive.management.archive_manager import (
+    ANSWER_SECONDS,
+    BEING_FOUND,
+    HURRIED_SECONDS,
+    IDLE_SECONDS,
+    NO_ANSWER,
+    ROUND_SECONDS,
+)
+from stator_node.features.backups.archive.management.record import TimelineRecord
 from stator_node.features.backups.archive.management.timeline_maintenance import DAY
+from stator_node.features.backups.archive.partitions import Checkpoint, Progress
+from stator_node.memory import MemoryItemStore
 from support.archived_node import copy_of, hours_pass, music, restart
-from support.memory_store import at_once
+from support.archived_table import away
+from support.memory_store import at_once, requests_to
+from support.scripted_archive import LINE, ScriptedArchive, cover, store_base, store_segment
+from support.virtual_hosts import in_virtual_time
 from support.virtual_time import run
 
 
@@ -311,3 +326,251 @@ def test_idle_partitions_follow_by_segments_only_while_a_copy_is_suspected():
             assert bool(asked[-1].soon) is bool(wary_seconds)
 
     run(story())
+
+
+@in_virtual_time
+async def test_a_backups_moment_waits_for_open_locks_and_is_then_told_to_every_partition():
+    it, asked = await ScriptedArchive().start(days=1), []
+    answers = iter([(100, 40), (110, 99), (120, 100), (130, 130)])
+
+    async def checkpoint(_table, above):
+        asked.append(above)
+        return Checkpoint(*next(answers))
+
+    it.checkpoint, began = checkpoint, it.clock.monotonic()
+    point = await it.manager.retain_now("b", it.table, {})
+
+    assert (point.moment.stamp, point.since, asked) == (120, 120, [0, 100, 100, 120])
+    assert it.clock.monotonic() - began == pytest.approx(HURRIED_SECONDS, abs=0.01)
+    assert await it.manager.retain_now("b", it.table, {}) is point
+    assert it.manager.retain("b", it.table, Moment(LINE, 7), {}) is point
+    assert it.manager.retain("c", it.table, point.moment, {}, since=90).since == 90
+
+
+@in_virtual_time
+async def test_a_window_is_as_long_as_its_days_and_keeps_its_beginning_when_they_change():
+    it = await ScriptedArchive().start(days=5)
+    line, earliest = it.manager.window(it.table)[:2]
+    it.checkpoint = None
+    await it.manager.set_recovery(it.table, 2)
+    await asyncio.sleep(0.01)
+    assert (it.manager.window(it.table).earliest, it.record.timelines[line].days) == (earliest, 2)
+
+    it.clock.ahead = 3 * 86_400
+    stale = it.manager.window(it.table)
+    assert stale.earliest == stale.latest < earliest + DAY
+    await asyncio.sleep(1)
+    window = it.manager.window(it.table)
+    assert (window.earliest, *window[3:]) == (it.shared.now() - 2 * DAY, 2, (), 0)
+
+
+@in_virtual_time
+async def test_after_the_clock_is_set_back_a_window_ends_at_the_newest_stamp_and_is_unsure():
+    it = await ScriptedArchive().start(days=1)
+    now = it.shared.now()
+    it.reported = {"latest": now, "moved": now + 9}
+    await asyncio.sleep(1)
+    assert it.manager.window(it.table).latest == now
+
+    it.clock.ahead = -60
+    window = it.manager.window(it.table)
+    assert (window.latest, window.present, len(window.unsure)) == (now + 9, it.shared.now(), 1)
+
+
+@in_virtual_time
+async def test_a_window_is_one_moment_until_partitions_have_reported():
+    it = ScriptedArchive()
+    now = it.shared.now()
+    it.save(it.table.changed(archive_line=LINE, recovery_days=1))
+    assert it.manager.window(it.table) == Window(LINE, now, now, 1)
+    it.record.save_timeline(TimelineRecord(LINE, it.table))
+    assert it.manager.window(it.table) == Window(LINE, now, now, 1)
+    it.record.change_timeline(LINE, began=now, earliest=now)
+    assert it.manager.window(it.table) == Window(LINE, now, now, 1)
+
+
+@in_virtual_time
+async def test_a_deleted_table_is_not_taken_for_a_new_one_of_its_name():
+    it = await ScriptedArchive().start(days=1)
+    for gone in (it.table.changed(identifier=9), it.table.changed(name="Gone")):
+        await it.manager.before_deletion(gone)
+        with pytest.raises(DynamoDBError, match="not found"):
+            await it.manager.set_recovery(gone, 0)
+        assert it.manager.window(gone) is None and it.manager.window(it.table)
+
+
+@in_virtual_time
+async def test_a_last_backup_closes_its_table_and_keeps_the_timeline_until_it_is_whole():
+    it = await ScriptedArchive().start(days=1)
+    line, checkpoint = it.table.archive_line, it.checkpoint
+    assert it.closed == []
+
+    async def slowly(*given):
+        await asyncio.sleep(0.5)
+        return await checkpoint(*given)
+
+    it.checkpoint, it.reported = slowly, {"gives_up": True}
+    it.save(it.table.changed(status="DELETING"))
+    await asyncio.sleep(1)
+    await asyncio.gather(
+        it.manager.retain_now("b", it.table, {}), it.manager.before_deletion(it.table)
+    )
+
+    point = it.manager.retained_points["b"]
+    assert point.whole_at and point.moment.timeline == line and it.closed == ["Music"]
+    assert (it.table.archive_line, it.record.timelines[line].days) == (None, 0)
+
+
+@in_virtual_time
+async def test_a_new_timeline_lasts_while_its_request_waits_and_ends_when_that_times_out():
+    it = await ScriptedArchive().start()
+    it.checkpoint = lambda *_: asyncio.sleep(60)
+    asking = asyncio.create_task(it.manager.retain_now("b", it.table, {}))
+    it.shared.news.set()
+    await asyncio.sleep(ANSWER_SECONDS - 0.1)
+    assert it.table.archive_line
+
+    with pytest.raises(ServiceUnavailable, match=NO_ANSWER):
+        await asking
+    await asyncio.sleep(0.01)
+    assert it.table.archive_line is None
+
+
+@pytest.mark.parametrize("witness", ["the table", "the nodes"])
+@in_virtual_time
+async def test_a_lost_record_is_read_from_the_store_before_anything_is_retained(witness):
+    it = await ScriptedArchive().start(days=1)
+    await it.manager.retain_now("b", it.table, {})
+    point = await asyncio.wait_for(it.manager.until_whole("b"), 0.2)
+    await it.halt()
+    assert it.is_stopped and len(asyncio.all_tasks()) == 1
+    it.disk = MemoryItemStore()
+    it.load()
+    if witness == "the nodes":
+        it.nodes_owner, it.tables["Music"] = "owner", it.table.unarchived()
+
+    for refused in (it.manager.owner, lambda: it.manager.retain("c", it.table, point.moment, {})):
+        with pytest.raises(ServiceUnavailable, match=BEING_FOUND):
+            refused()
+    with pytest.raises(ServiceUnavailable, match=BEING_FOUND):
+        await it.manager.retain_now("c", it.table, {})
+    assert it.shared.news.is_set() and not it.record.timelines
+
+    await it.start()
+    assert (it.manager.owner(), it.manager.retained_points) == ("owner", {"b": point})
+    assert bool(it.record.timelines[point.moment.timeline].ended) is (witness == "the nodes")
+
+
+@in_virtual_time
+async def test_no_owner_is_picked_and_no_timeline_opened_while_a_node_is_silent():
+    new, known = await ScriptedArchive(owner="").start(), ScriptedArchive()
+    new.is_unable = known.is_unable = True
+    with pytest.raises(ServiceUnavailable):
+        new.manager.owner()
+    with pytest.raises(ServiceUnavailable):
+        await known.manager.set_recovery(known.table, 1)
+    assert (new.asked, new.manager.status()["awaited"]) == ([], "a node is silent")
+
+    new.is_unable = False
+    assert new.manager.owner() == new.manager.owner() != ""
+    await asyncio.sleep(IDLE_SECONDS - 1)
+    assert new.asked == [{}]
+
+
+@pytest.mark.parametrize("by_request", [True, False])
+@in_virtual_time
+async def test_a_table_whose_timeline_is_not_on_record_gets_a_new_one(by_request):
+    it = ScriptedArchive()
+    it.save(it.table.changed(archive_line=LINE, recovery_days=1))
+    await (it.manager.retain_now("b", it.table, {}) if by_request else it.start())
+    assert list(it.record.timelines) == [it.table.archive_line] != [LINE]
+
+
+@in_virtual_time
+async def test_another_owners_point_is_checked_in_the_store_also_after_a_restart():
+    it, line = await ScriptedArchive().start(), "other/line"
+    store_base(it.archive, 1, 2, timeline=line)
+    store_segment(it.archive, cover(0, 9), timeline=line)
+    it.archive.before = away
+    for name, stamp in (("covered", 9), ("beyond", 10), ("failed", 9)):
+        point = it.manager.retain(name, it.table, Moment(line, stamp), {})
+    await it.halt()
+    it.load()
+    await it.start()
+    it.manager.fail(it.manager.retained_points[point.name], "why")
+    await asyncio.sleep(1)
+    it.archive.before = at_once
+    await asyncio.sleep(5)
+
+    assert it.manager.retained_points["covered"].whole_at == 9 and not it.names("pins/")
+    assert "lacks the segment" in it.manager.failure_of("beyond")
+    assert (it.manager.failure_of("failed"), it.manager.status()["trouble"]) == ("why", None)
+    assert it.shared.retained_points.are_found
+
+
+@pytest.mark.parametrize("trouble, rounds", [(None, 20), ({"reason": "StoreAway"}, 1)])
+@in_virtual_time
+async def test_rounds_hurry_for_a_retained_point_unless_a_partition_has_trouble(trouble, rounds):
+    it = await ScriptedArchive().start(days=1)
+    it.reported, it.asked = {"watermark": 0, "trouble": trouble}, []
+    it.manager.retain("b", it.table, Moment(it.table.archive_line, it.shared.now()), {})
+    await asyncio.sleep(ROUND_SECONDS - 0.01)
+    assert (len(it.asked), it.manager.status()["trouble"]) == (rounds, trouble)
+
+
+@pytest.mark.parametrize("partitions, rounds", [(1, 1), (2, 2)])
+@in_virtual_time
+async def test_without_bundles_one_extra_round_tells_partitions_of_a_siblings_change(
+    partitions, rounds
+):
+    it = await ScriptedArchive().start(days=1)
+    progress, it.asked, it.manager.compaction.has_changes = it.progress, [], False
+
+    async def ever_moving(*given):
+        it.reported = {"moved": it.shared.now()}
+        return await progress(*given) * partitions
+
+    it.progress, it.all_bundle = ever_moving, lambda: False
+    it.shared.news.set()
+    await asyncio.sleep(ROUND_SECONDS - 0.01)
+    assert len(it.asked) == rounds and it.manager.compaction.has_changes
+
+
+@pytest.mark.parametrize("cause", ["a partition gives up", "the store has lost it"])
+@in_virtual_time
+async def test_a_timeline_that_cannot_go_on_is_replaced(cause):
+    it = await ScriptedArchive().start(days=1)
+    line = it.table.archive_line
+    await it.halt()
+    if cause == "a partition gives up":
+        it.progress = lambda *_: asyncio.sleep(0, [Progress.of_lost(line)])
+    else:
+        it.archive.objects.clear()
+    it.load()
+    await it.start()
+    await asyncio.sleep(ROUND_SECONDS)
+    assert it.table.archive_line != line and it.record.timelines[line].ended
+
+
+@in_virtual_time
+async def test_a_released_points_copy_is_removed_at_once_and_its_timeline_with_it():
+    it = await ScriptedArchive().start()
+    await it.manager.retain_now("b", it.table, {})
+    await asyncio.sleep(0.3)
+    assert it.names("pins/") and it.table.archive_line is None
+    it.manager.release("b")
+    await asyncio.sleep(0.01)
+    assert it.names("pins/") == it.names("data/") == []
+    for _ in range(2):
+        await hours_pass(1)
+    assert (it.archive.objects, it.manager.status()["trouble"]) == ({}, None)
+
+
+@in_virtual_time
+async def test_idle_covers_are_asked_for_after_a_change_and_nothing_at_rest():
+    it, asked = await ScriptedArchive().start(days=1), []
+    it.store_idle_covers = lambda _, above: asked.append(above) or asyncio.sleep(0, [])
+    requests, it.reported = requests_to(it.archive), {"moved": 7}
+    await asyncio.sleep(10)
+    assert (asked, requests) == ([7, 7], [])
+    assert it.asked[-1][it.table.archive_line].soon == 0

@@ -1,20 +1,33 @@
 """Bundles do not last, nothing is lost with them, and a pool at rest makes next to no requests."""
 
 import asyncio
+from types import SimpleNamespace
 
 import pytest
 
 from stator_core.engine.partitions.changes import split_body
+from stator_core.features.backups.archive import bundles, objects
+from stator_core.features.backups.archive.schedule import COMPACTION_SECONDS
 from stator_core.model.formats.entry_format import EntryKind
 from stator_node.engine.object_store.bucket import StoreFailed
+from stator_node.features.backups.archive.management.compaction import (
+    LOOK_SECONDS,
+    SOON_SECONDS,
+    Compaction,
+)
+from stator_node.features.backups.archive.management.missing_segments import stored_watermark
+from stator_node.features.backups.archive.management.record import TimelineRecord
+from stator_node.features.backups.archive.management.timeline_maintenance import TIDY_SECONDS
 from stator_node.features.backups.archive.reading.reader import Reader
 from stator_node.features.backups.archive.writing.archiver import Archiver
 from support import virtual_hosts
 from support.archived_node import copy_of, hours_pass, music
-from support.archived_pool import ArchivedPool, in_virtual_time
-from support.archived_table import ArchivedTable
-from support.memory_store import requests_to
+from support.archived_pool import ArchivedPool
+from support.archived_table import ArchivedTable, away
+from support.memory_store import at_once, requests_to
+from support.scripted_archive import LINE, ScriptedArchive, cover, store_bundle
 from support.small_cluster import SmallCluster
+from support.virtual_hosts import in_virtual_time
 
 
 @in_virtual_time
@@ -178,3 +191,124 @@ async def test_a_pool_at_rest_makes_under_2000_requests_a_day_whatever_its_table
 
     assert 60 < len(requests) <= 2_000 / 24
     assert not any(it.archive_line in name for _, name in requests for it in pool.tables.values())
+
+
+def compaction_of(it):
+    """Of one timeline, which is fed while there are tables."""
+    return Compaction(it.shared, {LINE: SimpleNamespace(table=lambda: it.tables)})
+
+
+@in_virtual_time
+async def test_it_runs_every_quarter_with_changes_hourly_without_and_soon_after_the_last_table():
+    it, times = ScriptedArchive(), []
+    compaction = compaction_of(it)
+
+    async def compact():
+        times.append(round(it.clock.monotonic()))
+        if len(times) == 1:
+            raise StoreFailed("the store does not answer")
+        compaction.has_changes = len(times) == 2
+        return len(times) != 2
+
+    compaction.compact = compact
+    running = asyncio.create_task(compaction.run())
+    await asyncio.sleep(4_600)
+    it.tables.clear()
+    compaction.news.set()
+    await asyncio.sleep(100)
+    running.cancel()
+
+    failed = SOON_SECONDS + COMPACTION_SECONDS
+    done = failed + SOON_SECONDS + LOOK_SECONDS
+    assert times == [failed, failed + SOON_SECONDS, done, done + TIDY_SECONDS, 4_600 + SOON_SECONDS]
+
+
+@pytest.mark.parametrize("owner, is_lost", [("", False), ("owner", True)])
+@in_virtual_time
+async def test_nothing_is_compacted_without_a_complete_record(owner, is_lost):
+    it = ScriptedArchive()
+    it.record.save_owner(owner, is_lost=is_lost)
+    requests, running = (
+        requests_to(it.archive),
+        asyncio.create_task(Compaction(it.shared, {}).run()),
+    )
+    await asyncio.sleep(2 * LOOK_SECONDS)
+    running.cancel()
+    assert requests == []
+
+
+@in_virtual_time
+async def test_a_bundle_that_comes_during_a_compaction_stays():
+    it = ScriptedArchive()
+    it.record.save_timeline(TimelineRecord(LINE, it.table, days=1))
+    store_bundle(it.archive, 1, bundles.Part(LINE, cover(0, 5)))
+
+    async def settled_covers(_timelines):
+        store_bundle(it.archive, 2)
+        return {LINE: [cover(0, 9)]}
+
+    it.settled_covers, compaction = settled_covers, compaction_of(it)
+    assert await compaction.compact() and not compaction.has_changes
+    assert (objects.numbers_in(it.names("bundles/")), it.names("data/")) == ([(1, 2)], [])
+
+
+@pytest.mark.parametrize("days, is_kept", [(1, True), (None, True), (0, False)])
+@in_virtual_time
+async def test_a_windows_covers_go_into_a_segment_before_they_leave_the_watermark(days, is_kept):
+    """With None for days, only the store knows the timeline."""
+    it = ScriptedArchive()
+    await it.archive.put(objects.TIMELINES + LINE, b"")
+    if days is not None:
+        it.record.save_timeline(TimelineRecord(LINE, it.table, days))
+    it.settled_covers = lambda _: asyncio.sleep(0, {LINE: [cover(0, 9)]})
+    compaction = compaction_of(it)
+    await compaction.compact()
+    assert await stored_watermark(it.archive, "owner") == {LINE: [cover(0, 9)]}
+
+    it.tables.clear()
+    await compaction.compact()
+    assert bool(it.names("/changes/")) is is_kept
+    assert not it.names("watermarks/") and not compaction.has_changes
+
+
+@pytest.mark.parametrize("is_fed, segments", [(True, 2), (False, 1)])
+@in_virtual_time
+async def test_a_silent_timeline_is_read_from_bundles_each_time_and_an_ended_one_once(
+    is_fed, segments
+):
+    it = ScriptedArchive()
+    await it.archive.put(objects.TIMELINES + LINE, b"")
+    compaction = compaction_of(it) if is_fed else Compaction(it.shared, {})
+    for number in (1, 2):
+        store_bundle(it.archive, number, bundles.Part(LINE, cover(0, number)))
+        await compaction.compact()
+    assert (len(it.names("/changes/")), compaction.has_changes) == (segments, not is_fed)
+
+
+@in_virtual_time
+async def test_a_compaction_that_failed_halfway_is_soon_finished_and_its_partitions_asked_once():
+    async def settled_covers(timelines):
+        asked.append(timelines)
+        it.archive.before = away
+        return {LINE: [cover(0, 9)]}
+
+    it, asked = ScriptedArchive(), []
+    store_bundle(it.archive, 1)
+    it.settled_covers, compaction = settled_covers, compaction_of(it)
+    with pytest.raises(StoreFailed):
+        await compaction.compact()
+    it.archive.before, it.running = at_once, asyncio.create_task(compaction.run())
+    index = it.shared.bundles()
+    assert it.shared.bundles() is index
+    await asyncio.sleep(SOON_SECONDS + 1)
+    assert (it.names("bundles/"), len(asked)) == ([], 1) and it.shared.bundles() is not index
+
+
+@in_virtual_time
+async def test_a_compaction_at_rest_takes_two_listings_and_a_put():
+    it = ScriptedArchive()
+    it.settled_covers = lambda _: asyncio.sleep(0, {LINE: [cover(0, 9)]})
+    await (compaction := compaction_of(it)).compact()
+    requests = requests_to(it.archive)
+    await compaction.compact()
+    assert [verb for verb, _ in requests] == ["list", "list", "put"]

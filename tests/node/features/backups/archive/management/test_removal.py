@@ -1,15 +1,27 @@
 """A copy of a folder that runs beside its original, on the same archive."""
 
 import asyncio
+import contextlib
+import itertools
 
 import pytest
 
+from stator_core.features.backups.archive import objects, retention
 from stator_core.sdk_metrics import page
 from stator_node.features.backups.archive.management.record import ArchiveRecord, TimelineRecord
-from stator_node.features.backups.archive.management.removal import CLAIM_SECONDS, Claims
+from stator_node.features.backups.archive.management.removal import (
+    CLAIM_SECONDS,
+    CLAIMS_PER_LOOK,
+    WARY_SECONDS,
+    ArchiveShared,
+    Claims,
+    remove_timeline,
+    remove_unneeded,
+)
 from stator_node.memory import MemoryItemStore
 from support.archived_node import copy_of, hours_pass, music, restart
-from support.memory_store import MemoryBucket
+from support.memory_store import MemoryBucket, requests_to
+from support.scripted_archive import LINE, ScriptedArchive, cover, store_base, store_segment
 from support.scripted_links import LoopClock
 from support.scripted_links import music as table_music
 from support.virtual_hosts import in_virtual_time
@@ -127,3 +139,72 @@ async def test_a_manager_that_is_alone_claims_once_and_complains_of_nobody():
 
     assert await claims.is_alone() and list(archive.objects) == [claim]
     claims.check_unshared()
+
+
+def claiming():
+    it = ScriptedArchive()
+    it.record.save_timeline(TimelineRecord(LINE, it.table))
+    return it, it.shared.claims
+
+
+@pytest.mark.parametrize("has_claimed", [True, False])
+@in_virtual_time
+async def test_removal_waits_for_an_hour_after_the_last_foreign_claim(has_claimed):
+    it, claims = claiming()
+    if has_claimed:
+        await claims.keep_up()
+    for count in (1, 2):
+        await asyncio.sleep(CLAIM_SECONDS)
+        await it.archive.put(objects.claim_name("owner", 7, count), b"")
+        assert not await claims.is_alone()
+        # A claim from before its own first one may be that of a folder which is gone.
+        with pytest.raises(ArchiveShared) if has_claimed else contextlib.nullcontext():
+            claims.check_unshared()
+        await claims.keep_up()
+        assert it.record.wary_seconds == pytest.approx(WARY_SECONDS)
+
+    for seconds, is_alone in ((WARY_SECONDS - 1, False), (2, True)):
+        await asyncio.sleep(seconds)
+        await claims.keep_up()
+        assert await claims.is_alone() is is_alone
+    claims.check_unshared()
+
+
+@in_virtual_time
+async def test_claims_stay_few_outlast_a_restart_and_go_with_the_last_timeline():
+    it, claims = claiming()
+    counts = []
+    for _ in range(CLAIMS_PER_LOOK + 2):
+        await claims.keep_up()
+        counts.append(len(it.archive.objects))
+    assert counts == [*range(1, CLAIMS_PER_LOOK + 1), 1, 2]
+
+    it.load()
+    assert await it.shared.claims.is_alone() and len(it.record.claims) == 2
+    it.record.remove_timeline(LINE)
+    await it.shared.claims.keep_up()
+    assert await it.shared.claims.is_alone() and (it.archive.objects, it.record.claims) == ({}, [])
+    it.record.save_timeline(TimelineRecord(LINE, it.table))
+    assert await it.shared.claims.is_alone() and it.archive.objects
+
+
+@pytest.mark.parametrize("page_names", [1, 2, 3, 50])
+@in_virtual_time
+async def test_exactly_what_no_kept_moment_needs_is_removed_and_bases_before_slices(page_names):
+    archive, needed = MemoryBucket(), set()
+    archive.page_names = page_names
+    for began in range(0, 60, 10):
+        slices = [objects.slices_of(LINE, began) + each for each in "ab"]
+        archive.objects |= dict.fromkeys(slices, b"")
+        base = [store_base(archive, began, began + 1)] if began < 50 else []
+        needed.update([*base, *slices] if began in (10, 40, 50) else [])
+    for partition, after in itertools.product((1, 2), range(3, 50, 5)):
+        name = store_segment(archive, cover(after, after + 5), partition=partition)
+        needed.update([name] if after in (8, 13, 38, 43, 48) else [])
+    requests = requests_to(archive)
+
+    await remove_unneeded(archive, LINE, [(12, 15), (45, retention.FOREVER)], taken_from=50)
+    assert set(archive.objects) == needed
+    assert "/bases/" in next(name for verb, name in requests if verb == "delete")
+    await remove_timeline(archive, LINE)
+    assert (archive.objects, requests[-1]) == ({}, ("delete", objects.TIMELINES + LINE))

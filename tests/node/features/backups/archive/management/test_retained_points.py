@@ -1,18 +1,20 @@
 """A retained point is whole only after a reader has found it so, and the store has its copy."""
 
+import asyncio
+from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
 
 from stator_core.features.backups.archive.timelines import Moment, RetainedPoint
 from stator_core.model.formats.object_format import NotRestorable
-from stator_node.engine.object_store.bucket import StoreFailed
+from stator_node.engine.object_store.bucket import KeyMissing, StoreFailed
 from stator_node.features.backups.archive.management import retained_points
 from stator_node.features.backups.archive.management.record import ArchiveRecord, TimelineRecord
 from stator_node.features.backups.archive.management.retained_points import RetainedPoints
 from stator_node.memory import MemoryItemStore
 from support.archived_table import away
-from support.memory_store import MemoryBucket
+from support.memory_store import MemoryBucket, requests_to
 from support.scripted_links import music
 from support.virtual_hosts import in_virtual_time
 
@@ -85,3 +87,35 @@ async def test_the_copy_of_a_released_point_stays_while_another_manager_may_need
     assert not await it.points.sweep(0) and it.archive.objects
     it.alone = True
     assert await it.points.sweep(0) and not it.archive.objects
+
+
+@in_virtual_time
+async def test_a_failure_concerns_only_the_point_that_waits_and_goes_with_it(it):
+    it.points.fail(replace(POINT), "an earlier point of that name")
+    assert (it.points.waiting_on("owner/line"), it.points.waiting_on("other")) == ([POINT], [])
+    it.points.fail(POINT, "why")
+    it.points.remove("backup")
+    with pytest.raises(NotRestorable, match="no longer kept"):
+        await it.points.until_whole("backup")
+
+
+@in_virtual_time
+async def test_a_key_that_has_not_come_yet_fails_no_point(it):
+    def lack_the_key():
+        raise NotRestorable("no key") from KeyMissing()
+
+    it.meanwhile = lack_the_key
+    with pytest.raises(KeyMissing):
+        await it.points.make_whole(POINT)
+    it.meanwhile = lambda: None
+    assert await it.points.make_whole(POINT) and it.points.failure_of("backup") is None
+
+
+@in_virtual_time
+async def test_the_stores_points_are_read_at_the_start_and_after_another_manager_has_gone(it):
+    claims = SimpleNamespace(is_alone=lambda: asyncio.sleep(0, it.alone))
+    points, requests = RetainedPoints(it.record, it.archive, claims), requests_to(it.archive)
+    steps = [(False, 1, 1), (False, 1, 1), (True, 1, 2), (True, 1, 2), (False, 2, 2), (True, 2, 3)]
+    for it.alone, claims.sightings, reads in steps:
+        await points.sweep(0)
+        assert len(requests) == reads

@@ -1,6 +1,8 @@
 """A window reaches only as far as all partitions do, and nothing that it needs is removed."""
 
 import asyncio
+import contextlib
+import itertools
 from types import SimpleNamespace
 
 import pytest
@@ -11,19 +13,24 @@ from stator_core.features.backups.archive.objects import Slice
 from stator_core.features.backups.archive.retention import FOREVER
 from stator_core.features.backups.archive.timelines import Moment, RetainedPoint
 from stator_core.features.backups.archive.unsure_times import Unsure
+from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.keys.key_format import HASH_SPACE
+from stator_node.engine.object_store.bucket import StoreFailed
 from stator_node.features.backups.archive.management import removal, timeline_maintenance
 from stator_node.features.backups.archive.management.record import ArchiveRecord, TimelineRecord
 from stator_node.features.backups.archive.management.timeline_maintenance import (
     AGING_RATE_MAX,
+    BASE_WEIGHT_MIN,
     DAY,
+    RETRY_SECONDS,
+    TIDY_SECONDS,
     TimelineContext,
     TimelineMaintenance,
 )
 from stator_node.features.backups.archive.partitions import Progress
 from stator_node.memory import MemoryItemStore
 from support.archived_table import away
-from support.memory_store import MemoryBucket
+from support.memory_store import MemoryBucket, requests_to
 from support.scripted_links import music
 from support.virtual_hosts import in_virtual_time
 
@@ -196,3 +203,252 @@ async def test_a_silent_tables_window_and_unsure_times_are_read_from_its_segment
     await it.work._step()
 
     assert (it.work.watermark, it.work.unsure[0].since) == (BEGAN + 7, BEGAN + 1)
+
+
+def report_of_all(**fields):
+    return Progress(LINE, 0, HASH_SPACE - 1, BEGAN, BEGAN, 0, 0, 0, 0.0, False, None)._replace(
+        **fields
+    )
+
+
+@pytest.mark.parametrize(
+    "days, base_bytes, size, age, is_due",
+    [
+        (5, 100, 0, 9 * DAY, False),
+        (5, 100, 5, DAY, False),
+        (5, 100, 5, DAY + 1, True),
+        (5, 100, 4, 5 * DAY, False),
+        (5, 100, 4, 5 * DAY + 1, True),
+        (5, 100, BASE_WEIGHT_MIN // 2, 0, False),
+        (5, 100, BASE_WEIGHT_MIN // 2 + 1, 0, True),
+        (5, 2 * BASE_WEIGHT_MIN, BASE_WEIGHT_MIN, 0, False),
+        (0, 100, BASE_WEIGHT_MIN, 9 * DAY, False),
+    ],
+)
+@in_virtual_time
+async def test_a_new_base_is_taken_once_the_changes_are_heavy_or_old(
+    it, days, base_bytes, size, age, is_due
+):
+    """The size is reported twice."""
+    it.record.change_timeline(LINE, days=days, base_bytes=base_bytes)
+    it.jump, keeping = age / DAY, asyncio.create_task(it.work.keep())
+    for _ in range(2):
+        it.work.receive([report_of_all(size=size, latest=BEGAN + age)])
+    await asyncio.sleep(5)
+    it.work.receive([report_of_all()])
+    await asyncio.sleep(5)
+    keeping.cancel()
+    assert (it.work.kept.whole_from, it.work.kept.based) == (BEGAN, BEGAN + 2 * is_due)
+
+
+@pytest.mark.parametrize("moved, has_changed", [(BEGAN + 1, False), (BEGAN + 2, True)])
+@in_virtual_time
+async def test_a_base_resumes_after_its_last_slice_and_ends_at_their_greatest_stamp(
+    it, moved, has_changed
+):
+    keys = [place_key(TABLE.identifier, each) for each in (0, 1, 2, HASH_SPACE)]
+    stamps = iter([BEGAN + 9, None, BEGAN + 5, BEGAN + 6])
+
+    async def write_slice(_table, _began, start):
+        if (stamp := next(stamps)) is None:
+            raise StoreFailed("the store does not answer")
+        return Slice("slice", start, keys[keys.index(start) + 1], 1, 10), stamp
+
+    it.write_slice = write_slice
+    it.work.receive([report_of_all(moved=moved)])
+    with pytest.raises(StoreFailed):
+        await it.work._take_base(TABLE)
+    await it.work._take_base(TABLE)
+
+    kept = it.work.kept
+    assert [each.start for each in objects.read_base(*it.archive.objects.popitem())] == keys[:3]
+    assert (kept.based, kept.base_bytes, kept.weight) == (BEGAN + 9, 30, 0)
+    assert kept.has_changed is has_changed
+
+
+@pytest.mark.parametrize("based, failures", [(0, ["damaged"]), (BEGAN, [])])
+@in_virtual_time
+async def test_a_damaged_item_fails_waiting_points_only_if_there_is_no_base(it, based, failures):
+    async def write_slice(*_):
+        raise NotRestorable("damaged")
+
+    failed, it.write_slice = [], write_slice
+    it.fail = lambda _point, why: failed.append(why)
+    it.waiting = [RetainedPoint("backup", Moment(LINE, BEGAN), BEGAN, TABLE)]
+    it.record.change_timeline(LINE, based=based, whole_from=based)
+    it.work.receive([report_of_all(size=BASE_WEIGHT_MIN + 1)])
+    keeping = asyncio.create_task(it.work.keep())
+    await asyncio.sleep(1)
+    assert (failed, it.work.latest, bool(it.whole)) == (failures, based, bool(based))
+    assert it.work._shared.problems.present
+
+    it.tables.clear()
+    it.work.news.set()
+    await asyncio.sleep(0.1)
+    assert not it.work._shared.problems.present
+    keeping.cancel()
+
+
+def test_the_lag_is_the_worst_reported_or_the_time_since_all_partitions_reported(it):
+    assert (it.work.watermark, it.work.lag_seconds, it.work.is_awaited()) == (0, 0, True)
+    it.days = 1
+    for lag, is_awaited in ((3.9, True), (4.0, False)):
+        it.work.receive([report_of_all(watermark=1, lag_seconds=lag, moved=7)])
+        assert (it.work.lag_seconds, it.work.is_awaited()) == (lag, is_awaited)
+    it.days = 2
+    it.work.receive([report_of_all(last=HASH_SPACE - 2, moved=7)])
+    assert (it.work.lag_seconds, it.work.partitions, it.work.watermark) == (86_400, 1, 1)
+    assert (it.work.moved, it.work.moved_at) == (7, 86_400)
+
+
+@in_virtual_time
+async def test_where_unsure_times_begin_is_read_only_once_the_store_has_had_time_for_them(it):
+    steps = [(10, None, 0), (14, {"reason": "StoreAway"}, 0), (18, None, 0), (20, None, 1)]
+    for seconds, trouble, since in steps:
+        it.days = seconds / 86_400
+        it.work.receive([report_of_all(moved=BEGAN + DAY, trouble=trouble)])
+        await it.work._step()
+        assert [each.since for each in it.work.unsure] == [since]
+
+
+@in_virtual_time
+async def test_a_broken_timeline_is_left_as_it_is_until_its_table_has_another(it):
+    it.record.change_timeline(LINE, is_broken=True)
+    await it.step(0, BEGAN)
+    assert (it.archive.objects, it.needed) == ({}, [])
+    it.tables["Music"] = TABLE.changed(archive_line="owner/next")
+    await it.step(0, BEGAN)
+    assert it.archive.objects and it.needed == [[(BEGAN, FOREVER)]]
+
+
+@pytest.mark.parametrize("is_fed, alone", list(itertools.product([True, False], repeat=2)))
+@in_virtual_time
+async def test_an_ended_timelines_object_is_not_overwritten_beside_another_manager(
+    it, is_fed, alone
+):
+    it.alone, it.tables, name = alone, it.tables if is_fed else {}, objects.TIMELINES + LINE
+    for days in (1, 2):
+        it.record.change_timeline(LINE, days=days)
+        await it.step(0, BEGAN)
+    assert objects.read_timeline(name, it.archive.objects[name]).days == (
+        2 if is_fed or alone else 1
+    )
+
+
+@pytest.mark.parametrize("is_fed, days, repairs", [(True, 1, 0), (False, 1, 1), (False, 0, 0)])
+@in_virtual_time
+async def test_a_point_in_an_ended_window_gets_its_segments_from_bundles(
+    it, monkeypatch, is_fed, days, repairs
+):
+    written = []
+    monkeypatch.setattr(
+        timeline_maintenance,
+        "write_missing_segments",
+        lambda *given: asyncio.sleep(0, written.append(given)),
+    )
+    it.tables = it.tables if is_fed else {}
+    it.record.change_timeline(LINE, days=days)
+    it.waiting = [RetainedPoint("backup", Moment(LINE, BEGAN + 9), BEGAN + 9, TABLE)]
+    await it.step(0, BEGAN + 9 * is_fed)
+    assert (it.whole, len(written)) == (["backup"], repairs)
+
+
+@pytest.mark.parametrize("is_fed, days, spared", [(True, 0, BEGAN), (False, 1, FOREVER - 1)])
+@in_virtual_time
+async def test_a_removal_spares_a_growing_base_and_is_repeated_until_it_is_done(
+    it, monkeypatch, is_fed, days, spared
+):
+    tries = []
+
+    async def fail_once(*given):
+        tries.append(given[2:])
+        if len(tries) == 1:
+            raise StoreFailed("the store does not answer")
+
+    monkeypatch.setattr(removal, "remove_unneeded", fail_once)
+    it.tables = it.tables if is_fed else {}
+    it.record.change_timeline(LINE, days=days)
+    for it.alone in (False, True, True, True):
+        with contextlib.suppress(StoreFailed):
+            await it.step(0, BEGAN)
+    assert tries == [([(BEGAN, FOREVER)], spared)] * 2
+
+
+@in_virtual_time
+async def test_an_ended_timeline_stays_for_its_days_and_is_then_removed_twice(it):
+    it.tables.clear()
+    it.record.change_timeline(LINE, ended=BEGAN + DAY)
+    await it.step(2, BEGAN)
+    assert it.archive.objects
+    await asyncio.sleep(TIDY_SECONDS)
+    for seconds, is_recorded in ((0, True), (TIDY_SECONDS / 2 - 1, True), (2, False)):
+        await asyncio.sleep(seconds)
+        await it.archive.put(objects.segment_name(LINE, 1, 1), b"of a partition that is late")
+        await it.step(3, BEGAN)
+        assert (it.archive.objects, LINE in it.record.timelines) == ({}, is_recorded)
+
+
+@in_virtual_time
+async def test_each_silence_of_the_partitions_cuts_the_window_back_to_the_store_once(it):
+    requests = requests_to(it.archive)
+    for day in (1, 2):
+        it.work.receive([report_of_all(latest=BEGAN + 9)])
+        await it.work._step()
+        assert it.work.latest == BEGAN + 9
+        it.days = day
+        for _ in range(2):
+            await it.work._step()
+        assert (it.work.latest, requests.count(("list", objects.bases_of(LINE)))) == (BEGAN, day)
+
+
+@in_virtual_time
+async def test_a_window_ages_once_an_hour_by_the_time_since_it_last_did(it):
+    it.jump = 300
+    for days in (1, 2, 2.01):
+        await it.step(days, BEGAN + 302 * DAY)
+    assert (it.work.kept.aged - BEGAN) / DAY == pytest.approx(2 * AGING_RATE_MAX)
+
+
+@in_virtual_time
+async def test_a_first_base_begins_when_all_partitions_feed_it_and_waits_for_no_other_manager(it):
+    it.alone = False
+    it.record.change_timeline(LINE, began=0, based=0, whole_from=0)
+    it.report()
+    keeping = asyncio.create_task(it.work.keep())
+    await asyncio.sleep(1)
+    assert objects.base_name(LINE, 1, 2) in it.archive.objects and it.work._shared.news.is_set()
+    keeping.cancel()
+    await asyncio.sleep(1)
+    assert len(asyncio.all_tasks()) == 1
+
+
+@in_virtual_time
+async def test_a_step_that_failed_is_soon_repeated(it):
+    before, it.archive.before = it.archive.before, away
+    keeping = asyncio.create_task(it.work.keep())
+    await asyncio.sleep(1)
+    it.archive.before = before
+    await asyncio.sleep(RETRY_SECONDS)
+    keeping.cancel()
+    assert it.archive.objects
+
+
+@in_virtual_time
+async def test_silent_partitions_get_their_segments_written_and_keep_their_window_if_they_return(
+    it, monkeypatch
+):
+    async def return_meanwhile(*_):
+        it.work.receive([report_of_all(latest=BEGAN + 9)])
+
+    monkeypatch.setattr(timeline_maintenance, "write_missing_segments", return_meanwhile)
+    it.days = 1
+    await it.work._step()
+    assert it.work.latest == BEGAN + 9
+
+
+@in_virtual_time
+async def test_a_span_keeps_its_beginning_while_that_of_another_is_found(it):
+    it.record.save_unsure(LINE, (Unsure(0, 5, 3), Unsure(7, 9, 8)))
+    it.days = 0.001
+    await it.work._step()
+    assert [each.since for each in it.work.unsure] == [1, 7]

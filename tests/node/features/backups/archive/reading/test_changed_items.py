@@ -1,12 +1,15 @@
 """Of an item's changes, in whatever order they come, the first old and the last new image count."""
 
 import itertools
+import shutil
 from contextlib import closing
 from types import SimpleNamespace
 
 import pytest
 
+from stator_core.engine.full_disk import SPARED_MEBIBYTES
 from stator_core.model.formats.change_format import Change
+from stator_node.features.backups.archive.reading import changed_items
 from stator_node.features.backups.archive.reading.changed_items import (
     ChangedItems,
     EncryptedChangedItems,
@@ -28,3 +31,24 @@ def test_the_changes_of_one_item_become_one(is_encrypted, tmp_path):
         items.note(Change(stamp, 0, *rest) for stamp, *rest in changes)
 
         assert list(items.between(A, B + b"0")) == [(A, b"0", b"3", 3), (B, b"", b"b", 5)]
+
+
+@pytest.mark.parametrize("is_encrypted", [False, True])
+def test_sorting_stops_before_it_fills_the_disk(is_encrypted, tmp_path, monkeypatch):
+    file, cipher = tmp_path / "file", SimpleNamespace(encrypt=bytes, decrypt=bytes)
+    change, free = (
+        Change(1, 0, A, b"old", b"next"),
+        iter([SPARED_MEBIBYTES << 20, (SPARED_MEBIBYTES << 20) - 1]),
+    )
+    monkeypatch.setattr(changed_items, "LOOK_BYTES", 2 * len(A + b"old" + b"next"))
+    monkeypatch.setattr(shutil, "disk_usage", lambda _: SimpleNamespace(free=next(free)))
+
+    with closing(ChangedItems(None)) as in_memory:
+        in_memory.note([change] * 9)
+    with closing(
+        EncryptedChangedItems(file, cipher) if is_encrypted else ChangedItems(file)
+    ) as items:
+        items.note([change] * 5)
+        with pytest.raises(OSError, match="too little room"):
+            items.note([change])
+    assert file.exists()

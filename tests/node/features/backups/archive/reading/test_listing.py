@@ -15,6 +15,7 @@ from stator_core.features.backups.archive.timelines import Moment
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_node.engine.object_store.bucket import Page
 from stator_node.features.backups.archive.management.removal import remove_unneeded
+from stator_node.features.backups.archive.reading import listing
 from stator_node.features.backups.archive.reading.listing import Names, SegmentsInTime
 from stator_node.features.backups.archive.reading.reader import Reader
 from support.memory_store import MemoryBucket, requests_to
@@ -122,3 +123,41 @@ async def test_names_are_answered_from_the_last_page_while_it_has_some():
     found = [(await names.after(each)).names[:1] for each in ("", "f/3", "f/6", "f/8")]
 
     assert (found, len(requests)) == ([["f/0"], ["f/4"], ["f/7"], []], 2)
+
+
+@pytest.mark.parametrize("page_names, at_once, unit", [(1, 9, 1), (2, 9, HOUR), (50, 2, 1)])
+@in_virtual_time
+async def test_segments_come_in_time_from_the_last_before_the_stamp(
+    monkeypatch, page_names, at_once, unit
+):
+    monkeypatch.setattr(listing, "NAMES_AT_ONCE", at_once)
+    stamps = {1: (0, 1, 2, 3, 4, 8, 9), 2: (5,), 3: (1, 6, 7)}
+    segments = [(partition, each * unit) for partition, its in stamps.items() for each in its]
+    store, names = MemoryBucket(), [objects.segment_name(LINE, *each) for each in segments]
+    store.objects = dict.fromkeys([*names, *(f"{names[2]}.{n}" for n in range(3))], b"")
+    store.page_names = page_names
+
+    for stamp in range(0, 11 * unit, unit):
+        in_time = SegmentsInTime(store, LINE)
+        await in_time.begin(stamp)
+        first, *later = sorted(between(segments, stamp, retention.FOREVER), key=lambda s: s[::-1])
+        assert await in_time.take(9, first[1]) == []
+        assert await in_time.take(1, retention.FOREVER) == [first]
+        in_time.leave([2])
+        assert await in_time.take(99, retention.FOREVER) == [it for it in later if it[0] != 2]
+
+
+@pytest.mark.parametrize("page_names", [7, 50])
+@in_virtual_time
+async def test_the_segments_of_one_page_take_no_further_request_and_stay_in_order(page_names):
+    store, segments = MemoryBucket(), [(1, 1), (2, 5), (3, 3), (4, 6), (5, 7), (6, 4), (7, 99)]
+    store.objects = {objects.segment_name(LINE, *each): b"" for each in segments}
+    store.page_names, in_time, requests = (
+        page_names,
+        SegmentsInTime(store, LINE),
+        requests_to(store),
+    )
+    await in_time.begin(50)
+    in_time.leave([1])
+    assert [stamp for _, stamp in await in_time.take(9, 100)] == [3, 4, 5, 6, 7, 99]
+    assert len(requests) == (2 if page_names == len(segments) else 1)

@@ -3,21 +3,29 @@
 from __future__ import annotations
 
 import random
+import shutil
 from collections import Counter
+from types import SimpleNamespace
 
 import pytest
 
+from stator_core.clock import stamp_at
+from stator_core.engine.full_disk import RESERVE_BYTES_MAX, SPARED_MEBIBYTES
 from stator_core.engine.partitions.archive_coverage import Cover
 from stator_core.engine.partitions.state import place_key
 from stator_core.features.backups.archive import objects, retention
+from stator_core.features.backups.archive.bundles import Part
 from stator_core.features.backups.archive.timelines import Moment, Timeline
+from stator_core.features.backups.archive.unsure_times import Unsure
 from stator_core.model.formats import change_format, item_format, object_format
 from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.keys.key_format import HASH_SPACE, hash_of
 from stator_node.features.backups.archive.management.removal import remove_unneeded
 from stator_node.features.backups.archive.reading.reader import Reader
 from support.memory_store import MemoryBucket, requests_to
+from support.scripted_archive import cover, store_base, store_bundle, store_segment
 from support.scripted_links import music
+from support.virtual_hosts import in_virtual_time
 from support.virtual_time import run
 
 LINE, END, MIDDLE = "owner/Music", 60, HASH_SPACE // 2
@@ -157,3 +165,131 @@ def test_a_share_follows_a_merge_to_the_partition_that_it_had_left():
 def test_a_scratch_folder_is_made_with_its_parents(tmp_path):
     with Reader(MemoryBucket(), tmp_path / "jobs" / "scratch").scratch_file() as file:
         assert file.write(b"x")
+
+
+def short_history(*stamps, until=20):
+    """A base from 5 to 10, and one segment."""
+    store = MemoryBucket()
+    store_base(
+        store,
+        5,
+        10,
+        objects.Slice("a", b"", b"", 1, 10),
+        objects.Slice("b", b"", b"", 2, 20),
+        timeline=LINE,
+    )
+    store_segment(store, cover(0, until), *stamps, timeline=LINE)
+    return store
+
+
+@pytest.mark.parametrize("until, earliest, latest", [(10, 10, 10), (9, 5, None), (10, 11, None)])
+@in_virtual_time
+async def test_there_is_a_window_once_segments_reach_its_beginning_and_a_bases_end(
+    until, earliest, latest
+):
+    timeline = Timeline(LINE, music(), earliest, 1)
+    window = await Reader(short_history(until=until)).dated_window(timeline, 1)
+    assert window == (latest and timeline.window_until(latest))
+
+
+@in_virtual_time
+async def test_stamps_from_the_future_make_a_window_unsure_after_the_last_sound_change():
+    now, future = stamp_at(1_000), stamp_at(9_000)
+    reader = Reader(short_history(7, 12, future, until=future))
+    window = await reader.dated_window(Timeline(LINE, music(), 5, 1), 1)
+    assert ([each.since for each in window.unsure], window.present) == ([12], now)
+
+    found = await reader.with_beginnings(LINE, (Unsure(3, 9, 8), Unsure(0, 9, 4), Unsure(0, 9, 5)))
+    assert [each.since for each in found] == [3, 1, 5]
+
+
+@in_virtual_time
+async def test_a_damaged_bundle_is_an_error_only_if_it_leaves_a_gap():
+    store, timeline = short_history(), Timeline(LINE, music(), 5, 1)
+    store_bundle(store, 3, Part(LINE, cover(30, 40)))
+    assert (await Reader(store).window(timeline)).latest == 20
+    store.objects[store_bundle(store, 2)] += b"!"
+    with pytest.raises(NotRestorable, match="damaged"):
+        await Reader(store).window(timeline)
+    with pytest.raises(NotRestorable, match="damaged"):
+        await Reader(store).whole_at(Moment(LINE, 40))
+
+    store_bundle(store, 1, Part(LINE, cover(20, 30)))
+    assert (await Reader(store).window(timeline)).latest == 40
+    assert (await Reader(store).of(store).window(timeline)).latest == 20
+
+
+@in_virtual_time
+async def test_a_base_tells_its_size_and_what_cannot_be_read_is_named():
+    store, moment = short_history(), Moment(LINE, 20)
+    store.objects["pins/owner/odd"] = b"odd"
+    assert await Reader(store).base_size(moment) == (3, 30)
+    with pytest.raises(NotRestorable, match="a is not in the store"):
+        await Reader(store).try_base(moment)
+    points, (error,) = await Reader(store).retained_points("owner/")
+    assert points == [] and "pins/owner/odd" in error
+
+
+@in_virtual_time
+async def test_changes_count_by_commit_time_after_the_first_moment_and_up_to_the_second():
+    history = History(1)
+    for time in range(21, 30):
+        async with Reader(history.store).changes(time - 1, Moment(LINE, time)) as changed:
+            assert {it.stamp for it in changed} == {
+                it.stamp for it in history.changes if it.commit_time == time
+            }
+
+
+@in_virtual_time
+async def test_changes_go_through_the_cipher_exactly_if_they_are_sorted_on_disk(tmp_path):
+    encrypted = []
+    cipher = SimpleNamespace(encrypt=lambda it: encrypted.append(it) or it, decrypt=bytes)
+    for scratch in (None, tmp_path / "jobs" / "scratch"):
+        async with Reader(short_history(7), scratch, cipher).changes(5, Moment(LINE, 20)):
+            assert (b"{}" in encrypted) is bool(scratch)
+
+
+def test_scratch_files_leave_the_tables_their_reserve(tmp_path, monkeypatch):
+    free = 100 + RESERVE_BYTES_MAX + (SPARED_MEBIBYTES << 20)
+    monkeypatch.setattr(shutil, "disk_usage", lambda _: SimpleNamespace(free=free))
+    on_disk, in_memory = Reader(MemoryBucket(), tmp_path), Reader(MemoryBucket())
+    assert on_disk.has_scratch_room(100) and not on_disk.has_scratch_room(101)
+    with on_disk.scratch_file() as file, in_memory.scratch_file():
+        assert file.fileno() and in_memory.has_scratch_room(101)
+
+
+TWO_CHANGES = [(7, b"c", b"b"), (10, b"b", b"a")]
+
+
+@pytest.mark.parametrize(
+    "changes, moment, item",
+    [
+        (TWO_CHANGES, 6, b"c"),
+        (TWO_CHANGES, 7, b"b"),
+        (TWO_CHANGES, 10, b"a"),
+        (TWO_CHANGES[1:], 9, b"b"),
+    ],
+)
+@in_virtual_time
+async def test_what_a_base_has_from_after_the_moment_is_undone(changes, moment, item):
+    store, key = MemoryBucket(), place_key(1, 0)
+    store_base(store, 5, 10, objects.Slice("slice", key, place_key(2, 0), 1, 1), timeline=LINE)
+    await store.put(
+        "slice",
+        objects.encode_slice(
+            "slice", [object_format.pack([(key, item_format.encode(key, b"a", 1, 10))])]
+        ),
+    )
+    keyed = {change_format.change_key(1, stamp): images for stamp, *images in changes}
+    records = [(at, change_format.encode(at, 0, key, *images, 0)) for at, images in keyed.items()]
+    name = objects.segment_name(LINE, 1, 0)
+    await store.put(name, objects.encode_segment(name, [cover(0, 20)], records))
+
+    async with Reader(store).state(Moment(LINE, moment)) as state:
+        assert [each[1] async for batch in state.items() for each in batch] == [item]
+
+
+@in_virtual_time
+async def test_a_moment_within_a_base_needs_the_changes_up_to_the_bases_end():
+    with pytest.raises(NotRestorable, match="lacks the segment"):
+        await Reader(short_history(until=9)).whole_at(Moment(LINE, 6))

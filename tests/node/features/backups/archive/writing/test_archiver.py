@@ -5,16 +5,22 @@ from types import SimpleNamespace
 
 import pytest
 
+from stator_core.clock import stamp_at
 from stator_core.engine.partitions.archive_spans import Span
 from stator_core.features.backups.archive import objects
 from stator_core.model.formats.change_format import PARTITION_BYTES, stamp_of
 from stator_node.engine.object_store.bucket import StoreFailed
-from stator_node.features.backups.archive.partitions import Checkpoint, CheckpointRequest
+from stator_node.features.backups.archive.partitions import Checkpoint, CheckpointRequest, Progress
 from stator_node.features.backups.archive.problems import Problems
 from stator_node.features.backups.archive.writing import archiver
-from stator_node.features.backups.archive.writing.archiver import Archiver
+from stator_node.features.backups.archive.writing.archiver import (
+    LATE_SECONDS,
+    WAITING_SECONDS_MAX,
+    Archiver,
+)
+from stator_node.interfaces import StorageDamaged
 from support.archived_table import away
-from support.memory_store import MemoryBucket
+from support.memory_store import MemoryBucket, at_once
 from support.scripted_links import LoopClock
 from support.virtual_hosts import in_virtual_time
 
@@ -178,3 +184,200 @@ async def test_a_frozen_partition_does_not_take_a_segment_that_differs_for_a_cop
     feed.checkpoint = lambda _: asyncio.sleep(0, Checkpoint(10, 0))
 
     assert not (await feed.turn()).gives_up and feed.delivered == 0
+
+
+@in_virtual_time
+async def test_a_report_tells_what_was_written_since_the_last_and_how_late_the_archive_is():
+    feed = Feed(10, 20)
+    assert feed.progress() == Progress(LINE, 0, 9, 0, 0, 100, 0, 0, 0, False, None)
+    assert await feed.turn(time=150) == Progress(LINE, 0, 9, 150, 150, 150, 1, 12, 0, False, None)
+    assert await feed.turn(time=200) == Progress(LINE, 0, 9, 150, 200, 150, 0, 0, 0, False, None)
+    assert (await feed.turn(250, time=300)).moved == 300
+    feed.epoch += 1
+    assert (await feed.turn(time=400)).moved == 400
+
+    feed.archive.before = away
+    told = await feed.turn(stamp_at(1_000), time=stamp_at(3_500))
+    assert (told.moved, told.lag_seconds, feed.archiver.lag_seconds()) == (400, 2.5, 2.5)
+    feed.archive.before = at_once
+    assert (await feed.turn()).lag_seconds == 0
+
+
+@in_virtual_time
+async def test_while_a_lock_is_open_the_archive_is_as_new_as_its_last_watermark():
+    feed = Feed(10, 60)
+    feed.locks[b"item"], feed.delivered = False, 50
+    feed.checkpoint = lambda _: asyncio.sleep(0, Checkpoint(feed.time, feed.time - 7))
+    assert feed.progress().latest == 50
+    assert (await feed.turn()).latest == 93
+    assert (await feed.turn(110, time=200)).latest == 193
+
+
+@in_virtual_time
+async def test_an_archiver_has_work_and_hurries_only_for_what_segments_lack():
+    feed, hurried = Feed(), []
+    feed.archiver._hurry = lambda: hurried.append(True)
+    assert feed.archiver.has_work()
+    await feed.turn()
+    feed.progress(at_once=100)
+    feed.archiver.write_all()
+    await feed.turn(110, time=200)
+    assert not feed.archiver.has_work() and not hurried
+
+    feed.archiver.write_all()
+    assert feed.archiver.has_work() and len(hurried) == 1
+    await feed.turn()
+    for feed.archiver.is_busy in (False, True):
+        feed.progress(at_once=201)
+        assert feed.archiver.has_work() and len(hurried) == 2
+    feed.archive.before, feed.archiver.is_busy = away, False
+    await feed.turn(time=300)
+    feed.progress(at_once=201)
+    assert len(hurried) == 2
+
+
+@in_virtual_time
+async def test_changes_go_into_a_segment_if_they_are_many_or_would_fill_one(monkeypatch):
+    size = PARTITION_BYTES + 8 + len(b"change")
+    monkeypatch.setattr(archiver, "PART_BYTES", size)
+    monkeypatch.setattr(archiver, "OBJECT_BYTES", 3 * size)
+    feed, bundled = Feed(), []
+    feed.source.note_bundled = bundled.append
+    await feed.turn()
+    for stamps in ([101, 102], [103], [104], [105], [106]):
+        await feed.turn(*stamps, time=stamps[-1])
+    assert [each[-1] for each in feed.segments()] == [[], [101, 102], [103, 104, 105]]
+    assert bundled == [103, 104, 106]
+
+
+@in_virtual_time
+async def test_a_frozen_partition_writes_segments_but_vouches_for_no_later_time():
+    feed = Feed()
+    await feed.turn()
+    feed.checkpoint = lambda _: asyncio.sleep(0, Checkpoint(110, 0))
+    assert (await feed.turn(110)).watermark == 100
+    assert (feed.parts, feed.segments()[-1]) == ([], (100, 110, 0, [110]))
+    assert await feed.archiver.idle_cover(0) is None
+
+
+@pytest.mark.parametrize("stamps", [(), (10,)])
+@in_virtual_time
+async def test_a_bundle_goes_before_segments_and_says_whether_they_have_changes(stamps):
+    feed, joined = Feed(*stamps), []
+
+    async def join(*given):
+        joined.append((*given, len(feed.segments())))
+
+    await feed.archiver.take_turn(join)
+    feed.stamps, feed.time = [110], 200
+    await feed.archiver.take_turn(join)
+    assert joined[0] == (None, bool(stamps), 0) and joined[1][1:] == (True, 1)
+
+
+@in_virtual_time
+async def test_waiting_changes_are_counted_once_and_given_up_after_three_days(monkeypatch):
+    monkeypatch.setattr(archiver, "SEGMENT_BYTES", 3 * len(b"change"))
+    feed = Feed()
+    await asyncio.sleep(WAITING_SECONDS_MAX + 1)
+    assert feed.archiver.has_work()
+    feed.archive.before, feed.stamps = away, [1, 2, 3, 4]
+    for seconds, waiting, gives_up in (
+        (1, 0, False),
+        (LATE_SECONDS, 24, False),
+        (WAITING_SECONDS_MAX, 24, True),
+    ):
+        await asyncio.sleep(seconds)
+        assert ((await feed.turn()).gives_up, feed.archiver.waiting_bytes) == (gives_up, waiting)
+
+    left = []
+    feed.archive.before = lambda *_: asyncio.sleep(0, left.append(feed.archiver.waiting_bytes))
+    told = await feed.turn()
+    assert (left, feed.archiver.waiting_bytes, told.segments, told.size) == ([24, 24, 6], 0, 2, 24)
+    feed.archive.before = away
+    assert not (await feed.turn(110, time=200)).gives_up
+
+
+@pytest.mark.parametrize("is_repaired", [True, False])
+@in_virtual_time
+async def test_a_damaged_feed_ends_the_timeline_unless_a_peer_repairs_it(is_repaired):
+    def damaged(*_):
+        raise StorageDamaged("a block")
+
+    feed = Feed()
+    await feed.turn()
+    feed.changes, feed.source.repair = damaged, lambda: is_repaired
+    assert (await feed.turn(110, time=200)).gives_up is not is_repaired
+    assert bool(await feed.archiver.idle_cover(0)) is is_repaired
+    feed.first_stamp = damaged
+    assert feed.archiver.has_work()
+
+
+@in_virtual_time
+async def test_nothing_is_stored_from_a_read_during_which_the_feed_was_trimmed():
+    feed = Feed(10, 60)
+    changes = feed.changes
+
+    def trimmed(*given):
+        feed.stamps, feed.delivered = [60], 50
+        return changes(*given)
+
+    feed.changes = trimmed
+    await feed.turn()
+    assert feed.segments() == []
+
+
+@pytest.mark.parametrize("stamps, gives_up", [((10,), False), ((10, 20), True)])
+@in_virtual_time
+async def test_an_existing_segment_must_lack_no_change_and_lends_no_watermark(stamps, gives_up):
+    earlier = Feed(10)
+    earlier.checkpoint = lambda _: asyncio.sleep(0, Checkpoint(100, 5))
+    await earlier.turn()
+    told = await Feed(*stamps, archive=earlier.archive).turn()
+    assert (told.watermark, told.gives_up) == (0, gives_up)
+
+
+@in_virtual_time
+async def test_only_changes_that_cannot_be_stored_or_that_fill_the_disk_end_a_timeline():
+    idle, unasked = Feed(), Feed(10)
+    idle.archive.before = away
+    await asyncio.sleep(WAITING_SECONDS_MAX + 1)
+    assert not (await idle.turn()).gives_up and not unasked.progress().gives_up
+    assert unasked.archiver.progress(CheckpointRequest(), is_too_large=True).gives_up
+
+
+@in_virtual_time
+async def test_a_cover_is_settled_at_once_without_changes_and_not_at_all_while_the_store_fails():
+    feed = Feed()
+    await feed.turn()
+    assert await asyncio.wait_for(feed.archiver.settled_cover(), 1)
+    feed.archive.before = away
+    await feed.turn(110, time=200)
+    assert await asyncio.wait_for(feed.archiver.settled_cover(), 1) is None
+
+
+@in_virtual_time
+async def test_no_empty_segment_is_written_while_a_lock_holds_the_watermark_back():
+    feed = Feed()
+    feed.checkpoint = lambda _: asyncio.sleep(0, Checkpoint(feed.time, 50))
+    feed.progress(at_once=90)
+    for time in (100, 200):
+        await feed.turn(time=time)
+    assert feed.segments() == [(0, 100, 50, [])]
+
+
+@in_virtual_time
+async def test_a_read_that_stopped_short_is_not_bundled_as_if_it_were_whole(monkeypatch):
+    monkeypatch.setattr(archiver, "PART_BYTES", 150)
+    feed = Feed(value=bytes(100))
+    await feed.turn()
+    await feed.turn(110, 120, time=200)
+    assert (feed.parts, feed.segments()[-1][-1]) == ([], [110, 120])
+
+
+@in_virtual_time
+async def test_a_turn_that_leaves_an_owed_change_asks_for_the_next_at_once():
+    feed, hurried = Feed(2**63), []
+    feed.archiver.write_all()
+    feed.archiver._hurry = lambda: hurried.append(True)
+    await feed.turn()
+    assert hurried

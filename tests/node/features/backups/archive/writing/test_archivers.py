@@ -8,6 +8,8 @@ import pytest
 
 from stator_core.clock import stamp_at
 from stator_core.engine.partitions.changes import split_body
+from stator_core.features.backups.archive import bundles
+from stator_core.features.backups.archive.bundles import Part
 from stator_core.features.backups.archive.schedule import BUNDLE_SECONDS
 from stator_core.model.formats.entry_format import EntryKind
 from stator_core.raft.settings import Settings
@@ -15,11 +17,18 @@ from stator_core.sdk_metrics import page
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.object_store.bucket import StoreFailed
 from stator_node.features.backups.archive.cluster import BUNDLES
+from stator_node.features.backups.archive.partitions import CheckpointRequest, Progress
 from stator_node.features.backups.archive.reading.reader import Reader
-from stator_node.features.backups.archive.writing.archivers import Archivers
+from stator_node.features.backups.archive.writing import archivers as archivers_module
+from stator_node.features.backups.archive.writing.archivers import (
+    ALONE_SECONDS,
+    BEGIN_SECONDS,
+    Archivers,
+)
 from stator_node.memory import MemoryItemStore
 from support.archived_table import ArchivedTable
 from support.memory_store import MemoryBucket, requests_to
+from support.scripted_archive import LINE, cover
 from support.scripted_links import LoopClock
 from support.small_cluster import SmallCluster
 from support.virtual_hosts import in_virtual_time, run
@@ -149,3 +158,197 @@ async def test_an_archiver_gets_one_turn_at_a_time_and_none_without_work():
     assert turns == ["slow"] and 1 < looks.count("idle") <= 6
     assert "stator_archive_waiting_bytes 14" in page(archivers.families())
     archivers.tasks.cancel()
+
+
+class Led:
+    """A partition that is its own source, feed and archiver. It stores `parts` in its turns."""
+
+    def __init__(self, partition_id, timeline=LINE):
+        self.partition_id, self.work, self.feed = partition_id, f"work {partition_id}", self
+        self.timeline = self.archive_line = timeline
+        self.leads, self.frozen, self.is_busy, self.writes_all = True, False, False, False
+        self.parts, self.waiting_bytes, self.seconds, self.cover = [], 0, 0, cover(0, 5)
+        self.is_led, self.is_frozen = lambda: self.leads, lambda: self.frozen
+        self.table, self.has_work = lambda: self, lambda: bool(self.parts)
+
+    async def take_turn(self, join):
+        await asyncio.sleep(self.seconds)
+        await join(self.parts[0], True)
+        del self.parts[0]
+
+    def write_all(self):
+        self.writes_all = True
+
+    def progress(self, request, *, is_too_large):
+        return self.partition_id, request.at_once, is_too_large
+
+
+@pytest.fixture
+def running(monkeypatch):
+    """Makes the archivers of some `Led` partitions, on a disk with 10 free bytes."""
+
+    def archiver(feed, *_):
+        return feed
+
+    archiver.idle_cover = archiver.settled_cover = lambda it, **_: asyncio.sleep(
+        it.seconds, it.cover
+    )
+    monkeypatch.setattr(archivers_module, "TimelineFeed", lambda source, *_: source)
+    monkeypatch.setattr(archivers_module, "Archiver", archiver)
+
+    def make(*partitions):
+        made = Archivers(
+            MemoryBucket(), MemoryItemStore(), lambda _: asyncio.sleep(0), LoopClock(), lambda: 10
+        )
+        for each in partitions:
+            made.wake(each)
+        return made
+
+    return make
+
+
+def bundled_by(archivers):
+    return [bundles.read_bundle(*each).parts for each in sorted(archivers.archive.objects.items())]
+
+
+@pytest.mark.parametrize("may_begin, seconds", [(True, 0.2), (False, BEGIN_SECONDS)])
+@in_virtual_time
+async def test_the_first_bundle_waits_to_hear_that_no_node_is_a_copy(running, may_begin, seconds):
+    led = Led(1)
+    led.parts.append(part := Part(LINE, led.cover))
+    archivers = running(led)
+    assert not archivers.is_original and archivers.is_about_to_write()
+    archivers.progress({}, may_begin=False)
+    await asyncio.sleep(3)
+    assert archivers.is_original and led.parts and bundled_by(archivers) == []
+
+    archivers.progress({}, may_begin=may_begin)
+    await asyncio.sleep(seconds)
+    assert bundled_by(archivers) == [[part]] and not archivers.is_about_to_write()
+
+
+@in_virtual_time
+async def test_a_bundle_waits_briefly_for_every_turn_and_a_slow_one_joins_the_next(running):
+    partitions = [Led(1), Led(2), Led(3)]
+    for led, seconds in zip(partitions, (0, 0.4, 1), strict=True):
+        led.seconds, led.parts = seconds, [Part(LINE, led.cover, led.partition_id)]
+    (archivers := running(*partitions)).progress({})
+    await asyncio.sleep(BUNDLE_SECONDS + 0.1)
+    assert [[it.partition_id for it in parts] for parts in bundled_by(archivers)] == [[1, 2], [3]]
+
+
+@pytest.mark.parametrize("larger, gives_up", [(6, False), (7, True)])
+@in_virtual_time
+async def test_only_the_largest_backlog_is_given_up_when_all_exceed_the_free_space(
+    running, larger, gives_up
+):
+    one, other = Led(1), Led(2, "owner/other")
+    one.waiting_bytes, other.waiting_bytes = 4, larger
+    reports = running(one, other, Led(3, None)).progress({LINE: CheckpointRequest(0, 9)})
+    assert reports == [(1, 9, False), (2, 0, gives_up)]
+
+
+@in_virtual_time
+async def test_a_frozen_partition_writes_all_and_a_deposed_one_is_forgotten_with_its_problem(
+    running,
+):
+    first, second = Led(1), Led(1)
+    archivers = running(first)
+    for first.frozen in (False, True):
+        archivers.wake(first)
+        assert first.writes_all is first.frozen
+
+    first.leads, archivers.problems.present[first.work] = False, {}
+    archivers.wake(second)
+    assert archivers.progress({}) and not archivers.problems.present
+    second.leads, archivers.problems.present[second.work] = False, {}
+    await asyncio.sleep(BUNDLE_SECONDS)
+    assert not archivers.progress({}) and not archivers.problems.present
+
+
+@in_virtual_time
+async def test_a_timeline_is_asked_again_if_a_partition_is_slow_or_locked(running):
+    names = ["owner/ready", "owner/slow", "owner/locked", "owner/frozen", "owner/unasked"]
+    ready, slow, locked, frozen, _ = partitions = [Led(*each) for each in enumerate(names)]
+    slow.seconds, locked.cover, frozen.cover = 1, cover(0, 4), None
+    archivers = running(*partitions)
+
+    covers, again = await archivers.idle_covers(names[:4], 5)
+    assert (covers, again) == ({it.timeline: [it.cover] for it in (ready, locked)}, names[1:3])
+    assert await archivers.settled_covers([slow.timeline]) == {slow.timeline: [slow.cover]}
+
+
+@in_virtual_time
+async def test_idle_covers_are_stored_once_a_minute_while_no_manager_asks(running):
+    archivers = running(Led(1))
+    await asyncio.sleep(11)
+    archivers.progress({})
+    await asyncio.sleep(ALONE_SECONDS - 1)
+    assert bundled_by(archivers) == []
+    await asyncio.sleep(10)
+    assert bundled_by(archivers) == [[Part(LINE, cover(0, 5))]]
+
+
+@in_virtual_time
+async def test_a_copy_reports_its_timeline_lost_and_adds_neither_changes_nor_covers(running):
+    archivers = running(led := Led(1))
+    led.parts = [Part(LINE, led.cover)] * 2
+    archivers.progress({})
+    await asyncio.sleep(1)
+    taken = next(iter(archivers.archive.objects))[:-1] + "2"
+    await archivers.archive.put(taken, bundles.encode_bundle(taken, bundles.Bundle(7, True, [])))
+    await asyncio.sleep(3 * BUNDLE_SECONDS)
+
+    assert not archivers.is_original and Progress.of_lost(LINE) in archivers.progress({})
+    assert await archivers.idle_covers([LINE], 0) == ({}, [])
+    assert sorted(map(len, bundled_by(archivers))) == [0, 0, 1]
+
+
+@in_virtual_time
+async def test_a_new_leader_and_the_first_request_start_a_round_that_ends_with_its_turns(
+    running,
+):
+    archivers, busy, idle = running(), Led(1), Led(2)
+    idle.has_work, idle.take_turn = lambda: True, lambda _: asyncio.sleep(0)
+    archivers.progress({})
+    await asyncio.sleep(1)
+    busy.parts = [Part(LINE, busy.cover)] * 9
+    for each in (busy, idle):
+        archivers.wake(each)
+    for requests, count in (
+        ({}, 1),
+        ({}, 1),
+        ({LINE: CheckpointRequest()}, 2),
+        ({LINE: CheckpointRequest()}, 2),
+    ):
+        archivers.progress(requests)
+        await asyncio.sleep(0.1)
+        assert len(bundled_by(archivers)) == count
+    assert len(asyncio.all_tasks()) == 2
+
+
+@in_virtual_time
+async def test_without_a_manager_it_begins_by_itself(running):
+    led = Led(1)
+    led.parts.append(Part(LINE, led.cover))
+    archivers = running(led)
+    await asyncio.sleep(BEGIN_SECONDS + BUNDLE_SECONDS)
+    assert bundled_by(archivers)
+
+
+@pytest.mark.parametrize("leads", [True, False])
+@in_virtual_time
+async def test_a_turns_problem_is_dropped_if_its_leadership_has_ended(running, leads):
+    async def fail(_join):
+        led.leads, archivers.problems.present[led.work] = leads, {}
+
+    archivers = running(led := Led(1))
+    led.has_work, led.take_turn = lambda: True, fail
+    await asyncio.sleep(0.1)
+    assert bool(archivers.problems.present) is leads
+
+
+@in_virtual_time
+async def test_a_process_without_archivers_shows_no_lag_and_no_failures(running):
+    shown = page(running().families())
+    assert "\nstator_archive_lag_seconds 0" in shown and "stator_archive_failures_total" in shown

@@ -2,7 +2,7 @@
 
 from types import SimpleNamespace
 
-from stator_core.clock import HybridClock
+from stator_core.clock import HybridClock, stamp_at
 from stator_core.model.formats.transaction_format import lock_write
 from stator_node.features.backups.archive.writing.checkpoints import take_checkpoint
 from support.held_commit import HeldCommit, lock_on
@@ -24,3 +24,10 @@ def test_its_watermark_is_below_the_oldest_lock_whether_applied_or_in_flight():
 
     commit.stage_together([lock_write(lock_on(b"a lock in flight", 30))])
     assert checkpoint_above(commit, 100) == (101, 29)
+
+
+def test_its_stamp_is_the_present():
+    commit = HeldCommit()
+    taken = take_checkpoint(commit, HybridClock(), SimpleNamespace(now=lambda: 5.0), 0)
+    commit.apply()
+    assert taken.result().stamp == stamp_at(5_000)

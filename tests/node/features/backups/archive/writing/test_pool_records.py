@@ -1,11 +1,20 @@
 """When the control records are written to the archive, and how long they stay."""
 
 import asyncio
+from types import SimpleNamespace
 
+import pytest
+
+from stator_core.features.backups.archive import pool_objects
+from stator_node.engine.storage.pool_key import PoolKey
+from stator_node.features.backups.archive.management.record import TimelineRecord
+from stator_node.features.backups.archive.writing.pool_records import ControlRecords, RecordArchiver
 from support.archived_node import hours_pass
-from support.archived_pool import ArchivedPool, in_virtual_time
+from support.archived_pool import ArchivedPool
 from support.archived_table import away
-from support.memory_store import at_once
+from support.memory_store import at_once, requests_to
+from support.scripted_archive import ScriptedArchive
+from support.virtual_hosts import in_virtual_time
 
 
 @in_virtual_time
@@ -63,3 +72,61 @@ async def test_a_pool_removes_its_own_after_35_days_and_never_another_s():
     assert (len(own), pool.names("records/")) == (2, sorted(others + own))
     await hours_pass(2 * 24)
     assert pool.names("records/") == sorted(others + own[1:])
+
+
+async def archiving(it, *, is_asked_for=True):
+    records = ControlRecords({}, PoolKey(), "1" * 12, "a test")
+    it.running = asyncio.create_task(
+        RecordArchiver(it.manager, records, is_asked_for=is_asked_for).run()
+    )
+    await asyncio.sleep(1.5)
+
+
+@pytest.mark.parametrize(
+    "owner, is_asked_for, count", [("", False, 0), ("", True, 1), ("owner", False, 1)]
+)
+@in_virtual_time
+async def test_records_are_written_once_an_archive_is_named_or_used(owner, is_asked_for, count):
+    await archiving(it := ScriptedArchive(owner), is_asked_for=is_asked_for)
+    assert len(it.names("records/")) == count
+
+
+@in_virtual_time
+async def test_a_change_that_is_undone_after_a_put_without_an_answer_is_written_again():
+    await archiving(it := ScriptedArchive())
+    table, it.archive.after = it.tables.pop("Music"), away
+    await asyncio.sleep(1)
+    it.tables["Music"], it.archive.after = table, at_once
+    await asyncio.sleep(3)
+    assert len(it.names("records/")) == 3
+
+
+@pytest.mark.parametrize("days, wary_seconds, count", [(0, 0, 2), (1, 0, 3), (0, 60, 3)])
+@in_virtual_time
+async def test_an_old_record_stays_for_a_window_and_beside_a_copy(days, wary_seconds, count):
+    it = ScriptedArchive()
+    it.archive.objects = {pool_objects.record_name("owner", stamp): b"" for stamp in (10, 20)}
+    it.record.save_timeline(TimelineRecord("owner/line", it.table, days, earliest=15))
+    it.record.save_claims([], wary_seconds)
+    await archiving(it)
+    assert len(it.names("records/")) == count
+
+
+@pytest.mark.parametrize("is_secret", [True, False])
+def test_only_secret_records_are_sealed(is_secret):
+    key = SimpleNamespace(seal=lambda _, text: text[::-1], open=lambda _, text: text[::-1] or None)
+    records = ControlRecords({"kind": SimpleNamespace(is_secret=is_secret)}, key, "", "")
+    part = records.sealed("kind", {"name": "value"})
+    assert (b"value" not in part) is is_secret and records.opened("kind", part) == {"name": "value"}
+    if is_secret:
+        assert records.opened("kind", b"") is None
+
+
+@in_virtual_time
+async def test_each_new_record_advances_the_watermark_and_at_rest_they_are_listed_hourly():
+    it, advances = ScriptedArchive(), []
+    it.manager.watermark.advance = lambda: advances.append(True)
+    await archiving(it)
+    requests = requests_to(it.archive)
+    await hours_pass(1)
+    assert (requests, advances) == ([("list", pool_objects.records_of("owner"))], [True])

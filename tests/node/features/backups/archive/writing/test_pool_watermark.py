@@ -1,10 +1,13 @@
 """Idle tables reach as far in the store as busy ones, and cost it no segments."""
 
 import asyncio
+from types import SimpleNamespace
 
 from stator_node.features.backups.archive.reading.reader import Reader
+from stator_node.features.backups.archive.writing.pool_watermark import PoolWatermark
 from support.archived_pool import ArchivedPool, in_virtual_time
 from support.memory_store import at_once
+from support.scripted_archive import ScriptedArchive
 
 
 async def latest(pool, name):
@@ -75,3 +78,32 @@ async def test_a_damaged_watermark_only_shortens_windows():
     pool.archive.objects[f"watermarks/{pool.owner}"] += b"!"
 
     assert changed - 30 < await latest(pool, "Idle") < changed
+
+
+@in_virtual_time
+async def test_idle_timelines_take_turns_while_changed_and_locked_ones_are_asked_at_once():
+    it, asked = ScriptedArchive(), []
+    await asyncio.sleep(10)
+
+    def work(name, *, is_fed=True, days=1, moved=0):
+        times = {"asked_at": 0, "covered_at": 5, "moved_at": moved, "moved": moved}
+        kept = SimpleNamespace(days=days)
+        return SimpleNamespace(name=name, table=lambda: is_fed, kept=kept, partitions=50, **times)
+
+    async def store_idle_covers(timelines, above):
+        asked.append((round(it.clock.monotonic()), "".join(sorted(timelines)), above))
+        return ["a"] if len(asked) == 2 else []
+
+    works = [*map(work, "abc"), work("m", moved=10), work("x", is_fed=False), work("y", days=0)]
+    it.store_idle_covers = store_idle_covers
+    watermark = PoolWatermark(it.shared, {each.name: each for each in works})
+    running = asyncio.create_task(watermark.run())
+    watermark.advance()
+    await asyncio.sleep(20)
+    assert asked == [(10, "abm", 10), (12, "acm", 10), (14, "ab", 10)]
+
+    it.record.save_claims([], 60)  # Beside a copy, only their own segments count.
+    watermark.advance()
+    await asyncio.sleep(5)
+    running.cancel()
+    assert ([each.moved for each in works], len(asked)) == ([10, 10, 10, 10, 0, 0], 3)

@@ -12,15 +12,16 @@ from stator_core.errors import DynamoDBError
 from stator_core.features.backups.archive import objects
 from stator_core.model.formats import item_format
 from stator_core.model.formats.entry_format import EntryKind
-from stator_node.engine.storage.worker.range_walks import Walker
+from stator_node.engine.storage.worker.range_walks import Step, Walker
 from stator_node.features.backups.archive.writing import slices
-from stator_node.features.backups.archive.writing.slices import Slices
+from stator_node.features.backups.archive.writing.slices import STEP_ENTRIES, Slices, first_slice
 from stator_node.memory import MemoryItemStore
 from support import virtual_hosts, virtual_time
 from support.archived_table import ArchivedTable
 from support.one_node import Node, table_body
 from support.scripted_links import LoopClock
 from support.small_cluster import SmallCluster
+from support.virtual_hosts import in_virtual_time
 
 KEYS = "abcdefgh"
 
@@ -123,3 +124,37 @@ def test_one_process_drops_a_slice_that_may_have_a_write_which_was_lost(monkeypa
         assert await it.restored((await it.backup("whole")).moment) == it.items
 
     virtual_time.run(story())
+
+
+@in_virtual_time
+async def test_a_slice_ends_when_it_is_full_and_counts_its_items_and_their_size(monkeypatch):
+    store, keys = MemoryItemStore(), [place_key(1, 0) + bytes([n]) for n in range(30)]
+    entries = [("items", key, item_format.encode(key, b"{}", 7, 0)) for key in keys]
+    store.write(entries, sync=False)
+    monkeypatch.setattr(slices, "OBJECT_BYTES", 20 * len(keys[0] + entries[0][2]))
+    maker, end = Slices(Walker(store)), place_key(2, 0)
+
+    first, _ = await maker.make("base/", keys[0], end, 1)
+    last, _ = await maker.make("base/", first.end, end, 1)
+    assert (first[2:], last[2:]) == ((keys[19] + b"\0", 20, 140), (end, 10, 70))
+
+
+def test_each_step_says_how_much_it_has_read_and_where_the_next_begins():
+    store, keys = MemoryItemStore(), [bytes([n]) for n in range(STEP_ENTRIES + 1)]
+    store.write([("items", key, item_format.encode(key, b"{}", 7, 0)) for key in keys], sync=False)
+    size = 1 + len(store.get(keys[0]))
+    expected = [(0, b""), (STEP_ENTRIES, keys[-2] + b"\0"), (1, keys[-1] + b"\0")]
+    assert list(first_slice("name", b"", b"z", 9_999, store)) == [
+        Step(count, count * size, ("items", start, b"z")) for count, start in expected
+    ]
+
+
+@in_virtual_time
+async def test_only_the_newest_ranges_keep_their_views(monkeypatch):
+    monkeypatch.setattr(slices, "OBJECT_BYTES", 0)
+    monkeypatch.setattr(slices, "RANGES_MAX", 2)
+    (store := MemoryItemStore()).write([("items", b"k", b"")], sync=False)
+    maker = Slices(walker := Noting(store))
+    for folder in "abacab":
+        await maker.make(folder, b"", b"z", 1)
+    assert [mark for mark, _ in walker.asked] == [1, 2, 1, 3, 1, 4]

@@ -1,12 +1,15 @@
 """A partition vouches only for hashes that it held throughout, and never while it is frozen."""
 
 import asyncio
+import itertools
 from types import SimpleNamespace
 
 import pytest
 
-from stator_core.clock import HybridClock
+from stator_core.clock import HybridClock, stamp_at
+from stator_core.engine.partitions.state import FeedCursor
 from stator_node.engine.commit.raft_commit import NotLeading
+from stator_node.features.backups.archive.writing import timeline_feed
 from stator_node.features.backups.archive.writing.timeline_feed import TimelineFeed
 from support.held_commit import HeldCommit
 from support.scripted_links import LoopClock
@@ -56,3 +59,18 @@ async def test_the_cursor_never_goes_back_and_has_moved_only_when_it_is_stored()
     (source.stored,) = source.saved
 
     await asyncio.wait_for(advancing, 1)
+
+
+@pytest.mark.parametrize(
+    "leads, cursor", list(itertools.product([True, False], [FeedCursor("a", 1), None]))
+)
+def test_a_feed_ends_with_its_leadership_or_its_timeline(monkeypatch, leads, cursor):
+    monkeypatch.setattr(timeline_feed, "FeedReader", lambda *_: None)
+    source = SimpleNamespace(
+        partition_id=1, is_led=lambda: leads, cursor=lambda _: cursor, stamps=HybridClock()
+    )
+    feed = TimelineFeed(source, "owner/line", SimpleNamespace(now=lambda: 5.0))
+    assert (feed.is_led(), feed.now()) == (bool(leads and cursor), stamp_at(5_000))
+    if cursor is None:
+        with pytest.raises(NotLeading):
+            feed.held()

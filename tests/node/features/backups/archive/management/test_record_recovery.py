@@ -1,0 +1,72 @@
+"""A record that is lost or outdated learns from the store what must be kept."""
+
+import pytest
+
+from stator_core.features.backups.archive import objects
+from stator_core.features.backups.archive.timelines import Moment, RetainedPoint, Timeline
+from stator_core.features.backups.archive.unsure_times import Unsure
+from stator_node.features.backups.archive.management.record import TimelineRecord
+from stator_node.features.backups.archive.management.record_recovery import (
+    compare_timeline,
+    find_all,
+    find_retained_points,
+)
+from support.scripted_archive import LINE, ScriptedArchive, store_base
+from support.scripted_links import music
+from support.virtual_hosts import in_virtual_time
+
+TABLE, SPANS = music(), (Unsure(1, 2, 3),)
+
+
+def store_timeline(it, earliest=10, days=7):
+    timeline = Timeline(LINE, TABLE, earliest, days, SPANS)
+    it.archive.objects[objects.TIMELINES + LINE] = objects.encode_timeline(timeline)
+
+
+@pytest.mark.parametrize("ends, aged, first, last", [((20, 30), 30, 20, 30), ((), 10, 0, 0)])
+@in_virtual_time
+async def test_a_timeline_is_found_with_its_window_bases_and_unsure_times(ends, aged, first, last):
+    it = ScriptedArchive()
+    store_timeline(it)
+    for ended in ends:
+        store_base(it.archive, ended - 1, ended)
+    await find_all(it.record, it.archive, 99)
+
+    expected = TimelineRecord(LINE, TABLE, 7, 10, 10, aged, 99, first, last, has_changed=True)
+    assert (it.record.timelines, it.record.unsure) == ({LINE: expected}, {LINE: SPANS})
+
+
+@in_virtual_time
+async def test_a_point_is_found_with_its_timeline_unless_it_was_released_or_has_none():
+    it = ScriptedArchive()
+    store_timeline(it)
+    for name, line in (("kept", LINE), ("late", "owner/removed"), ("released", LINE)):
+        point = RetainedPoint(name, Moment(line, 50), 50, TABLE)
+        await it.archive.put(
+            objects.retained_point_name(point), objects.encode_retained_point(point)
+        )
+    it.record.save_retained_point(point)
+    it.record.remove_retained_point("released")
+    await find_retained_points(it.record, it.archive, 99)
+    assert (list(it.record.retained_points), list(it.record.timelines)) == (["kept"], [LINE])
+
+
+@pytest.mark.parametrize(
+    "days, stored, is_broken",
+    [
+        (7, (10, 7), False),
+        (7, (9, 0), False),
+        (0, (10, 0), False),
+        (7, (11, 7), True),
+        (7, (10, 0), True),
+    ],
+)
+@in_virtual_time
+async def test_a_timeline_is_broken_if_the_store_has_less_of_its_window(days, stored, is_broken):
+    it = ScriptedArchive()
+    it.record.save_timeline(TimelineRecord(LINE, TABLE, days, earliest=10))
+    store_timeline(it, *stored)
+    await compare_timeline(it.record, it.archive, LINE)
+
+    kept = it.record.timelines[LINE]
+    assert (kept.is_broken, kept.earliest) == (is_broken, max(10, stored[0]))
