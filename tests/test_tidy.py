@@ -73,10 +73,7 @@ TESTED_ELSEWHERE = {
     "core/features/vectors": {"permissions": "node/features/vectors/test_with_other_features.py"},
     "core/model/keys": {"vector_rules": "conformance/test_vector_indexes.py"},
     "core/model/policies": {"checks context": "test_model.py"},
-    "core/raft": {
-        "election lease reconfiguration replication": "test_paper.py",
-        "messages ready refusals state": "test_raft.py",
-    },
+    "core/raft": {"messages ready refusals": "test_raft.py"},
     "core/requests/partiql": {
         "forms key_tests single": "test_writes.py",
         "support": "test_statement.py",

@@ -6,6 +6,12 @@ from interaction import Environment
 
 from stator_core.raft.messages import NORMAL, AppendEntries, Entry, Heartbeat, Quiesce
 from stator_core.raft.state import LONG_AGO
+from support.lone_raft import (
+    LoneRaft,
+    entries_from,
+    follower_of_two,
+    leading,
+)
 
 TERM, COMMITTED = 2, 2  # after the election
 
@@ -73,3 +79,28 @@ def test_a_follower_of_a_new_leader_is_not_current_by_its_heartbeats():
     follower.step(9_000, Heartbeat(3, 2, TERM + 1, COMMITTED, 1, 0))
 
     assert follower.current_at(9_000) <= 1_000
+
+
+def test_a_leader_is_current_from_its_first_entry_on_as_of_its_quorums_last_answer():
+    assert LoneRaft().elect().raft.current_at(50) == LONG_AGO
+    assert leading().raft.current_at(50) == 0
+
+
+def test_a_follower_in_step_is_current_as_of_its_leaders_last_message():
+    it = follower_of_two()
+    assert LoneRaft().raft.current_at(50) == LONG_AGO
+    it.now = 30
+    it.hear(Heartbeat(2, 1, 2, 2, 0))
+    assert it.raft.current_at(50) == 30
+
+
+def test_a_follower_that_lags_is_current_as_of_the_last_commit_index_that_it_has_applied():
+    it = follower_of_two()
+    for it.now, index, commit, expected in (
+        (10, 3, 4, 0),
+        (20, 4, 9, 10),
+        (30, 5, 9, 10),
+        (40, 6, 5, 40),
+    ):
+        it.hear(entries_from(index, commit=commit))
+        assert it.raft.current_at(it.now) == expected

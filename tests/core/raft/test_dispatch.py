@@ -5,7 +5,12 @@ from __future__ import annotations
 import pytest
 from interaction import Environment
 
-from stator_core.raft.messages import RequestVote
+from stator_core.raft.messages import Heartbeat, HeartbeatResponse, RequestVote, RequestVoteResponse
+from stator_core.raft.refusals import MessageRefused
+from support.lone_raft import (
+    follower_of_two,
+    leading,
+)
 
 TERM = 2  # after the election
 
@@ -28,3 +33,34 @@ def test_only_a_repeated_request_is_answered(request_, answers):
     environment.run_block(["process-ready 2"])
 
     assert (len(environment.network), follower.term) == (answers, TERM)
+
+
+@pytest.mark.parametrize(
+    "make, message",
+    [
+        (leading, HeartbeatResponse(2, 3, TERM, 0)),
+        (leading, HeartbeatResponse(1, 1, TERM, 0)),
+        (follower_of_two, Heartbeat(3, 1, TERM, 2, 0)),
+    ],
+)
+def test_a_message_for_another_from_itself_or_of_a_second_leader_is_refused(make, message):
+    with pytest.raises(MessageRefused):
+        make().hear(message)
+
+
+@pytest.mark.parametrize(
+    "is_granted, is_pre_vote, term", [(True, True, TERM), (False, True, 7), (True, False, 7)]
+)
+def test_only_a_granted_pre_vote_raises_no_term(is_granted, is_pre_vote, term):
+    it = follower_of_two()
+    it.hear(RequestVoteResponse(3, 1, 7, is_granted, is_pre_vote))
+    assert it.raft.term == term
+
+
+def test_a_pre_vote_of_an_old_term_is_told_the_present_one():
+    it = follower_of_two()
+    assert it.hear(RequestVote(3, 1, 1, 9, 1)) == []
+    assert it.hear(RequestVote(3, 1, 1, 9, 1, True)) == [
+        RequestVoteResponse(1, 3, TERM, False, True)
+    ]
+    assert it.raft.ignored == {"message of an old term": 2}

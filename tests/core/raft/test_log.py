@@ -7,6 +7,7 @@ import pytest
 from stator_core.raft.log import Log, bootstrap_snapshot, size_of
 from stator_core.raft.memory_storage import MemoryStorage
 from stator_core.raft.messages import (
+    ENTRY_OVERHEAD_BYTES,
     Configuration,
     Entry,
     EntryKind,
@@ -230,3 +231,53 @@ def test_a_write_of_replaced_entries_confirms_exactly_those_that_stay() -> None:
     log.written(1)
 
     assert log.persisted == 2
+
+
+def test_a_state_just_before_the_logs_beginning_is_damaged():
+    with pytest.raises(ReplicaDamaged, match="the log begins at 2"):
+        Log(storage_of(2), applied=0)
+
+
+def test_an_empty_log_matches_at_its_beginning_and_a_compacted_one_does_not():
+    assert Log(MemoryStorage(), 0).matches(0, 0) and not Log(storage_of(), 1).matches(0, 0)
+    assert Log(storage_of(2, 2), 1).agreeing(3, 1) == (1, 1)
+
+
+def test_a_snapshot_hides_the_old_log_and_no_earlier_write_confirms_it():
+    log, snapshot = Log(storage_of(2, 2, 2, 2), 1), SnapshotMetadata(4, 3, ONE)
+    log.append(entry(6, 2))
+    log.take_unwritten(1)
+    log.restore(snapshot)
+    assert (log.take_snapshot(), log.take_snapshot(), log.has_unwritten) == (snapshot, None, False)
+    log.take_unwritten(2)
+
+    assert not log.written(1) and (log.applied, log.first_index, log.agreeing(3, 9)) == (
+        1,
+        5,
+        (3, 0),
+    )
+    with pytest.raises(Compacted):
+        log.entries(3, 99)
+    assert log.written(2) and log.applied == 4
+
+
+def test_a_conflict_keeps_the_unwritten_entries_before_it():
+    log = Log(storage_of(), 1)
+    log.accept(1, 1, [entry(2, 2), entry(3, 2)])
+    log.accept(2, 2, [entry(3, 3, membership=True)])
+    assert [each.term for each in log.take_unwritten(1)] == [2, 3]
+    assert [len(log.entries(2, size)) for size in (47, 48)] == [1, 2]
+    assert not log.holds_membership(1, 2) and log.commit_to(2) and not log.commit_to(2)
+
+
+@pytest.mark.parametrize("wanted_from, entries_max, first", [(9, 0, 5), (2, 3, 3), (2, 4, 2)])
+def test_the_tail_keeps_what_is_not_handed_out_and_what_is_wanted_while_it_fits(
+    wanted_from, entries_max, first
+):
+    log = Log(storage := storage_of(), 1)
+    log.accept(1, 1, [entry(index, 2) for index in range(2, 6)])
+    write(log, storage, 1)
+    log.commit_to(4)
+    log.take_committed(999)
+    log.trim(wanted_from, entries_max * ENTRY_OVERHEAD_BYTES)
+    assert log.tail_first == first

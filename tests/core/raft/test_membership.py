@@ -10,6 +10,7 @@ from hypothesis import strategies as st
 
 from stator_core.raft.membership import (
     LEAVE_JOINT,
+    REPLICAS_MAX,
     Change,
     ChangeKind,
     MembershipChange,
@@ -137,3 +138,8 @@ def test_what_was_stored_is_read_again(changes: list[Change], auto_leave: bool) 
 def test_bytes_that_nobody_wrote_mean_a_damaged_replica(data: bytes) -> None:
     with pytest.raises(ReplicaDamaged):
         decode_change(data)
+
+
+def test_a_group_may_be_as_large_as_the_limit():
+    learners = " ".join(f"~{each}" for each in range(4, REPLICAS_MAX + 1))
+    assert len(changed(THREE, change(learners)).members) == REPLICAS_MAX

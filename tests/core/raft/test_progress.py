@@ -98,3 +98,15 @@ def test_states_keep_their_invariants() -> None:
     peer.become_replicate()
     assert peer.state is REPLICATE
     peer.check_invariants()
+
+
+def test_an_acknowledgement_only_moves_forward_and_takes_next_along():
+    peer = probing()
+    assert [peer.acknowledge(index) for index in (10, 10, 9)] == [True, False, False]
+    assert (peer.match, peer.next) == (10, 11)
+
+
+def test_a_refusal_does_not_end_a_snapshot():
+    peer = probing()
+    peer.become_snapshot(20)
+    assert not peer.refuse(20, 3) and peer.next == 21

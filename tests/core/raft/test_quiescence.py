@@ -5,8 +5,22 @@ from __future__ import annotations
 import pytest
 from interaction import Environment
 
-from stator_core.raft.messages import Quiesce, RequestVote, RequestVoteResponse
+from stator_core.raft.messages import (
+    AppendEntriesResponse,
+    Heartbeat,
+    HeartbeatResponse,
+    Quiesce,
+    RequestVote,
+    RequestVoteResponse,
+)
 from stator_core.raft.quiescence import may_quiesce
+from stator_core.raft.refusals import NotLeader
+from support.lone_raft import (
+    LoneRaft,
+    follower_of_two,
+    kinds_of,
+    leading,
+)
 
 TERM, COMMITTED = 2, 2  # after the election
 
@@ -98,3 +112,77 @@ def test_a_quiet_leader_that_resigns_has_an_election_timer_again():
     leader.resign(2_000)
 
     assert leader.deadline() is not None
+
+
+def quiet(make):
+    it = make(quiesce_after=1)
+    if not it.raft.leads:
+        it.hear(Quiesce(2, 1, 2, 2))
+    assert it.raft.quiesced
+    it.now = 5_000
+    return it
+
+
+@pytest.mark.parametrize(
+    "message, stays_quiet",
+    [
+        (HeartbeatResponse(2, 1, 2, 0), True),
+        (AppendEntriesResponse(2, 1, 2, True, 2, 0), True),
+        (RequestVote(2, 1, 1, 1, 1), True),
+        (AppendEntriesResponse(2, 1, 2, False, 2, 0), False),
+    ],
+)
+def test_a_quiet_leader_is_woken_by_a_refusal_but_not_by_a_late_answer(message, stays_quiet):
+    it = quiet(leading)
+    it.hear(message)
+    assert it.raft.quiesced is stays_quiet
+
+
+def test_a_late_answer_still_renews_a_quiet_leaders_lease():
+    it = quiet(leading)
+    it.acknowledge(2, sent_at=4_990)
+    assert [it.raft.lease_is_ending(now) for now in (5_790, 5_791)] == [False, True]
+    assert not leading().raft.lease_is_ending(899)
+
+
+def test_a_group_never_goes_quiet_if_that_is_switched_off():
+    assert not leading(quiesce_after=0).raft.quiesced
+
+
+def test_a_quiet_leader_wakes_when_it_loses_its_quorum_or_a_lost_peer_is_back():
+    it = quiet(leading)
+    assert it.do("connected", 2) == it.do("disconnected", 1) == it.do("disconnected", 2) == []
+    assert it.do("disconnected", 3) and not it.raft.quiesced
+    assert it.do("connected", 3) and not it.do("connected", 3)
+    it.acknowledge(2)
+    assert not it.do("connected", 2)
+
+
+def test_a_quiet_followers_timer_runs_again_after_a_message_or_a_request():
+    told, asked = quiet(follower_of_two), quiet(follower_of_two)
+    told.hear(Heartbeat(2, 1, 2, 2, 0))
+    asked.draw = 400
+    with pytest.raises(NotLeader):
+        asked.do("propose", b"")
+    asked.raft.stay_awake(5_500)
+    assert (told.raft.deadline(), asked.raft.deadline()) == (6_000, 6_100)
+
+
+def test_a_follower_that_has_lost_its_leader_campaigns_after_one_heartbeat_interval():
+    it, without_leader = quiet(follower_of_two), LoneRaft()
+    for each, deadline in ((it, 5_100), (without_leader, 1_000)):
+        each.do("wake")
+        assert each.raft.deadline() == deadline
+
+
+def test_an_election_and_a_change_keep_the_group_awake():
+    it = LoneRaft(quiesce_after=50)
+    it.do("campaign")
+    it.now = 500
+    it.hear(RequestVoteResponse(2, 1, 2, True, True))
+    it.hear(RequestVoteResponse(2, 1, 2, True))
+    it.acknowledge(2, 3)
+    it.tick(505)
+    assert not it.raft.quiesced
+    it.raft.transfer_leadership(590, 1)
+    assert kinds_of(it.tick(600)) == [(Heartbeat, 2), (Heartbeat, 3)]

@@ -8,6 +8,7 @@ from interaction import Environment
 from stator_core.raft.membership import Change, ChangeKind, MembershipChange
 from stator_core.raft.memory_storage import MemoryStorage
 from stator_core.raft.messages import (
+    ENTRY_OVERHEAD_BYTES,
     AppendEntries,
     AppendEntriesResponse,
     Configuration,
@@ -15,6 +16,7 @@ from stator_core.raft.messages import (
     EntryKind,
     HardState,
     Heartbeat,
+    HeartbeatResponse,
     InstallSnapshot,
     Role,
     SnapshotMetadata,
@@ -28,6 +30,14 @@ from stator_core.raft.refusals import (
     TooMuchUncommitted,
 )
 from stator_core.raft.settings import Settings
+from support.lone_raft import (
+    LoneRaft,
+    entries_from,
+    follower_of_two,
+    kinds_of,
+    leading,
+    voters,
+)
 
 THREE = Configuration(voters=frozenset({1, 2, 3}))
 
@@ -325,3 +335,65 @@ def test_a_postponed_transfer_does_not_outlast_its_term() -> None:
     follower.step(0, Heartbeat(3, 2, follower.term + 1, 0, 0))
 
     assert not follower.state.campaign_due
+
+
+def test_an_acknowledgement_says_whether_there_is_more_to_do():
+    it = leading()
+    it.do("propose", b"x")
+
+    def has_work(peer, index, success=True):
+        result = it.raft.step(5, AppendEntriesResponse(peer, 1, 2, success, index, 5))
+        it.work()
+        return result
+
+    assert has_work(2, 3) and not has_work(2, 3) and has_work(3, 3, success=False)
+    it.do("transfer_leadership", 3)
+    assert has_work(3, 3) and it.raft.step(5, HeartbeatResponse(2, 1, 2, 5))
+    assert it.raft.step(5, AppendEntriesResponse(2, 1, 9, False, 0, 0))
+
+
+@pytest.mark.parametrize(
+    "commit, bytes_max, defers, has_work",
+    [(2, 99, False, False), (3, 51, True, False), (3, 50, False, True), (4, 99, False, True)],
+)
+def test_a_follower_keeps_back_only_a_few_small_entries(commit, bytes_max, defers, has_work):
+    raft = follower_of_two(deferred_entries_max=2, deferred_bytes_max=bytes_max).raft
+    raft.step(0, entries_from(3, 2, commit=commit), may_defer=True)
+    assert (raft.defers_applying, raft.persisted(0, raft.ready().number)) == (defers, has_work)
+
+
+def test_proposals_and_reads_wait_only_up_to_their_limits():
+    raft = (
+        LoneRaft(uncommitted_bytes_max=2 * ENTRY_OVERHEAD_BYTES + 10, pending_reads_max=1)
+        .elect()
+        .raft
+    )
+    with pytest.raises(TooMuchUncommitted):
+        raft.propose(0, bytes(11))
+    raft.propose(0, bytes(10))
+    raft.read_index(0, "first")
+    with pytest.raises(TooManyReads):
+        raft.read_index(0, "second")
+
+
+def test_what_a_slow_peer_lacks_stays_until_it_is_silent_or_the_log_is_compacted():
+    it = leading()
+    it.do("propose", b"x")
+    it.now = 999
+    it.acknowledge(2)
+    assert (it.state.log.tail_first, it.raft.compaction_limit()) == (3, 2)
+    it.tick(1_000)
+    it.raft.compact(it.raft.compaction_limit())
+    assert it.state.log.tail == []
+
+
+def test_news_of_a_snapshot_changes_nothing_for_a_stranger_or_a_peer_that_keeps_up():
+    it = leading()
+    for peer in (2, 9):
+        it.do("snapshot_taken", peer, 2)
+    assert kinds_of(it.do("propose", b"x")) == [(AppendEntries, 2), (AppendEntries, 3)]
+
+
+def test_the_only_voter_neither_sends_nor_goes_quiet():
+    it = leading(voters(1))
+    assert it.tick(60_000) == [] and not it.raft.quiesced

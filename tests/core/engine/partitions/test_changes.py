@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -27,6 +28,8 @@ from stator_core.engine.partitions.state import (
     EXPIRIES,
     LOCAL_INDEXES,
     FeedCursor,
+    PartitionState,
+    archive_consumer,
     from_json,
     index_consumer,
     place_key,
@@ -337,3 +340,28 @@ def test_a_global_table_feeds_its_indexes_unless_it_is_being_copied() -> None:
 
     assert [each.name for each in described(MUSIC, replicated).cursors] == [index_consumer(4)]
     assert described(MUSIC, replace(replicated, fill=Fill())).cursors == ()
+
+
+def test_a_split_is_owed_to_the_archive_until_its_cursor_has_passed_it_or_its_timeline_ends():
+    archived, name = INDEXED.changed(archive_line="o/a"), archive_consumer("o/a")
+    assert described(MUSIC, MUSIC.table.changed(archive_line="o/a"), 5).cursors == (
+        FeedCursor(name, 5),
+    )
+    left = split(described(MUSIC, archived, 5), 99).state
+    assert described(left, archived).spans == left.spans != ()
+    assert described(left, archived.changed(archive_line="o/b")).spans == ()
+    assert followed(left, FeedCursor(name, STAMP - 1)).spans
+
+    passed = followed(left, FeedCursor(name, STAMP))
+    assert (passed.spans, passed.cursors[0]) == ((), left.cursors[0])
+
+
+def test_a_backfill_that_has_just_reached_the_split_is_done_for_the_left_half():
+    state = replace(MUSIC, cursors=(FeedCursor("index 4", 1, place_key(3, 99).hex()),))
+    assert split(state, 99).state.cursors[0].filled is None
+
+
+def test_an_indexs_partition_begins_as_it_is_and_has_no_expiries_to_empty():
+    state = PartitionState(replace(MUSIC.descriptor, table_identifier=4), INDEXED)
+    assert begun(state, STAMP) == state
+    assert not empties_expiries(state, SimpleNamespace(table=SimpleNamespace(expires_by="at")))

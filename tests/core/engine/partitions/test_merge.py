@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from types import SimpleNamespace
 
 import pytest
 from hypothesis import given
@@ -250,3 +251,23 @@ def test_refusals_say_why() -> None:
 def test_a_body_that_cannot_be_read_is_never_passed_over(kind: EntryKind, body: bytes) -> None:
     with pytest.raises(EntryRefused):
         change(LEFT, kind, body)
+
+
+def test_a_merge_inherits_what_both_have_absorbed_and_what_the_right_owes_the_archive():
+    left, right = halves(described(MUSIC, MUSIC.table.changed(archive_line="o/a"), 5))
+    left, right = replace(left, absorbed=frozenset({1})), replace(right, absorbed=frozenset({2}))
+    both = partition_merge.merged(left, freeze(right, left), STAMP + 9)
+    assert (both.absorbed, both.spans[-1].after, both.spans[-1].since) == (
+        {1, 2, 8},
+        STAMP,
+        STAMP + 9,
+    )
+
+
+@pytest.mark.parametrize("identifier, freezes", [(3, False), (4, True)])
+def test_a_trigger_keeps_its_table_from_merging_but_not_an_index(identifier, freezes):
+    state = PartitionState(
+        replace(RIGHT.descriptor, table_identifier=identifier),
+        INDEXED.changed(triggers=(SimpleNamespace(stream_label=None),)),
+    )
+    assert bool(freeze(state, LEFT).frozen_for) is freezes

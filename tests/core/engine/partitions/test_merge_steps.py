@@ -100,3 +100,8 @@ def test_a_replica_that_is_behind_names_a_neighbour_that_is_long_past() -> None:
     seen = [*replicas(later), *again[:2], replace(again[2], frozen_for=FOR_LEFT)]
 
     assert next_steps(seen, too_long=()) == [Thaw(8, FOR_LEFT)]
+
+
+def test_a_later_epoch_of_another_partition_thaws_nothing():
+    seen = [*replicas(LEFT), *replicas(replace(RIGHT, range_epoch=9), FOR_LEFT)]
+    assert next_steps(seen, too_long=()) == [TakeOver(FOR_LEFT, 8)]

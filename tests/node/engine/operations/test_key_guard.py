@@ -54,3 +54,14 @@ def test_a_locked_item_does_not_pass(guard, kind):
 def test_a_scan_reads_no_more_than_its_part(guard):
     assert guard.clip(read(0, 99), 12, 14).ranges == read(12, 14).ranges
     assert guard.clip(read(0, 12), 12, 14).ranges == []
+
+
+def test_a_read_of_a_local_index_minds_its_whole_collection_and_every_key_counts_as_traffic():
+    noted, checked = [], []
+    guard = KeyGuard(lambda: (10, 20), noted.append)
+    guard.locks = SimpleNamespace(check=list, check_ranges=checked.extend)
+    for index in (None, "local"):
+        guard.check_query(SimpleNamespace(ranges=[(key(15), key(15) + b"z")], index=index))
+    guard.check_all([key(11), key(12)])
+    assert checked == [(key(15), key(15) + b"z"), (place_key(3, 15), place_key(3, 16))]
+    assert noted == [15, 15, 11, 12]

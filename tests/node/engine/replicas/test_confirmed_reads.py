@@ -6,6 +6,10 @@ from types import SimpleNamespace
 
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.replicas.confirmed_reads import PendingReads
+from support.lone_raft import (
+    follower_of_two,
+    leading,
+)
 
 LEADER = SimpleNamespace(leads=True, read_index=lambda _now, _waiting: None)
 
@@ -29,3 +33,10 @@ def test_all_reads_fail_with_the_lead_and_a_late_confirmation_is_nothing() -> No
     reading.confirm(late, 7)
     assert reading.confirmed == []
     assert isinstance(early.error, NotLeading) and isinstance(late.error, NotLeading)
+
+
+def test_a_read_that_raft_cannot_take_fails_at_once():
+    reading, busy = PendingReads(), leading(pending_reads_max=1).raft
+    reading.ask(busy, 5)
+    for raft in (busy, follower_of_two().raft):
+        assert isinstance(reading.ask(raft, 5).error, NotLeading)

@@ -4,7 +4,10 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import copy
 from dataclasses import replace
+from functools import partial
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -16,18 +19,26 @@ from stator_core.raft.messages import (
     AppendEntries,
     AppendEntriesResponse,
     Entry,
+    HeartbeatResponse,
     Message,
     RequestVote,
     RequestVoteResponse,
+    SnapshotMetadata,
     TimeoutNow,
 )
 from stator_core.raft.state import LONG_AGO
 from stator_node.engine.commit.raft_commit import NotLeading, OutcomeUnknown
 from stator_node.engine.replicas.hosted_replica import HostedReplica
-from stator_node.engine.storage.log_store import read_replica
+from stator_node.engine.storage.log_store import LogStore, read_replica
 from stator_node.engine.transport.frame_format import Status
 from support import virtual_hosts
-from support.lone_pod import on_lone_pod, settled, status
+from support.lone_pod import (
+    LEASE_SECONDS,
+    STATE,
+    on_lone_pod,
+    settled,
+    status,
+)
 from support.small_cluster import FAST, Pod, SmallCluster
 
 
@@ -413,3 +424,165 @@ async def test_a_second_rebuild_needs_no_less_than_the_first_and_an_unfit_pod_st
     hosted.take_over(hosted.state, snapshot, hosted.log.newest_timestamp)
 
     assert hosted.raft.state.is_reluctant
+
+
+@pytest.mark.parametrize("event", ["deposed", "resigns", "stops", "ends"])
+@on_lone_pod
+async def test_waiting_reads_and_writes_are_sent_back_when_the_leadership_ends(pod, event):
+    pod.is_answering, hosted, changed = False, pod.hosted, []
+    await asyncio.sleep(2 * LEASE_SECONDS)
+    pod.host.on_changed = changed.append
+    waiting = [pod.get(), pod.put()]
+    stop = partial(hosted.stop, read_replica(pod.store, 1))
+    {"deposed": pod.depose, "resigns": hosted.resign, "stops": stop, "ends": hosted.end}[event]()
+    assert not hosted.may_propose or event == "ends"
+    await settled()
+    assert list(map(status, waiting)) == [Status.REDIRECT] * 2
+    assert (hosted.stopped, bool(changed)) == (event == "stops", event in ("deposed", "stops"))
+
+
+@on_lone_pod
+async def test_a_leader_writes_only_if_it_is_not_frozen_and_knows_the_time_or_is_alone(pod):
+    hosted, pod.host.knows_time = pod.hosted, False
+    assert not hosted.may_propose
+    hosted.configuration = replace(hosted.configuration, voters=frozenset({1}))
+    assert hosted.may_write
+    hosted.state = replace(STATE, frozen_for=STATE.descriptor.generation)
+    assert hosted.may_propose and hosted.is_closed and not hosted.may_write
+
+
+@pytest.mark.parametrize("pause", [None, "rebuilding", "lacks_room"])
+@on_lone_pod
+async def test_a_paused_replica_gives_raft_no_events_but_its_writes_still_time_out(pod, pause):
+    hosted, told = copy.copy(pod.hosted), []
+    hosted.raft = SimpleNamespace(
+        tick=lambda _: told.append("tick"), entries_loaded=lambda _: told.append("loaded")
+    )
+    hosted.commit = SimpleNamespace(tick=lambda _: told.append("writes"))
+    pod.host.process_soon = lambda _: told.append("process")
+    if pause:
+        setattr(hosted, pause, True)
+    hosted.tick()
+    hosted._entries_loaded()
+    assert told == (["writes"] if pause else ["writes", "tick", "process", "loaded", "process"])
+
+
+@pytest.mark.parametrize(
+    "of_raft, of_writes, due", [(None, 5, 5), (5, None, 5), (7, 5, 5), (5, 7, 5)]
+)
+def test_the_next_tick_is_due_at_the_earlier_deadline(of_raft, of_writes, due):
+    raft, commit = SimpleNamespace(deadline=lambda: of_raft), SimpleNamespace(deadline=of_writes)
+    assert HostedReplica.deadline(SimpleNamespace(raft=raft, commit=commit)) == due
+
+
+@on_lone_pod
+async def test_only_a_leader_hands_over_and_only_to_a_node_that_is_up(pod):
+    assert not pod.hosted.hand_over(lambda _: False) and pod.hosted.hand_over("n2".__eq__)
+    await asyncio.sleep(0.001)
+    assert TimeoutNow(1, 2, 2) in pod.sent
+    pod.depose()
+    assert not pod.hosted.hand_over(bool)
+
+
+@pytest.mark.parametrize("index, term, last", [(1, 1, 3), (2, 2, 3), (2, 5, 2), (9, 5, 9)])
+@on_lone_pod
+async def test_a_snapshot_is_taken_over_durably_and_keeps_the_log_only_where_they_agree(
+    pod, index, term, last
+):
+    hosted, changed, stamp = pod.hosted, [], 2**62
+    pod.is_answering = False
+    pod.hold_syncs()
+    pod.put()
+    await settled()
+    pod.store.write(hosted.begin_rebuilding(index), sync=True)
+    pod.host.on_changed, state = (
+        changed.append,
+        replace(STATE, frozen_for=STATE.descriptor.generation),
+    )
+    hosted.take_over(state, SnapshotMetadata(index, term, hosted.configuration), stamp)
+    assert hosted.rebuilding, "a write of the old Raft could still land after it"
+    await pod.release_syncs()
+
+    pod.store.lose_power()
+    record, log = read_replica(pod.store, 1), LogStore(pod.store, 1)
+    assert (record.state, record.needs_snapshot, log.applied, log.last_index()) == (
+        state,
+        None,
+        max(index, 2),
+        last,
+    )
+    assert changed and pod.host.stamps.last >= stamp and hosted.applying.is_durably_frozen
+
+
+@pytest.mark.parametrize("event", ["it is removed", "another snapshot begins"])
+@on_lone_pod
+async def test_a_snapshot_that_still_waits_for_the_disk_can_be_dropped(pod, event):
+    hosted = pod.hosted
+    pod.hold_syncs()
+    pod.put()
+    await settled()
+    hosted.begin_rebuilding(9)
+    hosted.take_over(STATE, SnapshotMetadata(9, 2, hosted.configuration), 0)
+    if event == "it is removed":
+        hosted.end()
+    else:
+        hosted.begin_rebuilding(5)
+    await pod.release_syncs()
+    assert (hosted.rebuilding, hosted.needs_snapshot) == (True, 9)
+
+
+@on_lone_pod
+async def test_a_blank_replica_owns_a_snapshots_range_from_its_beginning_and_syncs_its_end(pod):
+    blank = pod.host.lifecycle.begin_empty(5, 1)
+    assert not blank.is_closed and not blank.applying.is_durably_frozen
+    pod.store.write(blank.begin_rebuilding(9, STATE), sync=True)
+    assert read_replica(pod.store, 5).state == STATE
+    blank.take_over(STATE, SnapshotMetadata(9, 2, pod.hosted.configuration), 0)
+    pod.store.lose_power()
+    assert read_replica(pod.store, 5).needs_snapshot is None
+    assert blank.log.snapshot().configuration == pod.hosted.configuration
+
+
+async def acknowledged_put(pod):
+    """Return a put that Raft has committed, and that waits for the end of the pod's turn."""
+    pod.is_answering, write = False, pod.put()
+    await settled()
+    pod.receive(AppendEntriesResponse(2, 1, 2, True, pod.hosted.raft.last_index, 0))
+    pod.hosted.process()
+    assert not write.done
+    return write
+
+
+@on_lone_pod
+async def test_a_write_that_was_committed_just_before_the_leader_was_deposed_succeeds(pod):
+    write = await acknowledged_put(pod)
+    pod.depose()
+    pod.hosted.process()
+    assert status(write) is Status.RESULT
+
+
+@pytest.mark.parametrize("event", ["it stops", "it is rebuilt"])
+@on_lone_pod
+async def test_a_replica_that_stops_or_is_rebuilt_applies_nothing_more(pod, event):
+    await acknowledged_put(pod)
+    if event == "it stops":
+        pod.hosted.stop(read_replica(pod.store, 1))
+    else:
+        pod.hosted.begin_rebuilding(9)
+    assert pod.hosted.lacks_from == 2 and not pod.hosted.applying.has_only_writes
+
+
+@on_lone_pod
+async def test_a_confirmed_read_runs_as_soon_as_the_writes_before_it_are_stored(pod):
+    pod.is_answering, hosted = False, pod.hosted
+    await asyncio.sleep(2 * LEASE_SECONDS)
+    await acknowledged_put(pod)
+    pod.host.process_soon = (woken := []).append
+    read = pod.get()
+    assert woken
+    hosted.process()
+    pod.receive(HeartbeatResponse(2, 1, 2, 0, pod.sent[-1].read_context))
+    hosted.process()
+    assert not read.done
+    await asyncio.sleep(0.001)
+    assert b"Item" in read.result().body

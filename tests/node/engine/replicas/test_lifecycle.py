@@ -1,17 +1,22 @@
 """No replica forgets a vote, comes back from its tombstone, or is absorbed before it is frozen."""
 
+import asyncio
 from dataclasses import replace
 
 import pytest
 
 from stator_core.engine.partitions.changes import split_body
+from stator_core.engine.partitions.descriptor import WHOLE_SPACE, new_partition
 from stator_core.engine.partitions.merge import merge_body
+from stator_core.engine.partitions.state import PartitionState
 from stator_core.model.formats.entry_format import EntryKind
-from stator_core.raft.messages import RequestVote
+from stator_core.raft.messages import Heartbeat, RequestVote
 from stator_core.raft.refusals import ReplicaDamaged
 from stator_node.engine.cluster_client.operation_codes import OperationCode
-from support.lone_pod import HALF, HIGH, STATE, TABLE, on_lone_pod, settled, stored_key
-from support.scripted_links import partition
+from stator_node.engine.replicas.lifecycle import NEW_CAMPAIGN_SECONDS, ReplicaLifecycle
+from stator_node.engine.storage.log_store import ended_record, read_replica, replica_operation
+from support.lone_pod import HALF, HIGH, LOW, STATE, TABLE, on_lone_pod, settled, stored_key
+from support.scripted_links import music, partition
 
 
 async def split_unled(pod):
@@ -91,3 +96,113 @@ async def test_a_neighbour_without_a_state_is_waited_for_and_one_that_has_ended_
 
     with pytest.raises(ReplicaDamaged):
         lifecycle.absorb(right, [])
+
+
+OTHER = music(5, TableName="Other")
+
+
+def other_on(*nodes, partition_id=5):
+    return PartitionState(new_partition(partition_id, "Other", 5, WHOLE_SPACE, nodes), OTHER)
+
+
+@pytest.mark.parametrize(
+    "nodes, campaigns", [(("n1", "n2", "n3"), True), (("n2", "n1", "n3"), False)]
+)
+@on_lone_pod
+async def test_a_replica_runs_once_it_is_durable_and_only_the_first_voter_campaigns(
+    pod, nodes, campaigns
+):
+    lifecycle, done, standing = pod.host.lifecycle, [], []
+    pod.host.campaign = standing.append
+    lifecycle.create(other_on(*nodes), lambda: done.append(5 in pod.partitions))
+    assert not lifecycle.may_begin(5, 9) and not done
+    await asyncio.sleep(NEW_CAMPAIGN_SECONDS + 0.02)
+    assert (done, bool(standing)) == ([True], campaigns)
+    assert lifecycle.may_begin(5, 9) and pod.partitions[5].range_since is not None
+
+
+@on_lone_pod
+async def test_a_partition_of_other_nodes_or_with_another_tables_id_is_not_created(pod):
+    lifecycle, done = pod.host.lifecycle, []
+    lifecycle.create(other_on("n2"), lambda: done.append(5 in pod.partitions))
+    assert done == [False] and not lifecycle.child_born(other_on("n2"), [], 0)
+    with pytest.raises(ValueError, match="Music"):
+        lifecycle.create(other_on("n1", partition_id=1), None)
+
+
+@pytest.mark.parametrize("meanwhile", ["nothing", "a snapshot begins", "it is destroyed"])
+@on_lone_pod
+async def test_a_blank_replica_gets_its_first_state_durably_if_it_is_still_blank(pod, meanwhile):
+    lifecycle = pod.host.lifecycle
+    blank = lifecycle.begin_empty(5, 1)
+    assert read_replica(pod.store, 5).replica_id == 1
+    lifecycle.create(other_on("n1", "n2"), pod.store.lose_power)
+    blank.rebuilding = meanwhile == "a snapshot begins"
+    if meanwhile == "it is destroyed":
+        lifecycle.destroy(5, 1, lambda: None)
+    await settled()
+    assert bool(read_replica(pod.store, 5).state) is (meanwhile == "nothing")
+
+
+@on_lone_pod
+async def test_a_later_replica_is_neither_destroyed_nor_replaced_for_an_earlier_one(pod):
+    later, done = pod.host.lifecycle.begin_empty(2, 4), []
+    for partition_id in (2, 9):
+        pod.host.lifecycle.destroy(partition_id, 3, lambda: done.append(True))
+    await split_unled(pod)
+    assert pod.partitions[2] is later and len(done) == 2
+    assert pod.host.lifecycle.absorber_of(9) is None
+
+
+@pytest.mark.parametrize("is_interrupted", [True, False])
+@on_lone_pod
+async def test_a_destroyed_replicas_items_go_even_after_a_crash_and_its_tombstone_stays(
+    pod, is_interrupted
+):
+    pod.put()
+    await settled()
+    gone, waiting = [], pod.put(HIGH)
+    pod.host.lifecycle.on_gone = gone.append
+    if is_interrupted:
+        pod.host.sync.append = lambda operations, _: pod.store.write(operations, sync=True)
+    pod.host.lifecycle.destroy(1, 1, lambda: None)
+    assert waiting.done
+    await settled()
+    if is_interrupted:
+        ReplicaLifecycle(pod.host).take_up()
+    record = read_replica(pod.store, 1)
+    assert (pod.store.get(stored_key(LOW)), record.destroyed, record.state) == (None, True, None)
+    assert gone == ([] if is_interrupted else [1])
+
+
+@on_lone_pod
+async def test_deleting_an_old_range_spares_what_another_replica_owns(pod):
+    pod.put(LOW)
+    pod.put(HIGH)
+    await settled()
+    await pod.split()
+    pod.host.lifecycle.begin_empty(5, 1)
+    pod.host.lifecycle.delete_data(STATE, pod.hosted)
+    assert [bool(pod.store.get(stored_key(each))) for each in (LOW, HIGH)] == [False, True]
+
+
+@on_lone_pod
+async def test_a_merge_writes_the_rights_tombstone_in_its_own_batch(pod):
+    await pod.split()
+    lifecycle, right, operations, gone = pod.host.lifecycle, pod.partitions[2].state, [], []
+    assert not lifecycle.absorb(other_on("n1"), operations) and lifecycle.absorb(right, operations)
+    assert operations == [replica_operation(2, ended_record(right))]
+    lifecycle.on_gone = gone.append
+    lifecycle.absorbed(right)
+    await settled()
+    assert gone == [2]
+
+
+@on_lone_pod
+async def test_only_the_parents_leader_campaigns_for_the_child(pod):
+    pod.is_answering, standing, began = False, [], pod.host.now()
+    pod.host.campaign = standing.append
+    await split_unled(pod)
+    pod.receive(Heartbeat(3, 1, 9, pod.hosted.raft.last_index, 0))
+    await asyncio.sleep(0.05)
+    assert standing == [] and pod.partitions[2].range_since == pod.hosted.range_since > began

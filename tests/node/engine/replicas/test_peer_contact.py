@@ -1,6 +1,8 @@
 """A replica serves eventual reads while it is sure to be current, or when no other can."""
 
+import math
 from dataclasses import replace
+from functools import partial
 from types import SimpleNamespace
 
 import orjson
@@ -11,8 +13,14 @@ from simulation.cluster_run import ending
 from simulation.cluster_world import CONSOLE
 from simulation.link_run import Run
 from simulation.workloads import SPREAD, STREAMED, execute
+from stator_core.raft.messages import Quiesce
+from stator_core.raft.state import LONG_AGO
 from stator_node.engine.replicas.peer_contact import PeerContact
-from support.lone_pod import on_lone_pod
+from support.lone_pod import STATE, on_lone_pod
+from support.lone_raft import (
+    follower_of_two,
+    leading,
+)
 
 
 @pytest.fixture
@@ -125,3 +133,62 @@ async def test_a_lost_link_is_told_to_the_replicas_that_have_a_peer_there(pod):
     contacts.on_lost("n3", "it was reset")
 
     assert [each.is_disconnected for each in pod.hosted.raft.state.others] == [False, True]
+
+
+class Contact:
+    """The node n1 with a `LoneRaft`, 5 s after its last message. It has heard n2 at 2 s."""
+
+    def __init__(self, lone, *, is_quiet=True):
+        if is_quiet and not lone.raft.leads:
+            lone.hear(Quiesce(2, 1, 2, 2))
+        self.lone, self.raft, lone.now, self.woken = lone, lone.raft, 5_000, []
+        self.replica_id, self.state, self.current_at = 1, STATE, LONG_AGO
+        self.is_closed = self.is_ending = False
+        self.partitions, self.node_of, self.now = {1: self}, "n{}".format, lambda: lone.now
+        self.links, self.heard = SimpleNamespace(is_up="n2".__eq__), {"n2": 2.0}
+        self.confirmed_at = lambda node: self.heard.get(node, -math.inf)
+        self.keep_time = self.process_soon = self.woken.append
+        self.age = partial(PeerContact(self, self).age_of, self)
+
+
+@pytest.mark.parametrize("make", [leading, follower_of_two])
+def test_a_quiet_replica_is_as_old_as_its_contact_with_a_quorum_or_its_leader(make):
+    it = Contact(make(quiesce_after=1))
+    assert (it.age(), it.woken) == (3_000, [])
+
+
+def test_a_lease_needs_no_contact_and_an_awake_replica_is_as_old_as_its_last_message():
+    leader, follower = Contact(leading()), Contact(follower_of_two(), is_quiet=False)
+    leader.lone.now, leader.heard, follower.is_closed = 800, {}, True
+    assert (leader.age(), follower.age(), follower.woken) == (0, 5_000, [])
+
+
+@pytest.mark.parametrize(
+    "node, is_new, doubts", [("n2", True, True), ("n2", False, False), ("n3", True, False)]
+)
+def test_a_follower_doubts_after_a_new_connection_with_its_leader_and_wakes_when_asked(
+    node, is_new, doubts
+):
+    it = Contact(follower_of_two())
+    it.on_made(node, is_new)
+    it.heard["n2"] = 5.0
+    assert (it.age(), it.raft.quiesced, bool(it.woken)) == (3_000 * doubts, not doubts, doubts)
+
+
+@pytest.mark.parametrize("node, deadline, age", [("n2", 5_100, 3_000), ("n3", None, 0)])
+def test_a_follower_doubts_and_soon_campaigns_when_its_leaders_node_is_lost(node, deadline, age):
+    it = Contact(follower_of_two())
+    it.on_lost(node, "closed")
+    it.heard["n2"] = 5.0
+    assert (it.raft.deadline(), it.woken, it.age()) == (deadline, [it], age)
+
+
+@pytest.mark.parametrize(
+    "is_quiet, node, sends", [(True, "n2", True), (False, "n2", True), (True, "n3", False)]
+)
+def test_a_leader_sends_a_round_once_it_can_call_a_node_again(is_quiet, node, sends):
+    it = Contact(leading(quiesce_after=int(is_quiet)))
+    if not is_quiet:
+        it.lone.do("disconnected", 2)
+    it.on_made(node, True)
+    assert bool(it.lone.work()) is bool(it.woken) is sends

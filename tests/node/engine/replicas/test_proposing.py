@@ -1,11 +1,15 @@
 """What a leader lets into its log, and in which order."""
 
+import asyncio
+
 import pytest
 
-from stator_core.engine.partitions.changes import describe_body, split_body
+from stator_core.engine.partitions.changes import describe_body, learner_body, split_body
 from stator_core.model.formats.entry_format import EntryKind
 from stator_core.raft.refusals import NotLeader
 from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.replicas.proposing import PROPOSED_MAX
+from stator_node.engine.storage.log_store import read_replica
 from stator_node.engine.transport.frame_format import Status
 from support.lone_pod import HALF, HIGH, TABLE, on_lone_pod, settled, status, stored_key
 
@@ -50,3 +54,95 @@ async def test_a_leader_that_does_not_know_the_time_proposes_no_change(pod):
 
     with pytest.raises(NotLeader):
         pod.hosted.propose_change(EntryKind.SPLIT, split_body(HALF, 2))
+
+
+@on_lone_pod
+async def test_writes_share_an_entry_while_the_disk_is_busy_but_precede_a_description(pod):
+    pod.hold_syncs()
+    last, writes = pod.hosted.raft.last_index, []
+    for name in "abcd":
+        writes.append(pod.put(name))
+        await settled()
+    assert pod.hosted.raft.last_index == last + PROPOSED_MAX
+    assert (
+        pod.hosted.propose_change(EntryKind.DESCRIBE, describe_body(TABLE, 0))
+        == last + PROPOSED_MAX + 2
+    )
+    await pod.release_syncs()
+    assert set(map(status, writes)) == {Status.RESULT}
+
+
+@on_lone_pod
+async def test_a_write_that_raft_refuses_is_sent_back(pod):
+    write = pod.put()
+    pod.hosted.raft.transfer_leadership(pod.host.now(), 3)
+    await settled()
+    assert status(write) is Status.REDIRECT
+
+
+@on_lone_pod
+async def test_a_replica_that_the_descriptor_names_becomes_a_learner(pod):
+    pod.hosted.propose_change(EntryKind.CONFIGURE, learner_body("n4"))
+    await asyncio.sleep(0.05)
+    assert read_replica(pod.store, 1).configuration.learners == {4}
+
+
+@pytest.mark.parametrize("is_applied", [True, False])
+@on_lone_pod
+async def test_a_split_closes_the_partition_and_its_lease_until_it_is_applied_or_left(
+    pod, is_applied
+):
+    assert pod.hosted.confirm_lead() is None and not pod.hosted.is_closed
+    pod.hosted.propose_change(EntryKind.SPLIT, split_body(HALF, 2))
+    assert pod.hosted.confirm_lead() is not None and pod.hosted.is_closed
+    if not is_applied:
+        pod.depose()
+    await settled()
+    assert not pod.hosted.is_closed
+
+
+@pytest.mark.parametrize("is_refused, entries", [(False, PROPOSED_MAX), (True, 0)])
+@on_lone_pod
+async def test_many_large_writes_are_proposed_a_few_at_a_time_or_all_refused(
+    pod, is_refused, entries
+):
+    hosted, commit, value = pod.hosted, pod.hosted.commit, bytes(1 << 20)
+    writes = [
+        commit.answer_after(commit.stage_together([("items", bytes([n]) * 12, value)]), b"")
+        for n in range(4)
+    ]
+    if is_refused:
+        hosted.raft.transfer_leadership(pod.host.now(), 3)
+    hosted.process()
+    assert hosted.raft.last_index == 2 + entries and {each.done for each in writes} == {is_refused}
+
+
+@on_lone_pod
+async def test_a_write_is_not_proposed_if_its_leader_has_lost_the_time_meanwhile(
+    pod,
+):
+    write, pod.host.knows_time = pod.put(), False
+    await settled()
+    assert (status(write), pod.hosted.raft.last_index) == (Status.REDIRECT, 2)
+
+
+@on_lone_pod
+async def test_a_change_leaves_at_once_and_an_idle_pod_announces_its_commits(pod):
+    pod.put()
+    await settled()
+    assert pod.hosted.raft.state.announced_index == 3
+    pod.host.process_soon = (woken := []).append
+    pod.hosted.propose_change(EntryKind.ROLL, b"{}")
+    assert woken
+
+
+@on_lone_pod
+async def test_writes_that_waited_for_the_disk_are_proposed_as_soon_as_it_has_synced(pod):
+    pod.is_answering, hosted, syncs = False, pod.hosted, []
+    pod.host.sync.append = lambda _operations, done: syncs.append(done)
+    for name in "abc":
+        pod.put(name)
+        hosted.process()
+    pod.host.process_soon = (woken := []).append
+    syncs[0]()
+    assert (hosted.writing, woken, hosted.ingestions) == (1, [hosted], 0)

@@ -7,12 +7,14 @@ import logging
 import threading
 from asyncio import run  # The thread is real, so time is; no test here sets a timer.
 from collections.abc import Callable
+from types import SimpleNamespace
 
 import pytest
 
 from stator_node.engine.replicas.sync_loop import SyncLoop
 from stator_node.interfaces import StorageFailed
-from support.slow_disk import SlowDisk
+from support.slow_disk import LoopSyncs, SlowDisk
+from support.virtual_hosts import in_virtual_time
 
 
 class Loop:
@@ -213,3 +215,53 @@ def test_an_error_that_no_disk_makes_breaks_the_loop_too(caplog: pytest.LogCaptu
     with caplog.at_level(logging.ERROR):
         run(story())
     assert "the disk refuses: odd" in caplog.text
+
+
+def without_thread():
+    disk, failures = SlowDisk(), []
+    thread = lambda _sync, *rest: LoopSyncs(disk.sync, *rest)
+    return SyncLoop(disk, asyncio.get_running_loop(), failures.append, thread), disk, failures
+
+
+@in_virtual_time
+async def test_nothing_is_called_durable_and_no_second_sync_begins_while_the_disk_works():
+    (sync, disk, _), heard = without_thread(), []
+    sync.on_synced = lambda: heard.append("synced")
+    sync.times = SimpleNamespace(
+        begin=lambda: heard.append("begin"), end=lambda: heard.append("end")
+    )
+    disk.hold()
+    sync.begin_now()
+    sync.write_now([("log", b"a", b"v")])
+    sync.begin_now()
+    sync.probe(lambda: heard.append("probe"))
+    sync.begin_now()
+    waiting = asyncio.create_task(sync.durable())
+    await asyncio.sleep(1)
+    assert disk.done == [("write", [b"a"], False), ("write", [], False)] and not waiting.done()
+
+    disk.release()
+    await waiting
+    assert heard == ["begin", "end", "begin", "synced", "end", "probe", "synced"]
+
+
+@in_virtual_time
+async def test_after_a_callbacks_write_has_failed_no_later_batch_is_called_durable():
+    def fail():
+        raise StorageFailed("full")
+
+    (sync, _, failures), heard = without_thread(), []
+    for _ in range(2):
+        sync.append((), fail)
+    await asyncio.sleep(1)
+    sync.append((), lambda: heard.append("later"))
+    await asyncio.sleep(1)
+    assert (len(failures), heard) == (1, [])
+
+
+@in_virtual_time
+async def test_any_error_of_a_write_counts_as_a_failure_of_the_disk():
+    sync, _, failures = without_thread()
+    sync.append([("no such family", b"a", b"v")], None)
+    await asyncio.sleep(1)
+    assert list(map(type, failures)) == [StorageFailed]

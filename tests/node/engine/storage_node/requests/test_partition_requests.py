@@ -16,15 +16,38 @@ from stator_core.errors import (
     ServiceUnavailable,
     ValidationException,
 )
+from stator_core.model.feeds.index_entries import BatchRefused
 from stator_core.model.formats.entry_format import EntryKind
+from stator_core.model.formats.transaction_format import lock_write
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import refusal, refused_error
 from stator_node.engine.commit import raft_commit
 from stator_node.engine.commit.storage_errors import StorageError
+from stator_node.engine.disk_reads.misses import NotInMemory
+from stator_node.engine.storage_node.requests import partition_requests
+from stator_node.engine.storage_node.requests.partition_requests import (
+    AGE_MILLISECONDS_MAX,
+    AskAnother,
+    RequestKinds,
+)
 from stator_node.engine.transport.frame_format import CURRENT, EVENTUAL, Status
-from stator_node.pending import Pending, wait
+from stator_node.interfaces import StorageFailed
+from stator_node.pending import Pending, as_pending, wait
 from support import virtual_hosts
-from support.lone_pod import HALF, HIGH, LEASE_SECONDS, LOW, TABLE, on_lone_pod, settled, status
+from support.held_commit import lock_on
+from support.lone_pod import (
+    HALF,
+    HIGH,
+    LEASE_SECONDS,
+    LOW,
+    TABLE,
+    on_lone_pod,
+    settled,
+    status,
+    stored_key,
+)
+from support.partition_states import INDEXED
+from support.scripted_links import partition
 from support.small_cluster import SmallCluster
 
 PUT = {"TableName": "Music", "Item": {"pk": {"S": "a"}}}
@@ -286,3 +309,138 @@ async def test_a_client_is_served_where_its_key_is_and_does_not_count_as_backgro
 
     assert (status(pod.get()), begun) == (Status.RESULT, ["client"])
     pod.host.keys = None
+
+
+def answer_with(pod, code, operation):
+    """Replace an operation by one that is given the key guard."""
+    _, operations, guard, _ = pod.node.items._of(pod.hosted)
+    operations[code] = lambda _: operation(guard) or b""
+
+
+@on_lone_pod
+async def test_a_replica_that_is_absent_blank_or_stopped_answers_no_read(pod):
+    pod.host.lifecycle.begin_empty(5, 1)
+    pod.hosted.stopped, pod.host.keys = True, SimpleNamespace(refusal=lambda _: None)
+    assert {status(pod.get(LOW, each, EVENTUAL)) for each in (1, 5, 9)} == {Status.UNAVAILABLE}
+
+
+@on_lone_pod
+async def test_only_a_read_can_be_eventual_and_its_operation_knows_that(pod):
+    seen = []
+    for code in (OperationCode.GET_ITEM, OperationCode.PUT_ITEM):
+        answer_with(pod, code, lambda guard: seen.append(guard.is_eventual))
+    pod.get()
+    pod.depose()
+    pod.get(flags=EVENTUAL)
+    assert status(pod.ask(OperationCode.PUT_ITEM, PUT, flags=EVENTUAL)) is Status.REDIRECT
+    assert seen == [False, True]
+
+
+@on_lone_pod
+async def test_a_code_cannot_be_registered_twice(pod):
+    with pytest.raises(ValueError, match=str(int(OperationCode.PUT_ITEM))):
+        pod.node.items.register(RequestKinds(None, writes=[OperationCode.PUT_ITEM]))
+
+
+@on_lone_pod
+async def test_without_its_key_a_leader_refuses_only_clients_and_hands_over_now_and_then(
+    pod, monkeypatch
+):
+    monkeypatch.setattr(partition_requests, "key_refusal", lambda *_: ServiceUnavailable("no key"))
+    monkeypatch.setattr(partition_requests, "HAND_OVER_MILLISECONDS", 20)
+    pod.host.keys, executed = SimpleNamespace(refusal=lambda _: "locked"), []
+    pod.hosted.hand_over = (offers := []).append
+    for code in (OperationCode.PUT_ITEM, OperationCode.FINISH):
+        answer_with(pod, code, executed.append)
+    for count in (1, 1, 2, 2):
+        assert (status(pod.put()), len(offers)) == (Status.UNAVAILABLE, count)
+        await settled()
+    assert status(pod.ask(OperationCode.FINISH, b"")) is Status.RESULT and len(executed) == 1
+    pod.depose()
+    assert (status(pod.put()), len(offers)) == (Status.UNAVAILABLE, 2)
+
+
+@on_lone_pod
+async def test_a_late_index_throttles_writes_but_a_transaction_gives_its_own_reasons(pod):
+    pod.hosted.state = replace(pod.hosted.state, table=INDEXED)
+    pod.node.items._feeder.late = lambda *_: INDEXED.global_indexes[0]
+    answer_with(pod, OperationCode.PREPARE, lambda _: None)
+    assert b"IndexWriteKeyRange" in pod.put().result().body
+    assert status(pod.ask(OperationCode.PREPARE, b"")) is Status.RESULT
+
+
+@pytest.mark.parametrize(
+    "name, flags, is_settled, answer, asks",
+    [
+        ("GET_ITEM", EVENTUAL, False, Status.RESULT, 0),
+        ("GET_ITEM", 0, True, Status.RESULT, 1),
+        ("GET_ITEM", 0, False, Status.UNAVAILABLE, 1),
+        ("PUT_ITEM", 0, False, Status.REFUSED, 1),
+        ("PREPARE", 0, False, Status.RESULT, 1),
+        ("READ_TOGETHER", 0, False, Status.RESULT, 1),
+    ],
+)
+@on_lone_pod
+async def test_a_request_that_meets_a_lock_asks_its_primary_once(
+    pod, name, flags, is_settled, answer, asks
+):
+    key, asked = stored_key(LOW), []
+    pod.store.write([lock_write(lock_on(key))], sync=True)
+    pod.hosted.commit.open.locks[key] = False
+    pod.node.items._lock_resolver.settle = lambda it: asked.append(it) or as_pending(is_settled)
+    answer_with(pod, OperationCode[name], lambda guard: guard.check(key))
+    assert (status(pod.ask(OperationCode[name], b"", flags=flags)), len(asked)) == (answer, asks)
+
+
+@pytest.mark.parametrize(
+    "name, fails", [("GET_ITEM", False), ("GET_ITEM", True), ("INDEX_WRITE", False)]
+)
+@on_lone_pod
+async def test_a_request_waits_for_the_disk_once_and_keeps_its_flags(pod, name, fails):
+    loading, loads = Pending(), []
+    disk = pod.node.items.disk_reads = SimpleNamespace(
+        is_watching=name == "GET_ITEM", is_checking=False
+    )
+    disk.begin = disk.begin_background = lambda: setattr(disk, "is_checking", True)
+    disk.load = lambda *_, is_background: loads.append(is_background) or loading
+
+    def read(guard):
+        if disk.is_checking:
+            raise NotInMemory([])
+        assert guard.is_eventual
+
+    answer_with(pod, OperationCode[name], read)
+    answer = pod.ask(OperationCode[name], b"", flags=EVENTUAL)
+    assert not answer.done and not disk.is_checking
+    if fails:
+        loading.fail(ServiceUnavailable("too many wait"))
+    else:
+        loading.resolve(None)
+    assert (status(answer), loads) == (
+        Status.UNAVAILABLE if fails else Status.RESULT,
+        [name == "INDEX_WRITE"],
+    )
+
+
+@on_lone_pod
+async def test_a_failure_of_this_replica_alone_lets_the_sender_try_another(pod):
+    for error in (BatchRefused(), AskAnother(ServiceUnavailable("later")), StorageFailed("full")):
+        assert answer_to(pod, OperationCode.GET_ITEM, error) is Status.UNAVAILABLE
+
+
+@on_lone_pod
+async def test_a_replica_that_replaces_another_is_guarded_by_its_own_range(pod):
+    assert status(pod.get(HIGH, flags=EVENTUAL)) is Status.RESULT
+    pod.partitions[1] = copy.copy(pod.hosted)
+    pod.hosted.state = replace(pod.hosted.state, descriptor=partition(TABLE, 1, 0, HALF))
+    assert status(pod.get(HIGH, flags=EVENTUAL)) is Status.REDIRECT
+
+
+@pytest.mark.parametrize(
+    "age, answer",
+    [(AGE_MILLISECONDS_MAX, Status.RESULT), (AGE_MILLISECONDS_MAX + 1, Status.UNAVAILABLE)],
+)
+@on_lone_pod
+async def test_an_eventual_read_may_be_exactly_as_old_as_the_limit(pod, age, answer):
+    pod.node.items._age_of = lambda _: age
+    assert status(pod.get(flags=EVENTUAL | CURRENT)) is answer

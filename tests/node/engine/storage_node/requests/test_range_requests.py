@@ -1,10 +1,16 @@
 """A step of a merge or a description that does not fit is refused before it enters the log."""
 
+import asyncio
+
+import pytest
+
+from stator_core.engine.partitions.changes import describe_body
+from stator_core.model.formats.entry_format import EntryKind
 from stator_core.model.tables import table
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.storage_node.requests import range_requests
 from stator_node.engine.transport.frame_format import Status
-from support.lone_pod import HIGH, TABLE, on_lone_pod, settled, status
+from support.lone_pod import HALF, HIGH, TABLE, on_lone_pod, settled, status
 
 
 def is_refused(pod, code, body, partition_id=1):
@@ -72,3 +78,22 @@ async def test_a_description_of_another_table_or_for_another_epoch_is_refused(po
     assert not is_described(changed.changed(table_id="another"), epoch)
     assert not is_described(changed, epoch + 1)
     assert is_described(changed, epoch)
+
+
+@pytest.mark.parametrize(
+    "line, is_delivered, refused",
+    [("o/a", False, True), ("o/a", True, False), (None, False, False)],
+)
+@on_lone_pod
+async def test_an_archived_neighbour_is_taken_over_only_with_its_last_cursor(
+    pod, monkeypatch, line, is_delivered, refused
+):
+    monkeypatch.setattr(range_requests, "has_delivered", lambda *_: is_delivered)
+    pod.hosted.propose_change(
+        EntryKind.DESCRIBE, describe_body(TABLE.changed(archive_line=line), 0)
+    )
+    assert not is_refused(pod, OperationCode.SPLIT, {"at_hash": f"{HALF:x}", "child_id": 2})
+    await asyncio.sleep(0.05)
+    assert not is_refused(pod, OperationCode.FREEZE, left_of(pod), 2)
+    await settled()
+    assert is_refused(pod, OperationCode.TAKE_OVER, {"right_id": 2}) is refused
