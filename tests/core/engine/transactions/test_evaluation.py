@@ -6,9 +6,12 @@ import pytest
 
 from stator_core.engine.partitions.partition import View
 from stator_core.engine.throttling.bill import Bill
+from stator_core.engine.transactions import evaluation
 from stator_core.engine.transactions.evaluation import WriteView, try_actions
 from stator_core.model.formats.transaction_format import Attempt, lock_write
 from support.held_commit import lock_on
+from support.held_executor import HeldExecutor, put_action
+from support.scripted_links import music
 
 KEY = b"an anchor...item"
 OWN = Attempt(b"1" * 16, KEY[:12], b"t" * 16)
@@ -25,3 +28,15 @@ def test_a_conflict_is_charged_unless_it_is_with_the_same_token(token, is_charge
 
     assert [each["Code"] for each in trial.reasons] == ["TransactionConflict"]
     assert (bool(charged), trial.twins) == (is_charged, [] if is_charged else [other])
+
+
+def test_an_action_sees_the_partitions_tombstones(monkeypatch):
+    write_view, seen = HeldExecutor().write_view(), []
+    write_view.view.record = lambda _: b"tombstone"
+    monkeypatch.setattr(
+        evaluation,
+        "evaluate_write",
+        lambda _table, _request, view, _: seen.append(view.record(b"key")),
+    )
+    try_actions(OWN, [put_action(music(), "a")], write_view)
+    assert seen == [b"tombstone"]

@@ -1,5 +1,7 @@
 """The messages of a transaction come back as they were sent."""
 
+from types import SimpleNamespace
+
 import orjson
 
 from stator_core.engine.transactions import messages, steps
@@ -17,3 +19,10 @@ def test_messages_are_read_as_they_were_meant():
     assert messages.read_step(messages.step_body(ATTEMPT, [], votes)) == (ATTEMPT, [], votes)
     assert messages.read_verdict(orjson.dumps(verdict)) == verdict
     assert messages.read_finishes(messages.finish_body(finishes)) == finishes
+
+
+def test_a_step_carries_its_items_sizes_and_those_of_a_release_are_counted():
+    sent = "Put", {"TableName": "Music", "Item": {"pk": {"S": "a"}}}, "NONE", "NONE"
+    body = messages.step_body(ATTEMPT, [SimpleNamespace(sent=sent, size=77)])
+    for each, size in ((body, 77), (body.replace(b"sizes", b"other"), 3)):
+        assert [write.item_size for write in messages.read_step(each)[1]] == [size]

@@ -45,3 +45,13 @@ def test_a_mark_releases_the_older_memos_of_its_series_and_time_releases_all():
     assert kept_after(records, 599) == [b"", b"a", b"b", b"c"]
     assert kept_after(records, 601) == [b"", b"b", b"c"]
     assert kept_after(records, 7 * 86_400 + 1) == []
+
+
+def test_a_memo_is_kept_up_to_and_including_its_last_moment():
+    _, key, stored = series.remembering(
+        MEMO + ITEM + b"n" * 16, series.position_of(ONE, 1), b"answer", view_of({})
+    )
+    records = {key: stored}
+    assert kept_after(records, series.KEPT_SECONDS) == [b"answer"]
+    mark(records, 2)
+    assert b"answer" in kept_after(records, 600)

@@ -3,18 +3,28 @@
 from __future__ import annotations
 
 import itertools
+from types import SimpleNamespace
 
 import pytest
 
-from stator_core.engine.partitions.partition import View
+from stator_core.engine.partitions.partition import View, evaluate_write
+from stator_core.engine.throttling.bill import Bill
 from stator_core.engine.transactions import steps
 from stator_core.engine.transactions.evaluation import WriteView
 from stator_core.engine.transactions.messages import ABORTED, NO_VOTES, UNDECIDED, Outcome, Votes
+from stator_core.errors import IdempotentParameterMismatchException, TransactionInProgressException
 from stator_core.limits import ITEM_COLLECTION_BYTES_MAX
-from stator_core.model.formats.transaction_format import Attempt, read_memo
+from stator_core.model.formats.transaction_format import (
+    DECISION,
+    MEMO,
+    NO_DIGEST,
+    Attempt,
+    read_memo,
+)
 from stator_core.model.keys import keys
 from stator_core.requests.items import put_item
 from stator_core.requests.items.delete_item import DeleteItem
+from stator_core.requests.transactions.action_parsing import parse_action
 from stator_core.requests.transactions.actions import Action, ConditionCheck
 from support.one_node import item, key, table_body
 from support.table_bodies import active, index
@@ -149,3 +159,70 @@ def test_who_meets_a_lock_of_an_aborted_attempt_is_told_so():
     primary.do(steps.abort, FIRST)
 
     assert steps.resolution_of(FIRST, primary.write_view.record) == ABORTED
+
+
+WITH_TOKEN = FIRST._replace(token=b"t" * 16, fingerprint=b"f" * 16)
+
+
+def put_with(sk="1", **members):
+    return action(put_item.parse({"TableName": "Music", "Item": item(sk=sk), **members}))
+
+
+def test_one_false_condition_at_the_primary_cancels_all_and_every_action_is_tried_and_charged(
+    monkeypatch,
+):
+    primary, billed = Partition(), []
+    monkeypatch.setattr(Bill, "failure", lambda *_: billed.append("failure"))
+    monkeypatch.setattr(Bill, "write", lambda *_: billed.append("write"))
+    actions = [put_with(ConditionExpression="attribute_exists(pk)"), put_with("2")]
+    verdict = primary.do(steps.decide, FIRST, actions, Votes())
+
+    assert (verdict.outcome, primary.stored, billed) == (
+        Outcome.CANCELLED,
+        {},
+        ["failure", "write"],
+    )
+    assert [each and each["Code"] for each in verdict.reasons] == ["ConditionalCheckFailed", None]
+
+
+def test_a_token_replays_its_answers_to_its_last_moment_and_only_for_the_same_request():
+    primary, actions = Partition(), [put_with(ReturnConsumedCapacity="TOTAL")]
+    primary.do(steps.decide, WITH_TOKEN, actions, Votes())
+    primary.write_view.now = steps.TOKEN_SPAN
+    verdict = primary.do(steps.decide, WITH_TOKEN, actions, Votes())
+    assert verdict.outcome is Outcome.REPLAYED and "ConsumedCapacity" in verdict.answers[0]
+    with pytest.raises(IdempotentParameterMismatchException):
+        primary.do(steps.decide, WITH_TOKEN._replace(fingerprint=b"o" * 16), actions, Votes())
+
+
+def test_a_lock_stops_another_attempt_of_its_token_but_not_its_own():
+    partition = Partition()
+    for _ in range(2):
+        assert partition.do(steps.prepare, WITH_TOKEN, [put()]).outcome is Outcome.DONE
+    with pytest.raises(TransactionInProgressException):
+        partition.do(steps.decide, WITH_TOKEN._replace(id=SECOND.id), [put()], Votes())
+
+
+def test_a_condition_check_at_the_primary_leaves_its_item_alone():
+    primary = Partition()
+    primary.do(steps.decide, FIRST, [put()], Votes())
+    members = {"TableName": "Music", "Key": key(), "ConditionExpression": "attribute_exists(pk)"}
+    check = action(parse_action(("ConditionCheck", members, "NONE", "NONE")))
+    writes, verdict = steps.decide(SECOND, [check], Votes(), primary.write_view)
+    assert (writes, verdict.outcome) == ([], Outcome.DONE)
+
+
+def test_the_records_that_a_step_may_read_are_those_of_its_token_and_its_attempt():
+    of_attempt = [kind + FIRST.primary + FIRST.id for kind in (MEMO, DECISION)]
+    assert steps.records_of(FIRST) == of_attempt
+    assert steps.records_of(WITH_TOKEN._replace(id=NO_DIGEST)) == [
+        MEMO + FIRST.primary + WITH_TOKEN.token
+    ]
+
+
+def test_a_remembered_write_goes_through_the_tables_meter_if_it_has_one():
+    write_view, metered = Partition().write_view, []
+    meter = SimpleNamespace(evaluate=lambda *given: metered.append(given) or evaluate_write(*given))
+    for count, write_view.meter_of in enumerate((None, lambda _: meter)):
+        writes, _ = steps.write_and_remember(TABLE, put().request, MEMO, write_view)
+        assert (writes[0][1], writes[-1][1], len(metered)) == (KEY, MEMO, count)

@@ -2,7 +2,13 @@
 
 import pytest
 
-from stator_core.model.formats.transaction_format import Decision, decision_write, lock_write
+from stator_core.model.formats.transaction_format import (
+    DECISION,
+    LOCK,
+    Decision,
+    decision_write,
+    lock_write,
+)
 from stator_node.engine.commit.open_records import ItemsLocked, LockCheck, OpenRecords
 from support.held_commit import HeldCommit, lock_on
 
@@ -31,3 +37,15 @@ def test_a_range_meets_the_stored_locks_from_its_start_to_before_its_end():
         check.check_ranges([(FIRST, END)])
 
     assert met.value.locks == [lock_on(FIRST)]
+
+
+def test_records_in_flight_stay_known_until_they_are_discarded_or_all_are_cleared():
+    known = OpenRecords()
+    assert known.may_have_memos
+    for key in (LOCK + FIRST, DECISION + FIRST, DECISION + LAST):
+        known.add(key)
+    known.take_up(HeldCommit().store, FIRST, END)
+    known.discard(DECISION + LAST)
+    assert list(known.locks) == list(known.decisions) == [FIRST]
+    known.clear()
+    assert known.locks == known.decisions == {}

@@ -8,6 +8,8 @@ from types import SimpleNamespace
 import orjson
 import pytest
 
+from stator_core.clock import stamp_at
+from stator_core.engine.transactions import steps
 from stator_core.engine.transactions.messages import (
     ABORTED,
     Outcome,
@@ -20,10 +22,14 @@ from stator_core.errors import (
     ServiceUnavailable,
     TransactionInProgressException,
 )
+from stator_core.model.formats.transaction_format import Attempt
 from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.cluster_client.partition_call import TOTAL_SECONDS_MAX
 from stator_node.engine.transactions.coordinator import (
     PIGGYBACK_SECONDS_MAX,
     PIGGYBACK_SECONDS_MIN,
+    TOO_SLOW,
+    UPGRADING,
     Coordinator,
 )
 from stator_node.pending import wait
@@ -280,3 +286,65 @@ async def test_two_gateways_that_begin_at_one_moment_have_attempts_of_their_own(
         attempts.add(orjson.loads(calls.sent[0][2])["attempt"][0])
 
     assert len(attempts) == 2
+
+
+TWO_ITEMS = [SimpleNamespace(key=key_in(each), sent={}, size=0) for each in (2, 1)]
+
+
+def voting(*outcomes):
+    """Prepares and decisions get these outcomes in turn, and then DONE."""
+    left = list(outcomes)
+    return ScriptedCalls(
+        lambda code, *_: orjson.dumps(
+            Verdict(left.pop(0) if left and code is not FINISH else Outcome.DONE, 5, [{}])
+        )
+    )
+
+
+@pytest.mark.parametrize(
+    "outcomes, sent, is_replayed",
+    [
+        ([Outcome.WAIT], [(PREPARE, 2), (PREPARE, 2), (DECIDE, 1)], False),
+        (
+            [Outcome.DONE, Outcome.TOO_LARGE],
+            [(PREPARE, 2), (DECIDE, 1), (PREPARE, 1), (DECIDE, 1)],
+            False,
+        ),
+        ([Outcome.DONE, Outcome.REPLAYED], [(PREPARE, 2), (DECIDE, 1), (FINISH, 2)], True),
+    ],
+)
+@in_virtual_time
+async def test_each_verdict_is_followed_by_its_step(outcomes, sent, is_replayed):
+    calls = voting(*outcomes)
+    written = await wait(Coordinator(calls).write(TWO_ITEMS, None))
+    assert ([each[:2] for each in calls.sent], written.replayed) == (sent, is_replayed)
+
+
+@in_virtual_time
+async def test_an_attempt_carries_the_clients_token_the_time_and_its_chance():
+    calls, token = voting(), (b"t" * 16, b"f" * 16)
+    calls.chance, began = lambda: 0.5, stamp_at(int(calls.clock.now() * 1000))
+    await wait(Coordinator(calls).write(TWO_ITEMS, token))
+    sent = Attempt(*map(bytes.fromhex, orjson.loads(calls.sent[0][2])["attempt"]))
+    assert sent == (steps.attempt_id(began, 2**52), key_in(1)[:12], *token)
+
+
+@in_virtual_time
+async def test_steps_get_the_time_that_is_left_and_no_attempt_begins_after_it():
+    calls, allowed = voting(*[Outcome.GIVEN_UP] * 3), []
+    send = calls.send
+    calls.clock = SimpleNamespace(now=float, monotonic=lambda: len(allowed) * TOTAL_SECONDS_MAX / 2)
+    calls.send = lambda *given, **named: allowed.append(named["seconds"]) or send(*given, **named)
+    with pytest.raises(ServiceUnavailable, match=TOO_SLOW):
+        await wait(Coordinator(calls).write(TWO_ITEMS[:1], None))
+    assert allowed == [TOTAL_SECONDS_MAX, TOTAL_SECONDS_MAX / 2]
+
+
+@in_virtual_time
+async def test_nothing_is_sent_while_a_node_knows_no_transactions():
+    calls = voting()
+    calls.view.all_know_transactions = lambda: False
+    with pytest.raises(ServiceUnavailable, match=UPGRADING):
+        Coordinator(calls).write(TWO_ITEMS, None)
+    with pytest.raises(ServiceUnavailable, match=UPGRADING):
+        Coordinator(calls).read([])

@@ -19,6 +19,7 @@ from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.transactions.deduplication import Repeatable
 from stator_node.engine.transport.frame_format import Status
 from stator_node.pending import wait
+from support.held_executor import HeldExecutor
 from support.lone_pod import HIGH, LOW, TABLE, on_lone_pod, settled, status, stored_key
 from support.small_cluster import CALLER
 from support.two_tables import AWAY, BOTH, add, on_two_tables
@@ -80,3 +81,15 @@ def test_a_strong_tables_write_goes_to_its_log_of_regions_like_any_other():
     write = Repeatable("PutItem", put, "call", lambda _: strong)
 
     assert write.write(SimpleNamespace(write=lambda *asked: asked)) == (strong, write.request)
+
+
+def test_a_write_announces_its_reads_and_that_of_a_strong_table_is_guarded_too():
+    executor, guarded = HeldExecutor(), []
+    executor.reads_of, executor.write = lambda *_: [("items", b"key")], lambda *_: None
+    write = Repeatable(
+        "PutItem", {"TableName": "Music", "Item": {"pk": {"S": LOW}}}, "call", lambda _: TABLE
+    )
+    for write.table in (TABLE, SimpleNamespace(strong=True)):
+        write.write(executor, SimpleNamespace(check=guarded.append))
+    assert [family for family, _ in executor.needed] == ["transactions", "items"]
+    assert guarded == [stored_key(LOW)] * 2

@@ -3,16 +3,25 @@
 from __future__ import annotations
 
 import asyncio
+from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
 
+from stator_core.engine.partitions.state import place_key
+from stator_core.engine.transactions.messages import keys_body
+from stator_core.errors import ServiceUnavailable
 from stator_core.model.formats.transaction_format import DECISION, LOCK
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.view import TRANSACTIONS
-from stator_node.engine.transactions import recovery
-from stator_node.engine.transactions.deleted_tables import announce_gone, is_settled
+from stator_node.engine.transactions import deleted_tables, recovery
+from stator_node.engine.transactions.deleted_tables import (
+    LOST_SECONDS_MAX,
+    announce_gone,
+    is_settled,
+    until_settled,
+)
 from stator_node.engine.transactions.recovery import Recovery
 from support.scripted_calls import ScriptedCalls
 from support.scripted_links import ScriptedLinks, music, partition
@@ -104,3 +113,72 @@ def test_a_table_that_only_does_not_answer_is_not_called_gone():
     announce_gone(view, SimpleNamespace(tables={"living": music(1), "leaving": music(2)}), {2})
 
     assert [each.members for each in view.links.asked] == [[2, 3]]
+
+
+def calls_to(partitions, answer, copies=3, heard=3):
+    calls = ScriptedCalls(answer)
+    calls.view.partitions_of = lambda _, start, end: [
+        it for it in partitions if start < it.range.end
+    ]
+    calls.view.replicas_of = lambda _: (
+        [SimpleNamespace(descriptor=it) for it in partitions] * copies
+    )
+    calls.view.nodes, calls.view.fresh = "abc", lambda: "abc"[:heard]
+    return calls
+
+
+def no_leader(*_):
+    raise ServiceUnavailable("no leader")
+
+
+@pytest.mark.parametrize(
+    "copies, heard, patience", [(2, 3, 3), (1, 2, 3), (1, 3, LOST_SECONDS_MAX)]
+)
+@in_virtual_time
+async def test_a_silent_partition_is_given_up_early_only_if_its_majority_is_surely_lost(
+    monkeypatch, copies, heard, patience
+):
+    monkeypatch.setattr(deleted_tables, "AWAY_SECONDS_MAX", 3)
+    calls = calls_to(
+        [LOWER, UPPER],
+        lambda *_: b"false" if calls.clock.monotonic() < 4 else no_leader(),
+        copies,
+        heard,
+    )
+    await asyncio.wait_for(until_settled(calls, music(), lambda _: asyncio.sleep(0, True)), 9)
+    assert calls.clock.monotonic() == pytest.approx(4 + patience, abs=0.2)
+
+
+@pytest.mark.parametrize("is_described, seconds", [(True, 0), (False, LOST_SECONDS_MAX)])
+@in_virtual_time
+async def test_beside_a_node_without_transactions_only_the_description_is_waited_for(
+    is_described, seconds
+):
+    calls = calls_to([], no_leader)
+    calls.view.all_know_transactions = lambda: False
+    await asyncio.wait_for(
+        until_settled(calls, music(), lambda _: asyncio.sleep(0, is_described)), 9
+    )
+    assert calls.clock.monotonic() == pytest.approx(seconds, abs=0.2)
+
+
+@in_virtual_time
+async def test_each_partition_is_asked_for_its_whole_range_and_an_early_gap_counts():
+    calls = calls_to(
+        [partition(music(), 3, 0, 1), partition(music(), 1, 2, 9), UPPER], lambda *_: b"true"
+    )
+    assert await is_settled(calls, 1) is None
+    assert calls.sent[1][2] == keys_body([place_key(1, 2), place_key(1, 8)])
+
+
+@pytest.mark.parametrize(
+    "partitions, copies",
+    [([UPPER], 3), ([replace(it, replicas=it.replicas[:2]) for it in (LOWER, UPPER)], 1)],
+)
+@in_virtual_time
+async def test_a_table_is_lost_if_a_range_is_missing_or_has_only_half_of_its_voters(
+    partitions, copies
+):
+    calls = calls_to(partitions, no_leader, copies)
+    await asyncio.wait_for(until_settled(calls, music(), lambda _: asyncio.sleep(0, True)), 3)
+    assert calls.clock.monotonic() > LOST_SECONDS_MAX

@@ -1,5 +1,8 @@
 """Which steps may be sent twice, and which parts count as done."""
 
+from types import SimpleNamespace
+
+from stator_core.engine.partitions.state import place_key
 from stator_core.engine.transactions.messages import Finish
 from stator_core.errors import ServiceUnavailable
 from stator_node.engine.cluster_client.operation_codes import OperationCode
@@ -34,3 +37,18 @@ async def test_a_part_is_sent_again_after_a_split_and_one_that_fails_is_returned
 
     assert await fan_out.finish(calls, finishes, 1.0) == finishes[2:]
     assert [identifier for _, identifier, _ in calls.sent] == [1, 2, 3, 2]
+
+
+@in_virtual_time
+async def test_every_part_whose_partition_has_split_is_divided_and_sent_again():
+    def answer(*_):
+        if len(calls.sent) <= 2:
+            calls.view.partition_of = lambda of, at: SimpleNamespace(
+                partition_id=of, range_epoch=at
+            )
+            raise Scattered
+        return b"done"
+
+    calls, keys = ScriptedCalls(answer), [place_key(of, at) for of in (1, 2) for at in (1, 2)]
+    answers = await fan_out.send_parts(calls, OperationCode.FINISH, keys, bytes, b"".join, 1.0)
+    assert answers == [([key], b"done") for key in keys]

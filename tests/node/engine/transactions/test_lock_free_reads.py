@@ -6,11 +6,18 @@ import asyncio
 
 import pytest
 
+from stator_core.engine.transactions.messages import AGAIN
 from stator_core.errors import (
+    DynamoDBError,
+    ServiceUnavailable,
+    ThrottlingException,
     ValidationException,
 )
 from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.transactions.lock_free_reads import read_together
+from support.scripted_calls import ScriptedCalls, key_in
 from support.two_tables import AWAY, BOTH, HOME, at, on_two_tables, put
+from support.virtual_hosts import in_virtual_time
 
 READ = OperationCode.READ_TOGETHER
 
@@ -51,3 +58,47 @@ async def test_the_limit_of_four_megabytes_counts_over_partitions(cluster):
 
     with pytest.raises(ValidationException, match="Payload in response is too large"):
         await cluster.read(*(at(*place) for place in places))
+
+
+def reading(second=b"[[1,null,0]]", *, counts=True):
+    """Table 1 has no item, and table 2 answers or raises `second`."""
+
+    def answer(_code, identifier, _body):
+        if identifier == 2 and isinstance(second, Exception):
+            raise second
+        return second if identifier == 2 else b"[[1,null,0]]"
+
+    calls = ScriptedCalls(answer)
+    calls.view.all_know = lambda _: counts
+    return calls
+
+
+@pytest.mark.parametrize(
+    "tables, counts, free",
+    [
+        ([1], True, [False]),
+        ([1, 2], True, [False, False, True, True]),
+        ([1, 2], False, [False] * 4),
+    ],
+)
+@in_virtual_time
+async def test_only_several_partitions_are_read_twice_and_the_second_round_is_free(
+    tables, counts, free
+):
+    calls = reading(counts=counts)
+    assert await read_together(calls, list(map(key_in, tables))) == [None] * len(tables)
+    assert [body.startswith(AGAIN) for _, _, body in calls.sent] == free
+
+
+@pytest.mark.parametrize(
+    "second, text",
+    [
+        (b"[[null,null,0]]", "None, TransactionConflict"),
+        (ThrottlingException("slow"), "None, Throttling"),
+        (ServiceUnavailable("no leader"), "no leader"),
+    ],
+)
+@in_virtual_time
+async def test_an_item_that_cannot_be_read_is_not_taken_for_absent(second, text):
+    with pytest.raises(DynamoDBError, match=text):
+        await read_together(reading(second), [key_in(1), key_in(2)])

@@ -59,3 +59,11 @@ async def test_a_partition_without_memos_is_not_read_again():
     await left_at(commit, 10, HybridClock())
 
     await sweep(commit, pytest.fail, None, None)
+
+
+@in_virtual_time
+async def test_a_sweep_that_could_not_run_is_made_up_for():
+    commit = HeldCommit()
+    commit.apply(memo_write(OVER, EARLY))
+    await sweep(commit, lambda: None, None, None)
+    assert await left_at(commit, 10, HybridClock()) == []

@@ -7,14 +7,20 @@ import asyncio
 import orjson
 import pytest
 
+from stator_core.engine.full_disk import Space
 from stator_core.errors import (
     InternalServerError,
+    ServiceUnavailable,
+    TransactionCanceledException,
 )
 from stator_core.model.formats.transaction_format import MEMO, bounds
 from stator_node.engine.transactions import memo_sweep
+from stator_node.engine.transactions.one_process import PRIMARY, OneProcess
 from stator_node.pending import wait
 from support import virtual_time
+from support.held_executor import HeldExecutor, put_action
 from support.one_node import Node, item, key, table_body
+from support.scripted_links import music
 from support.two_tables import add
 
 
@@ -101,3 +107,37 @@ def test_tokens_leave_the_disk_when_their_time_is_over(monkeypatch):
         assert kept == [5, 1, 0, 1, 0]
 
     virtual_time.run(run())
+
+
+def test_a_read_is_announced_and_charged_by_size_unless_an_item_is_throttled():
+    executor, items = HeldExecutor(), [(None, b"a"), (None, b"absent")]
+    executor.keep(b"a", 5_000)
+    assert OneProcess(executor).read(items).result() == [(b"{}", 5_000), None]
+    assert executor.needed == [("items", b"a"), ("items", b"absent")]
+
+    executor.throttled = [b"absent"]
+    with pytest.raises(TransactionCanceledException, match="None, Throttling"):
+        OneProcess(executor).read(items)
+    assert executor.charged == [4, 2]
+
+
+def test_a_write_tells_a_replay_and_a_cancellation_and_is_refused_by_a_full_disk():
+    executor, token = HeldExecutor(), (b"t" * 16, b"f" * 16)
+    actions = [
+        put_action(music(), "a", ConditionExpression="attribute_not_exists(pk)"),
+        put_action(music(), "b"),
+    ]
+    first, again, other = (
+        OneProcess(executor).write(actions, each) for each in (token, token, None)
+    )
+    executor.commit.apply()
+    assert (first.result().replayed, again.result().replayed) == (False, True)
+    assert isinstance(other.error, TransactionCanceledException)
+    assert [key for _, key in executor.needed[:3]] == [
+        MEMO + PRIMARY + token[0],
+        *(it.key for it in actions),
+    ]
+
+    executor.commit.space = Space.FULL
+    with pytest.raises(ServiceUnavailable, match="disk is full"):
+        OneProcess(executor).write(actions, None)

@@ -5,12 +5,15 @@ from __future__ import annotations
 import asyncio
 from types import SimpleNamespace
 
+import orjson
 import pytest
 
 from stator_core.clock import stamp_at
+from stator_core.engine.full_disk import Space
 from stator_core.engine.transactions import messages, steps
 from stator_core.engine.transactions.messages import ABORTED, UNDECIDED, Finish, Outcome, Votes
 from stator_core.errors import (
+    ServiceUnavailable,
     ThrottlingException,
     TransactionConflictException,
 )
@@ -19,11 +22,14 @@ from stator_core.model.formats.transaction_format import LOCK, Attempt, Effect, 
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.storage_node.requests.partition_requests import PartitionRequests
 from stator_node.engine.transactions import participant
+from stator_node.engine.transactions.participant import Participant
 from stator_node.engine.transactions.recovery import Recovery
 from stator_node.engine.transport.frame_format import Status
 from support.held_commit import lock_on
+from support.held_executor import HeldExecutor, put_action
 from support.lone_pod import HIGH, LOW, on_lone_pod, settled, status, stored_key
 from support.one_node import item, table_body
+from support.scripted_links import music
 from support.table_bodies import index, new_index
 from support.two_tables import AWAY, BOTH, HOME, add, at, codes_of, on_two_tables, put
 
@@ -266,3 +272,86 @@ async def test_only_a_commit_waits_for_other_writes_to_share_its_entry(pod, reso
 @on_lone_pod
 async def test_a_partition_that_may_still_decide_is_not_settled(pod):
     assert pod.ask(OperationCode.IS_SETTLED, []).result().body == b"false"
+
+
+class Replica(HeldExecutor):
+    """A participant with one attempt, which puts one item. `guarded` has the keys it checked."""
+
+    def __init__(self, table=None):
+        super().__init__()
+        table, self.guarded, self.refusal = table or music(), [], None
+        self.state = SimpleNamespace(table=table)
+        guard = SimpleNamespace(check_held=lambda _: None, check_all=self.guarded.extend)
+        self.steps = Participant(
+            self, self, guard, self.stamps, lambda: table, lambda: self.refusal
+        )
+        action = put_action(table, "a")
+        self.key, self.attempt = action.key, Attempt(steps.attempt_id(1, 7), action.key[:12])
+        self.body = messages.step_body(self.attempt, [action])
+
+    def verdict(self, answer):
+        self.commit.apply()
+        return messages.read_verdict(answer.result())
+
+
+def test_a_prepare_is_guarded_and_refused_when_throttled_or_without_room():
+    it = Replica()
+    it.refusal = ThrottlingException("too fast")
+    assert it.verdict(it.steps.prepare(it.body)).outcome is Outcome.CANCELLED
+    assert (it.guarded, it.needed) == ([it.key], [("items", it.key)])
+    it.commit.space = Space.FULL
+    with pytest.raises(ServiceUnavailable, match="disk is full"):
+        it.steps.prepare(it.body)
+
+
+@pytest.mark.parametrize("members, reads_item", [({}, False), (STREAM, True)])
+def test_each_step_announces_what_it_will_read_from_the_disk(members, reads_item):
+    it = Replica(music(**members))
+    it.verdict(it.steps.prepare(it.body))
+    it.needed.clear()
+    it.steps.resolution(it.body)
+    it.steps.abort(it.body)
+    it.steps.finish(messages.finish_body([Finish(it.attempt.primary, it.attempt.id, ABORTED)]))
+    expected = [*steps.records_of(it.attempt) * 2, LOCK + it.key, *[it.key] * reads_item]
+    assert [key for _, key in it.needed] == expected
+
+
+def test_a_read_is_charged_once_and_sees_a_lock_once_that_is_applied():
+    it = Replica()
+    it.keep(it.key, 9)
+    it.steps.prepare(it.body)
+    it.needed.clear()
+    assert orjson.loads(it.steps.read(messages.keys_body([it.key])))[0][1:] == [{}, 9]
+    assert (it.needed, it.charged) == ([("items", it.key)], [2])
+    it.commit.apply()
+    assert it.steps.read(messages.AGAIN + messages.keys_body([it.key])) == b"[[null,null,0]]"
+    assert it.charged == [2]
+
+
+def test_a_decision_alone_is_never_too_large_and_keeps_its_table_from_being_settled(monkeypatch):
+    monkeypatch.setattr(participant, "DECISION_BYTES_MAX", 1)
+    it = Replica(music().changed(status="DELETING"))
+    assert it.verdict(it.steps.decide(it.body)).outcome is Outcome.TOO_LARGE
+    assert it.steps.is_settled(b"[]") == b"true"
+    alone = messages.step_body(it.attempt, (), Votes([{}], [it.attempt.primary]))
+    assert it.verdict(it.steps.decide(alone)).outcome is Outcome.DONE
+    assert it.steps.is_settled(b"[]") == b"false"
+
+
+def test_old_items_beyond_a_frames_room_are_left_out_of_the_reasons(monkeypatch):
+    it, asked = (
+        Replica(),
+        {
+            "ConditionExpression": "attribute_not_exists(pk)",
+            "ReturnValuesOnConditionCheckFailure": "ALL_OLD",
+        },
+    )
+    body = messages.step_body(it.attempt, [put_action(music(), name, **asked) for name in "abc"])
+    it.steps.decide(body)
+    size = len(orjson.dumps(it.verdict(it.steps.prepare(body)).reasons[0]))
+    monkeypatch.setattr(participant, "OLD_ITEMS_BYTES_MAX", 2 * size)
+    assert ["Item" in each for each in it.verdict(it.steps.prepare(body)).reasons] == [
+        True,
+        True,
+        False,
+    ]

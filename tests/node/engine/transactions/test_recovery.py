@@ -21,8 +21,12 @@ from stator_core.model.formats.transaction_format import (
 )
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.transactions import memo_sweep
-from stator_node.engine.transactions.recovery import LOCK_SECONDS_MAX, Recovery
-from stator_node.pending import Tasks, as_pending
+from stator_node.engine.transactions.recovery import (
+    BYTES_PER_FURTHER_SECOND,
+    LOCK_SECONDS_MAX,
+    Recovery,
+)
+from stator_node.pending import Pending, Tasks, as_pending
 from support.held_commit import HeldCommit, lock_on
 from support.scripted_links import LoopClock
 from support.two_tables import BOTH, on_two_tables
@@ -175,3 +179,49 @@ async def test_a_lock_is_given_its_time_and_one_in_flight_is_not_forgotten():
     await asyncio.sleep(0.4)
 
     assert leader.settled[0] == ([lock], True) and len(leader.commit.open.locks) == 2
+
+
+@pytest.mark.parametrize(
+    "is_loaded, size, seconds",
+    [(True, 0, 0), (False, BYTES_PER_FURTHER_SECOND - 1, 1), (False, BYTES_PER_FURTHER_SECOND, 2)],
+)
+@in_virtual_time
+async def test_a_lock_is_aborted_once_at_a_time_and_the_later_the_larger_it_is(
+    is_loaded, size, seconds
+):
+    await asyncio.sleep(100)
+    it, times = Watched(lock_write(lock_on(ANCHOR)._replace(size=size))), []
+    it.commit.open.locks[ANCHOR] = is_loaded
+    it.settle = lambda *_, **__: times.append(LoopClock().monotonic()) or Pending()
+    await asyncio.sleep(4)
+    assert times == [pytest.approx(100 + seconds, abs=0.3)]
+
+
+@in_virtual_time
+async def test_decisions_are_confirmed_by_one_task_which_ends_with_the_recovery():
+    it, asked = Watched(*DECISIONS), []
+    it.finish = lambda finishes: asked.append(finishes) or asyncio.sleep(60)
+    await asyncio.sleep(1)
+    it.running.cancel()
+    await asyncio.sleep(1)
+    assert len(asked) == len(asyncio.all_tasks()) == 1
+
+
+@in_virtual_time
+async def test_a_key_without_a_record_is_dropped_and_then_its_partition_is_left_alone():
+    it = Watched()
+    for left in ({}, {ANCHOR: False}):
+        it.commit.open.locks[ANCHOR] = False
+        await asyncio.sleep(1)
+        assert it.commit.open.locks == left
+
+
+@in_virtual_time
+async def test_a_replica_with_a_damaged_lock_is_rebuilt():
+    it, rebuilt = Watched(("transactions", LOCK + ANCHOR, b"damaged" * 9)), []
+    it.running.cancel()
+    it.clock, it.guard, it.rebuild = LoopClock(), lambda _, work: work(), rebuilt.append
+    (recovery := Recovery(it, it)).watch(it)
+    it.running = asyncio.create_task(recovery.run())
+    await asyncio.sleep(0.1)
+    assert rebuilt == [it]
