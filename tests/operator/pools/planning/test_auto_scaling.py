@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from dataclasses import replace
+from dataclasses import astuple, replace
 from itertools import pairwise
 from random import Random
 
@@ -16,8 +16,10 @@ from sample_pool import a_pool, observed, with_claim, with_node, with_pod
 from scaling_world import BEGIN, DAY, HOUR, MINUTE, ScalingWorld, scaling
 from stator_operator.pools.observation import ObservedPool
 from stator_operator.pools.planning.auto_scaling import START_SECONDS_MAX, Memory, scale
+from stator_operator.pools.planning.demand import Demand, History, Sample
 from stator_operator.pools.planning.plan import plan
-from stator_operator.pools.planning.scaling_record import ScalingRecord, record_of
+from stator_operator.pools.planning.scaling_record import Decision, ScalingRecord, record_of
+from stator_operator.resources.storage_pool import AutoScaling
 
 
 def of_size(pods: int, least: int = 1, most: int = 10, **members: object) -> ScalingWorld:
@@ -359,3 +361,107 @@ def test_only_the_added_pods_that_have_not_started_are_taken_back() -> None:
     scaled = scale(pool, seen, record_of(pool, seen, {}), memory, BEGIN + START_SECONDS_MAX)
 
     assert scaled.record.pods == {"zone-1": 2, "zone-2": 3, "zone-3": 3}
+
+
+MEASURED = replace(WELL, nodes=tuple(replace(each, cores=0.0) for each in WELL.nodes))
+LAST = "default-zone-3-1"
+
+
+def decided(loads=(0,), disk=0, *, seen=MEASURED, bounds=(1, 4), whole=600, awaited=(), **record):
+    """Return the next pods of each zone, and the condition, of a pool with two pods in each.
+
+    `loads` and `disk` are the pods that zone-1 has needed. Each load has lasted 30 s; a pod comes
+    after 60 s, and goes after 600 s.
+    """
+    pool = replace(a_pool(), auto_scaling=AutoScaling(*bounds, 1.0, 0.5, None, 60, 600))
+    idle = dict.fromkeys(pool.zones, Demand())
+    samples = tuple(
+        Sample(BEGIN, 30, idle | {"zone-1": Demand(each)}, idle | {"zone-1": Demand(disk)})
+        for each in loads
+    )
+    memory = Memory(History(samples, BEGIN - whole), dict(awaited))
+    pods = dict(zip(pool.zones, record.pop("pods", (2, 2, 2)), strict=True))
+    scaled = scale(pool, seen, ScalingRecord(pods, **record), memory, BEGIN)
+    return tuple(scaled.record.pods.values()), astuple(scaled.condition)[1:3]
+
+
+def scaled_in(seconds_ago):
+    return Decision(BEGIN - seconds_ago, "ScaledIn", "", is_announced=True)
+
+
+@pytest.mark.parametrize(
+    "given, leaves",
+    [
+        ({}, True),
+        ({"whole": 599}, False),
+        ({"whole": 599, "bounds": (1, 2)}, False),
+        ({"bounds": (2, 4)}, False),
+        ({"loads": (0, 0, 1.4), "disk": 1.4}, True),
+        ({"loads": (0, 0, 1.5)}, False),
+        ({"disk": 1.5}, False),
+        ({"loads": (0, 1.5, 0)}, True),
+        ({"loads": (1.5, 1.5, 0)}, False),
+        ({"last": scaled_in(100)}, True),
+        ({"last": scaled_in(99)}, False),
+    ],
+)
+def test_a_pod_leaves_only_if_every_zone_has_long_been_well_below_its_targets(given, leaves):
+    assert decided(**given)[0] == (2, 2, 2 - leaves)
+
+
+@pytest.mark.parametrize("load, reason", [(0.7, "ScalingWaits"), (0.8, "WithinTargets")])
+def test_a_pod_is_surplus_only_if_the_rest_of_its_zone_would_do(load, reason):
+    assert decided([load], pods=(2, 1, 1))[1] == (True, reason)
+
+
+@pytest.mark.parametrize("last, pods", [(None, 2), (scaled_in(0), 1)])
+def test_a_small_zone_follows_the_others_unless_it_has_just_shrunk(last, pods):
+    assert decided(disk=2, pods=(2, 2, 1), last=last)[0] == (2, 2, pods)
+
+
+def test_a_zone_does_not_grow_while_its_last_pod_is_silent_or_before_its_retry():
+    for seen in (
+        with_node(MEASURED, LAST, is_heard=False),
+        replace(MEASURED, nodes=MEASURED.nodes[:-1]),
+    ):
+        assert decided(disk=3, seen=seen) == ((3, 3, 2), (True, "ScalingWaits"))
+    retry_at = {"zone-1": BEGIN, "zone-2": BEGIN + 1}
+    assert decided(disk=3, retry_at=retry_at) == ((3, 2, 3), (False, "NoRoomForPods"))
+
+
+@pytest.mark.parametrize("least", [1, 2])
+def test_a_pod_that_never_starts_is_taken_back_but_not_below_the_minimum(least):
+    seen, awaited = replace(MEASURED, nodes=MEASURED.nodes[:-1]), {LAST: BEGIN - START_SECONDS_MAX}
+    assert decided(seen=seen, awaited=awaited, bounds=(least, 4))[0] == (2, 2, least)
+
+
+@pytest.mark.parametrize(
+    "given, condition",
+    [
+        ({"disk": 2, "loads": (3, 2)}, (True, "WithinTargets")),
+        ({"disk": 2.1}, (False, "AtMaximum")),
+        ({"loads": (3, 3)}, (False, "AtMaximum")),
+        ({"seen": replace(WELL, nodes=None), "loads": (), "bounds": (1, 1)}, (None, "LoadUnknown")),
+        ({"seen": WELL}, (None, "LoadUnknown")),
+        (
+            {
+                "seen": with_node(
+                    with_node(MEASURED, LAST, is_heard=False), "default-zone-3-0", is_heard=False
+                )
+            },
+            (None, "LoadUnknown"),
+        ),
+        ({"seen": with_pod(MEASURED, 5, lost_seconds=9)}, (True, "WithinTargets")),
+    ],
+)
+def test_the_condition_says_whether_the_load_is_known_and_met(given, condition):
+    assert decided(**{"bounds": (2, 2)} | given) == ((2, 2, 2), condition)
+
+
+def test_an_awaited_pod_is_remembered_while_the_supervisor_is_silent_but_not_over_a_pause():
+    pool, memory = a_pool(autoScaling=scaling()), Memory(awaited_since={LAST: 5})
+    given = replace(WELL, nodes=None), record_of(pool, WELL, {}), memory, BEGIN
+    assert scale(pool, *given).memory == memory
+    for state, word in (("is_suspended", "suspended"), ("is_in_maintenance", "maintenance")):
+        scaled = scale(replace(pool, **{state: True}), *given)
+        assert scaled.memory == Memory() and word in scaled.condition.message

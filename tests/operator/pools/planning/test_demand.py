@@ -9,7 +9,14 @@ import pytest
 from sample_pool import GIBIBYTE, a_pool, observed
 from scaling_world import scaling
 from stator_operator.pools.planning.auto_scaling import Memory, scale
-from stator_operator.pools.planning.demand import History, Sample, sampled
+from stator_operator.pools.planning.demand import (
+    Demand,
+    History,
+    Sample,
+    sampled,
+    shared_disks,
+    without_cores,
+)
 from stator_operator.pools.planning.scaling_record import record_of
 
 
@@ -92,3 +99,66 @@ def test_the_time_in_which_a_zone_is_silent_does_not_count_as_quiet() -> None:
 
     assert sampled(History(), pool, replace(seen, nodes=nodes), 5.0).whole_since == 5.0
     assert sampled(History(), pool, replace(seen, nodes=nodes[1:]), 5.0).whole_since is None
+
+
+SIZING = a_pool(autoScaling=scaling())
+
+
+def seen_with(pods=1, **figures):
+    seen = observed(SIZING, pods)
+    return replace(
+        seen, nodes=tuple(replace(each, **{"cores": 0.1} | figures) for each in seen.nodes)
+    )
+
+
+def test_a_load_counts_once_it_has_lasted_long_enough_in_all():
+    history = History(
+        tuple(Sample(at, 10, {"z": Demand(pods)}, {}) for at, pods in enumerate((9, 3, 1, 2)))
+    )
+    assert [history.load_reached("z", it, 0).pods for it in (10, 11, 20, 30, 31)] == [3, 2, 2, 1, 0]
+    assert (history.seconds_over("z", 2), History().fullest("z")) == (20, 0)
+
+
+@pytest.mark.parametrize(
+    "now, seen, seconds, whole_since",
+    [
+        (0, seen_with(cores=None), [0], 0),
+        (4, seen_with(), [0, 4], 0),
+        (120, seen_with(), [0, 30], 0),
+        (121, seen_with(), [0, 30], 121),
+        (9, seen_with(cores=None), [0, 9], None),
+        (9, observed(SIZING, nodes=None), [0], 0),
+        (3_600, seen_with(), [30], 3_600),
+    ],
+)
+def test_a_history_is_whole_since_its_last_gap_or_missing_figure(now, seen, seconds, whole_since):
+    history = sampled(sampled(History(), SIZING, seen_with(), 0), SIZING, seen, now)
+    assert ([each.seconds for each in history.samples], history.whole_since) == (
+        seconds,
+        whole_since,
+    )
+
+
+def test_while_replicas_move_the_load_grows_only_with_the_clients_operations():
+    history = sampled(History(), SIZING, seen_with(operations_per_second=100), 0)
+    copying = replace(seen_with(cores=0.9, operations_per_second=300), moving=1)
+    before, after = (it.load["zone-1"].pods for it in sampled(history, SIZING, copying, 9).samples)
+    assert after == pytest.approx(2 * before)
+
+
+@pytest.mark.parametrize("pods", [1, 2])
+def test_the_cause_names_the_mean_fullness_of_a_zones_volumes(pods):
+    (found,) = sampled(History(), SIZING, seen_with(pods), 0).samples
+    assert "are 10% full" in found.disk["zone-1"].cause
+
+
+def test_a_disk_is_shared_by_two_nodes_that_answer_and_see_each_others_files():
+    one, other, _ = seen_with(disk_id="d", disk_bytes=250, free_bytes=100, folder_bytes=100).nodes
+    assert shared_disks([one, other]) == [[one, other]]
+    for change in ({"is_heard": False}, {"free_bytes": 101}):
+        assert shared_disks([one, replace(other, **change)]) == []
+
+
+def test_a_silent_node_is_not_taken_for_one_of_an_earlier_release():
+    assert without_cores(seen_with(cores=None, is_heard=False)) is None
+    assert without_cores(observed(SIZING, nodes=None)) is None

@@ -10,6 +10,7 @@ from sample_pool import a_pool, observed, with_claim, with_pod
 from stator_operator import naming
 from stator_operator.pools.observation import ObservedPool
 from stator_operator.pools.planning.actions import Apply
+from stator_operator.pools.planning.disruption import absence, unsettled
 from stator_operator.pools.planning.plan import plan
 from stator_operator.resources.storage_pool import Pool
 
@@ -67,3 +68,29 @@ def test_pods_that_come_or_leave_stand_in_for_none() -> None:
     assert budget(a_pool(podsPerZone=2), WHOLE) == -3  # Three more must serve, and all stay.
     assert budget(POOL, observed(POOL, pods=2)) == 1
     assert budget(POOL, replace(observed(POOL, pods=2), sets=WHOLE.sets)) == -2  # Five of six.
+
+
+@pytest.mark.parametrize(
+    "seen, why",
+    [
+        (replace(WHOLE, sets=WHOLE.sets[1:]), "has no StatefulSet"),
+        (
+            replace(WHOLE, sets=tuple(replace(it, is_ending=True) for it in WHOLE.sets)),
+            "has no StatefulSet",
+        ),
+        (replace(WHOLE, sets=observed(POOL, 2).sets), "default-zone-1-1 is not there"),
+        (with_pod(WHOLE, 0, is_ready=False, is_fenced=True), "is fenced"),
+        (with_pod(WHOLE, 0, is_ending=True), "is ending"),
+    ],
+)
+def test_what_is_away_is_named(seen, why):
+    assert why in absence(POOL, seen, "")
+
+
+def test_a_pod_does_not_wait_for_itself_nor_for_longer_than_the_data_must_settle():
+    assert absence(POOL, replace(WHOLE, pods=WHOLE.pods[1:]), WHOLE.pods[0].name) is None
+    assert unsettled(POOL, replace(WHOLE, whole_seconds=POOL.settings.settled_seconds)) is None
+
+
+def test_none_may_go_while_a_single_partition_lacks_a_replica():
+    assert budget(POOL, replace(WHOLE, lacking=1)) == 0

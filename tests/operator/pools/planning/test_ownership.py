@@ -59,3 +59,7 @@ def test_what_is_ours_is_applied_again() -> None:
     actions = [Apply(WANTED)]
 
     assert separate(actions, {("Service", "default-gateway"): present()}) == (actions, [])
+
+
+def test_an_owned_object_is_foreign_where_ours_would_have_no_owner():
+    assert is_foreign(present(ownerReferences=[]), WANTED)

@@ -13,9 +13,11 @@ from pool_data import COPIES
 from pool_plans import applied_sets, kinds, reasons
 from pool_world import PoolWorld
 from sample_pool import a_pool, observed, with_pod
+from sample_regions import REGION
 from stator_operator.kubernetes.event_reasons import EVENTS
-from stator_operator.pools.observation import Departure, ObservedPool
-from stator_operator.pools.planning.actions import Apply, Reason
+from stator_operator.objects.services import region_service
+from stator_operator.pools.observation import Departure, ObservedPolicy, ObservedPool
+from stator_operator.pools.planning.actions import Apply, DeletePolicy, Reason
 from stator_operator.pools.planning.plan import plan
 from stator_operator.resources.storage_pool import Pool
 
@@ -166,3 +168,21 @@ def test_what_becomes_of_a_pod_is_said(changes: dict[str, object], reason: str, 
 
 def test_every_reason_is_one_that_people_are_told_of() -> None:
     assert {each.value for each in Reason} <= set(EVENTS)
+
+
+@pytest.mark.parametrize("enabled, deleted", [(True, []), (False, ["cache", "pool"])])
+def test_network_policies_that_are_switched_off_go_and_those_of_caches_first(enabled, deleted):
+    pool = a_pool(networkPolicy={"enabled": enabled})
+    seen = observed(
+        pool, policies=(ObservedPolicy("pool", "1", False), ObservedPolicy("cache", "2", True))
+    )
+    assert [it.name for it in plan(pool, seen).actions if isinstance(it, DeletePolicy)] == deleted
+
+
+def test_an_old_refusal_of_a_pod_that_is_ready_is_not_reported():
+    assert reasons(a_pool(), with_pod(observed(a_pool()), 0, refusal="earlier")) == []
+
+
+def test_a_pool_of_a_region_has_a_service_for_the_other_regions():
+    pool = a_pool(region=REGION)
+    assert Apply(region_service(pool, pool.region)) in plan(pool, observed(pool)).actions

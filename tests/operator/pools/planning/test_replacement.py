@@ -7,17 +7,20 @@ from dataclasses import replace
 import pytest
 
 from sample_pool import a_pool, observed, outdated, with_claim, with_node, with_pod
+from scaling_world import scaling
 from stator_core.problems import Cause
 from stator_operator.pools.observation import Departure, ObservedNode, ObservedPool
 from stator_operator.pools.planning.actions import (
     Action,
     Apply,
     DeleteClaim,
+    Draft,
     GiveUpNode,
     Reason,
     RestartPod,
 )
 from stator_operator.pools.planning.plan import plan
+from stator_operator.pools.planning.replacement import plan_replacement, plan_successions
 
 POOL = a_pool()
 POD = "default-zone-2-0"
@@ -193,3 +196,43 @@ def test_a_silent_node_is_not_given_up_while_its_pod_or_its_volume_is_there() ->
 
     assert doings(replace(silent, pods=pods)) == []
     assert doings(replace(silent, claims=claims)) == []
+
+
+def test_a_replacement_begins_when_its_delay_ends_and_holds_up_restarts():
+    assert doings(outdated(lost(1_800.0))) == doings(lost())
+
+
+@pytest.mark.parametrize(
+    "pods, departure, is_replaced",
+    [(1, Departure.LEAVING, False), (1, Departure.NONE, True), (2, Departure.LEAVING, True)],
+)
+def test_only_a_volume_that_leaves_anyhow_is_not_replaced(pods, departure, is_replaced):
+    seen = with_pod(observed(POOL, 2), 1, is_to_be_replaced=True)
+    seen = with_claim(seen, seen.pods[1].name, departure=departure)
+    assert plan_replacement(a_pool(podsPerZone=pods), seen, Draft()) is is_replaced
+
+
+@pytest.mark.parametrize(
+    "least, replicas, is_replaced", [(1, 0, False), (1, 4, True), (2, 0, True)]
+)
+def test_a_lost_pod_is_left_to_auto_scaling_only_if_it_was_added_and_is_empty(
+    least, replicas, is_replaced
+):
+    seen = with_pod(observed(POOL, 2), 1, is_ready=False, lost_seconds=9_000)
+    seen = with_node(seen, seen.pods[1].name, is_heard=False, replicas=replicas)
+    assert plan_replacement(a_pool(autoScaling=scaling(least)), seen, Draft()) is is_replaced
+
+
+def test_a_claim_that_is_being_deleted_goes_first_and_waits_for_no_other_pod():
+    seen = with_claim(stopped(**DAMAGE), POD, is_ending=True)
+    seen = with_pod(seen, 0, is_ready=False, lost_seconds=9, is_to_be_replaced=True)
+    assert doings(seen) == [RestartPod(POD, f"pod-{POD}")]
+
+
+def test_a_node_is_given_up_only_once():
+    plan_successions(
+        POOL,
+        replace(with_node(lost(), POD, is_given_up=True), pods=(), claims=()),
+        draft := Draft(),
+    )
+    assert not draft.plan().actions

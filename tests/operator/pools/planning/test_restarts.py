@@ -116,3 +116,9 @@ def test_zone_by_zone_and_in_a_zone_the_newest_pod_first() -> None:
         world = with_pod(world, number, is_updated=True)
 
     assert order == [f"default-{zone}-{number}" for zone in pool.zones for number in (1, 0)]
+
+
+@pytest.mark.parametrize("state, done", [("is_ending", []), ("is_started", [RestartPod])])
+def test_an_unready_pod_that_no_partition_needs_is_restarted_once(state, done):
+    seen = with_pod(observed(a_pool()), 0, is_ready=False, is_updated=False, **{state: True})
+    assert kinds(a_pool(), seen) == done

@@ -14,12 +14,14 @@ from stator_operator.pools.planning.actions import (
     Action,
     Apply,
     DeleteClaim,
+    Draft,
     DrainNode,
     KeepNode,
     MarkClaim,
     Reason,
 )
 from stator_operator.pools.planning.plan import plan
+from stator_operator.pools.planning.scale_in import plan_scale_in
 from stator_operator.resources.storage_pool import Pool
 
 POD = "default-zone-1-1"
@@ -265,3 +267,29 @@ def test_a_running_pod_is_neither_called_empty_nor_removed_without_the_superviso
 
 def test_a_silent_pod_that_is_wanted_again_keeps_the_mark_that_its_drain_is_ours() -> None:
     assert doings(TWO, world(Departure.LEAVING, is_heard=False)) == []
+
+
+def steps(pool, seen):
+    plan_scale_in(pool, "zone-1", seen, draft := Draft())
+    return [*map(type, draft.plan().actions), *(each.reason for each in draft.plan().waiting)]
+
+
+def test_a_claim_that_is_being_deleted_is_not_marked():
+    assert steps(TWO, with_claim(world(Departure.LEAVING), POD, is_ending=True)) == []
+    assert steps(ONE, without_pod(with_claim(world(Departure.NONE), POD, is_ending=True))) == []
+
+
+def test_a_pod_neither_stays_nor_leaves_while_the_supervisor_is_silent():
+    seen = replace(world(Departure.LEAVING), nodes=None)
+    assert (steps(TWO, seen), steps(ONE, seen)) == ([], [Reason.SCALE_IN_WAITS])
+
+
+@pytest.mark.parametrize("used_bytes, step", [(0, MarkClaim), (1, Reason.SCALE_IN_WAITS)])
+def test_only_an_empty_pod_may_leave_while_the_node_that_stays_is_unknown(used_bytes, step):
+    seen = world(Departure.NONE, used_bytes=used_bytes)
+    assert steps(ONE, replace(seen, nodes=seen.nodes[1:])) == [step]
+
+
+def test_a_pool_that_sizes_itself_is_told_to_raise_its_minimum_where_there_is_no_room():
+    (waiting,) = plan(SIZING_ITSELF, world(Departure.NONE, used_bytes=99 * GIBIBYTE)).waiting
+    assert "autoScaling.minPodsPerZone" in waiting.message

@@ -7,18 +7,20 @@ from dataclasses import replace
 import pytest
 
 from pool_plans import applied_sets, kinds, reasons
-from sample_pool import a_pool, observed, with_claim
+from sample_pool import a_pool, observed, with_claim, with_node
 from stator_operator.objects.stateful_set import stateful_set
-from stator_operator.pools.observation import ObservedClaim, ObservedPool
+from stator_operator.pools.observation import Departure, ObservedClaim, ObservedPool
 from stator_operator.pools.planning.actions import (
     Apply,
     DeleteClaim,
+    Draft,
     GrowClaim,
     LowerClaim,
     OrphanSet,
     RestartPod,
 )
 from stator_operator.pools.planning.plan import plan
+from stator_operator.pools.planning.sets import is_released, plan_set, pods_to_have, size_given
 from stator_operator.pools.reading import _observed_claim
 from stator_operator.pools.status import pool_status
 
@@ -171,3 +173,61 @@ def test_what_is_applied_is_the_set_of_the_zone() -> None:
 
 def test_a_claim_of_the_right_size_may_wait_for_its_volume() -> None:
     assert kinds(a_pool(), with_claims(observed(a_pool()), is_unprovided=True)) == []
+
+
+TWO_EACH, SECOND = observed(a_pool(), 2), "default-zone-1-1"
+
+
+@pytest.mark.parametrize(
+    "has_pod, of_set, released",
+    [
+        (True, {"pods": 1}, False),
+        (False, {"pods": 2}, False),
+        (False, {"pods": 1}, True),
+        (False, {"is_ending": True}, True),
+        (False, None, True),
+    ],
+)
+def test_without_the_supervisor_a_volume_counts_as_empty_only_if_nothing_runs_on_it(
+    has_pod, of_set, released
+):
+    sets = (replace(TWO_EACH.sets[0], **of_set),) if of_set else ()
+    seen = replace(TWO_EACH, nodes=None, sets=sets, pods=TWO_EACH.pods if has_pod else ())
+    assert is_released(replace(seen.claim_of(SECOND), departure=Departure.EMPTY), seen) is released
+
+
+def test_no_pod_is_kept_for_a_deleted_claim_or_for_an_emptied_node_that_is_silent():
+    claim, silent = (
+        TWO_EACH.claim_of(SECOND),
+        with_node(TWO_EACH, SECOND, is_heard=False, replicas=0),
+    )
+    assert is_released(replace(claim, is_ending=True), replace(TWO_EACH, pods=()))
+    assert is_released(replace(claim, departure=Departure.EMPTY), silent)
+
+
+def test_a_pod_whose_claim_is_not_listed_stays_in_its_own_zone():
+    seen = replace(TWO_EACH, claims=(), pods=TWO_EACH.pods[:2])
+    assert [pods_to_have(a_pool(), zone, seen) for zone in a_pool().zones] == [2, 1, 1]
+
+
+@pytest.mark.parametrize(
+    "claim",
+    [
+        {"size": "5Gi", "is_ending": True},
+        {"size": "20Gi", "is_unprovided": True, "is_ending": True},
+        {"capacity": "5Gi"},
+    ],
+)
+def test_the_size_of_a_claim_that_no_pod_will_use_is_left_alone(claim):
+    seen = with_claims(observed(a_pool(), pods=1), **claim)
+    plan_set(a_pool(), "zone-1", replace(seen, pods=()), draft := Draft())
+    assert list(map(type, draft.plan().actions)) == [Apply] and not draft.plan().waiting
+
+
+def test_a_claim_that_is_being_deleted_does_not_lower_the_size_that_was_given():
+    assert size_given(with_claim(TWO_EACH, SECOND, size="5Gi", is_ending=True)) == "10Gi"
+
+
+def test_a_claim_that_a_person_has_grown_is_not_lowered_with_the_pools_size():
+    seen = with_claims(observed(a_pool()), size="30Gi", capacity="2Gi")
+    assert kinds(a_pool(volume={"size": "5Gi"}), seen) == [OrphanSet] * 3

@@ -7,6 +7,7 @@ from dataclasses import replace
 import pytest
 
 from sample_pool import a_pool, observed, with_claim, with_node, with_pod
+from stator_core.problems import Cause
 from stator_operator.pools.observation import (
     ObservedClaim,
     ObservedPod,
@@ -18,10 +19,12 @@ from stator_operator.pools.planning.actions import (
     Apply,
     DeleteClaim,
     DeleteSet,
+    Draft,
     Reason,
     RestartPod,
 )
 from stator_operator.pools.planning.plan import plan
+from stator_operator.pools.planning.supervisors import plan_supervisors
 
 POOL = a_pool()
 NAME = "default-supervisor-0"
@@ -172,3 +175,37 @@ def test_a_claim_that_is_going_or_gone_is_not_deleted_again(claim) -> None:
 def test_a_pool_says_that_the_volume_waits_for_another_supervisor() -> None:
     alone = with_supervisors(steered(), epoch=1, has_deployment=True)
     assert [each.reason for each in plan(POOL, alone).waiting] == [Reason.RECORD_MOVES]
+
+
+@pytest.mark.parametrize(
+    "pool, found, workloads, waits",
+    [
+        (POOL, {}, ["Deployment"], False),
+        (a_pool(image="own"), {}, ["StatefulSet"], False),
+        (POOL, {"set_uid": "set"}, ["StatefulSet"], False),
+        (POOL, {"claim": CLAIM, "epoch": 0}, ["StatefulSet"], True),
+        (POOL, {"set_uid": "set", "pod_with_volume": STEERING}, ["StatefulSet"], False),
+        (POOL, {"set_uid": "set", "epoch": 1}, ["Deployment", "StatefulSet"], True),
+        (POOL, {"set_uid": "set", "epoch": 1, "pods": (NEW,)}, ["Deployment"], False),
+    ],
+)
+def test_a_supervisor_has_a_volume_while_its_record_may_be_on_one(pool, found, workloads, waits):
+    seen = with_supervisors(observed(pool), **found)
+    assert (sorted(replicas(seen, pool)), bool(plan(pool, seen).waiting)) == (workloads, waits)
+
+
+@pytest.mark.parametrize(
+    "pod, restarts", [({}, 1), ({"is_ending": True}, 0), ({"is_in_maintenance": True}, 0)]
+)
+def test_a_supervisor_with_a_damaged_folder_gets_a_new_pod(pod, restarts):
+    damaged = replace(NEW, refusal=f"{Cause.FILE_DAMAGED.value}: a file", **pod)
+    assert (
+        doings(with_supervisors(observed(POOL), pods=(damaged,)))
+        == [RestartPod(NEW.name, NEW.uid)] * restarts
+    )
+
+
+def test_only_a_replacement_that_goes_ahead_holds_up_the_storage_pods():
+    assert plan_supervisors(POOL, lost(1_800.0), Draft())
+    assert not plan_supervisors(POOL, replace(lost(), pods=()), Draft())
+    assert not plan_supervisors(a_pool(suspend=True), lost(), Draft())
