@@ -7,7 +7,14 @@ from itertools import pairwise
 from hypothesis import given
 from hypothesis import strategies as st
 
-from stator_core.clock import COUNTER_BITS, HybridClock, counter_of, last_stamp_at, milliseconds_of
+from stator_core.clock import (
+    COUNTER_BITS,
+    HybridClock,
+    counter_of,
+    last_stamp_at,
+    milliseconds_of,
+    stamp_at,
+)
 
 times = st.integers(0, 2**41)
 
@@ -54,3 +61,7 @@ def test_the_last_timestamp_of_a_millisecond_has_the_greatest_counter(wall) -> N
 
     assert (milliseconds_of(last), counter_of(last)) == (wall, 0xFFFF)
     assert (milliseconds_of(last + 1), counter_of(last + 1)) == (wall + 1, 0)
+
+
+def test_a_time_before_1970_has_the_first_stamp():
+    assert stamp_at(-5) == stamp_at(0) == 0

@@ -4,7 +4,14 @@ from __future__ import annotations
 
 import pytest
 
-from stator_core.engine.agreed_time import AgreedTime, Bounds, Certainty, Reading
+from stator_core.engine.agreed_time import (
+    SLEW_RATE,
+    TOLERANCE_SECONDS,
+    AgreedTime,
+    Bounds,
+    Certainty,
+    Reading,
+)
 
 ZONES = {"a": "z1", "b": "z2", "c": "z3"}
 DAY = 86_400.0
@@ -209,3 +216,84 @@ def test_half_of_four_zones_are_no_majority():
 
 def test_a_node_that_is_no_member_has_no_say():
     assert Process().look(0, stranger=(0, 0)).certainty is Certainty.UNKNOWN
+
+
+def looked(time, now, wall=0.0, zones=ZONES, **walls):
+    """Readings without delay, for the cases in which a bound matters."""
+    time.look(now, wall, zones, {node: Reading(now, Bounds(it, it)) for node, it in walls.items()})
+    return time
+
+
+@pytest.mark.parametrize(
+    "now, wall, is_doubted", [(2.5, -2, False), (9, -1, False), (9, 0, False), (9, -2, True)]
+)
+def test_the_time_is_doubted_only_after_a_pause_that_the_wall_clock_has_not_seen(
+    now, wall, is_doubted
+):
+    time = running().time
+    time.check(now, wall)
+    assert (time.certainty is Certainty.DOUBTED, time.offset) == (is_doubted, wall * is_doubted)
+
+
+def test_until_the_time_is_known_it_is_the_wall_clocks():
+    time = AgreedTime(0.0, 0.0, "a")
+    time.check(1, -50)
+    assert time.offset == 0 and looked(time, 1, 50).offset == 50
+
+
+@pytest.mark.parametrize("by", [TOLERANCE_SECONDS, -TOLERANCE_SECONDS])
+def test_a_small_difference_shrinks_at_the_slew_rate(by):
+    time = looked(running().time, 1, by, b=by, c=by)
+    assert time.offset == pytest.approx(by * SLEW_RATE * 0.5)
+
+
+@pytest.mark.parametrize("own", [-50, 50])
+def test_the_time_is_the_median_of_the_zones_that_agree(own):
+    walls = dict(zip("abcde", (0, 0.25, 0.5, 0.75, 1), strict=True))
+    assert looked(AgreedTime(0, own), 1, own, {it: it for it in walls}, **walls).offset == 0.5
+
+
+@pytest.mark.parametrize("others, is_agreed", [({"x": 50}, True), ({"x": 50, "y": 60}, False)])
+def test_a_zone_shows_a_time_if_half_of_its_nodes_do(others, is_agreed):
+    zones = ZONES | dict.fromkeys(others, "z2")
+    time = looked(AgreedTime(0, 0, "a"), 1, 0, zones, b=0, **others)
+    assert (time.certainty is Certainty.AGREED) is is_agreed
+
+
+def test_of_two_times_that_half_of_each_zone_shows_the_nearer_is_taken():
+    zones = ZONES | {"x": "z1", "y": "z2"}
+    assert looked(AgreedTime(0, 40), 1, 40, zones, a=50, b=50, x=-50, y=-50).offset == 50
+
+
+@pytest.mark.parametrize("own, certainty", [("a", Certainty.AGREED), (None, Certainty.UNKNOWN)])
+def test_the_nodes_of_one_zone_are_a_majority_only_for_a_node_that_knows_all(own, certainty):
+    assert (
+        looked(AgreedTime(0, 0, own), 1, 0, dict.fromkeys("abc", "z1"), a=0, b=0).certainty
+        is certainty
+    )
+
+
+def test_a_step_that_one_node_passes_on_is_taken_only_if_it_lasts():
+    process = running(None)
+    assert process.look(0, 1, a=(50, 50)).offset == 0
+    assert process.look(0, 2, a=(50, 50)).offset == pytest.approx(50, abs=0.01)
+
+
+def test_an_assumed_time_becomes_agreed_when_most_zones_show_it():
+    process = Process()
+    assert process.look(0, b=RELEASE, c=RELEASE).certainty is Certainty.ASSUMED
+    assert process.look(0, b=0, c=RELEASE).certainty is Certainty.AGREED
+
+
+def test_a_wrong_clock_is_named_once_that_lasts_and_until_it_is_well_within_the_tolerance():
+    process = running()
+    for wall, seconds, is_named in (
+        (1, 3, False),
+        (5, 2, False),
+        (5, 0.5, True),
+        (0.6, 1, True),
+        (0.4, 0.5, False),
+        (5, 3, True),
+    ):
+        assert bool(process.look(wall, seconds, b=0, c=0).wrong) is is_named
+    assert process.look(5, b=5, c=0).wrong is None, "the cluster's time is about to follow it"

@@ -91,3 +91,19 @@ def test_a_gateway_that_reads_the_account_itself_lacks_a_supervisor(by, standby,
 
     assert heard.gateway_waits(10.0 + WAITING_SECONDS) == waits
     assert not heard.gateway_waits(10.1 + WAITING_SECONDS)
+
+
+def test_half_of_the_voters_are_no_majority():
+    assert not Pool(POOL.nodes, POOL.nodes).has_majority(Candidate(nodes=frozenset({"n1", "n2"})))
+
+
+def test_the_reason_is_what_the_other_does_better():
+    own = replace(FULL, is_unreached=True, nodes=frozenset({"n1"}))
+    assert POOL.trouble(own, FULL) == "it does not reach the storage nodes n2, n3, n4"
+    assert POOL.better(replace(own, name="cut off", nodes=frozenset()), [own]) == [own]
+
+
+def test_each_resignation_takes_the_whole_patience():
+    resigning = Resigning()
+    for now in (0, RETRY_SECONDS):
+        assert reasons(FULL, [WELL], resigning, now) == [None] * (PATIENCE_LOOKS - 1) + ["full"]

@@ -67,3 +67,8 @@ def test_the_first_replicas_are_in_different_zones_where_there_are_any(zones, fi
 
 def test_a_quorum_is_a_majority_of_at_least_two():
     assert [creation.is_quorum(*each) for each in ((1, 1), (2, 3), (2, 4))] == [False, True, False]
+
+
+def test_a_promise_of_another_version_is_refused():
+    with pytest.raises(ValueError, match="of version 2"):
+        creation.from_json(Acceptor().to_json() | {"version": 2})

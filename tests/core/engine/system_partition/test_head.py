@@ -2,8 +2,15 @@
 
 import pytest
 
-from stator_core.engine.system_partition import head
-from stator_core.engine.system_partition.head import FINDING_SECONDS, LEASE_SECONDS, Head, Lease
+from stator_core.engine.system_partition import head, records
+from stator_core.engine.system_partition.head import (
+    FINDING_SECONDS,
+    HEAD_KEY,
+    LEASE_SECONDS,
+    Head,
+    Lease,
+)
+from stator_core.engine.system_partition.records import Section
 
 LED = Head(epoch=2, supervisor="a", revision=7, account_revision=5, is_whole=True)
 GOLDEN = (
@@ -54,3 +61,14 @@ def test_in_a_new_term_the_supervisor_has_time_to_find_the_leader():
     assert not lease.is_free(LED, 3, 100.0)
     assert lease.is_free(LED, 3, 100.0 + FINDING_SECONDS)
     assert Lease().is_free(Head(), 1, 0.0)
+
+
+def test_a_lease_counts_its_renewals():
+    lease = Lease()
+    for now in range(3):
+        lease.renew(2, now)
+    assert lease.renewals == 3
+
+
+def test_the_head_lies_in_its_own_section():
+    assert records.stored_key(b"head", Section.HEAD) == HEAD_KEY != records.stored_key(b"head")

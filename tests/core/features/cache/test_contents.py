@@ -146,3 +146,30 @@ def test_it_is_empty_only_without_entries_and_reads_under_way(contents):
     assert not contents.is_empty
     contents.end(fill, ABSENT, 0.0)
     assert not contents.is_empty
+
+
+def test_after_clearing_neither_an_entry_nor_a_read_from_before_is_served(contents):
+    kept(contents)
+    fill = begun(contents, b"page", KEY[:12])
+    contents.clear()
+    assert contents.is_empty
+    contents.changed(KEY, NO_DIGEST)
+    assert contents.end(fill, answer_of(OLD), 0.0) is None
+
+
+@pytest.mark.parametrize("is_fresh", [True, False])
+def test_in_a_fresh_cache_a_change_outdates_a_page_though_its_sibling_has_ended(is_fresh):
+    contents = Contents(CacheRules(is_fresh=is_fresh))
+    fill = begun(contents, b"page", KEY[:12])
+    kept(contents, b"sibling", KEY[:12])
+    contents.changed(KEY, NO_DIGEST)
+    assert (contents.end(fill, answer_of(OLD), 0.0) is None) is is_fresh
+
+
+def test_an_entry_that_is_used_outlasts_newer_ones():
+    contents = Contents(CacheRules(bytes_max=20_000))
+    entry = kept(contents)
+    for number in range(300):
+        kept(contents, b"%d" % number)
+        assert contents.hit(KEY, 0) is entry
+    assert contents.hit(b"0", 0) is None

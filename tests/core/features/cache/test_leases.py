@@ -91,3 +91,10 @@ def test_a_lease_that_was_just_renewed_is_not_due(leases):
     leases.granted("one", LOW, 5.0)
 
     assert leases.due(5.0 + RENEW_SECONDS / 2) == [HIGH]
+
+
+def test_an_unused_lease_is_not_renewed_and_is_kept_for_as_long_as_its_node_keeps_it():
+    held = Leases()
+    held.granted("one", LOW, 1_000.0)
+    assert held.due(1_000 + USED_SECONDS) == held.due(1_000 + FORGET_SECONDS) == []
+    assert len(held) == 1

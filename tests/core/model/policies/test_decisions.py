@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from stator_core.model.policies.decisions import AccessRequest, decide
+from stator_core.model.policies.context import RESOURCE_ACCOUNT
+from stator_core.model.policies.decisions import AccessRequest, decide, whole_context
 from stator_core.model.policies.documents import parse
 from stator_core.model.policies.managed import ARN_PREFIX, managed_policies
 from stator_core.model.policies.principal import Named, Principal, PrincipalType
@@ -185,3 +186,36 @@ def test_a_refusal_names_the_accounts_policies_only_if_they_lack_the_allow() -> 
     reasons = [decide(user(account_policies=it), AccessRequest(GET, TABLE)).reason for it in bounds]
 
     assert reasons == [lacks("identity-based policy"), lacks("service control policy")]
+
+
+def test_a_session_with_a_boundary_is_still_limited_by_its_session_policies():
+    principal = session(allow(), session_policies=(ELSE,), boundary=named(allow()))
+    decision = decide(principal, AccessRequest(GET, TABLE))
+    assert (decision.reason, decision.is_by_account_policies) == (lacks("session policy"), False)
+
+
+@pytest.mark.parametrize(
+    "resource, owner", [("*", ACCOUNT), ("arn:aws:dynamodb:r:42:table/T/stream/10:30", "42")]
+)
+def test_a_resource_belongs_to_the_account_in_its_arn_or_else_to_the_callers(resource, owner):
+    assert whole_context(user(), AccessRequest(GET, resource))[RESOURCE_ACCOUNT] == owner
+
+
+@pytest.mark.parametrize("principal, is_spared", [(user(allow()), True), (session(allow()), False)])
+def test_not_principal_spares_a_session_only_if_its_role_is_listed_too(principal, is_spared):
+    policy = parse(document(deny(NotPrincipal={"AWS": [ROOT, USER, SESSION]})), "resource")
+    assert decide(principal, AccessRequest(GET, TABLE), policy).allowed is is_spared
+
+
+def test_a_refusal_and_an_explanation_name_the_trust_policy():
+    trust = parse(
+        document(allow(Action="sts:AssumeRole", Resource=None, Principal={"AWS": USER})), "trust"
+    )
+    ask = AccessRequest("sts:AssumeRole", ROLE)
+    assert "no role trust policy" in decide(session(), ask, trust).reason
+    assert [each.named.name for each in decide(user(), ask, trust).matches] == ["TrustPolicy"]
+
+
+def test_a_tokens_bearer_gets_in_only_by_being_named():
+    bearer = Principal(PrincipalType.FEDERATED, PROVIDER, ACCOUNT, "", policies=(named(allow()),))
+    assert not decide(bearer, AccessRequest(GET, TABLE)).allowed

@@ -16,3 +16,7 @@ def test_a_wildcard_spans_the_fields_of_an_arn_only_as_a_string():
 
 def test_times_are_compared_to_the_microsecond_however_late_they_are():
     assert holds("DateLessThan", "9999-01-01T00:00:00.000001Z", "9999-01-01T00:00:00Z")
+
+
+def test_a_range_may_be_given_by_any_address_in_it():
+    assert holds("IpAddress", "10.1.2.3/8", "10.9.9.9")

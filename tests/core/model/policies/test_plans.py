@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import pytest
+
 from stator_core.model.policies.context import LEADING_KEYS, SOURCE_IP
 from stator_core.model.policies.decisions import AccessRequest, decide
 from stator_core.model.policies.plans import plan
+from stator_core.services import named
 from support.policy_words import GET, OWN_ITEMS, TABLE, allow, deny, session, user
 
 INSIDE = {"IpAddress": {"aws:SourceIp": "10.0.0.0/8"}}
@@ -39,3 +42,22 @@ def test_an_error_while_deciding_refuses() -> None:
     assert not decide(principal, AccessRequest(GET, TABLE, broken)).allowed
     assert not plan(principal, GET, TABLE).allows(broken)
     assert plan(principal, GET, TABLE, None, broken).always is False
+
+
+@pytest.mark.parametrize(
+    "members",
+    [
+        {"Resource": TABLE.replace("Users", "${aws:ResourceTag/a}")},
+        {"Condition": {"StringEquals": {"aws:ResourceTag/b": "${aws:ResourceTag/a}"}}},
+    ],
+)
+def test_a_variable_that_only_the_request_knows_is_filled_in_for_each_request(members):
+    planned = plan(user(allow(), deny(**members)), GET, TABLE)
+    for value in ("Users", "Others"):
+        assert planned.allows({"aws:resourcetag/a": value, "aws:resourcetag/b": "Users"}) is (
+            value == "Others"
+        )
+
+
+def test_an_allow_of_the_boundary_alone_grants_nothing():
+    assert plan(user(boundary=named(allow())), GET, TABLE).always is False

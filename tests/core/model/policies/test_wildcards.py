@@ -6,7 +6,15 @@ import itertools
 
 import pytest
 
-from stator_core.model.policies.wildcards import arn_matcher, filled, matcher, template
+from stator_core.model.policies.context import SETS
+from stator_core.model.policies.wildcards import (
+    Variable,
+    any_matcher,
+    arn_matcher,
+    filled,
+    matcher,
+    template,
+)
 from support import policy_model as model
 from support.policy_words import TABLE
 
@@ -62,3 +70,18 @@ def test_where_variables_are_not_read_they_are_plain_text() -> None:
     [found] = filled([template("${name}")], {"name": "ann"})
 
     assert matcher(found)("${name}")
+
+
+def test_an_empty_set_takes_the_default_and_a_key_of_sets_is_no_variable():
+    assert filled([(Variable("a", "default"),)], {"a": ()}) == [("default",)]
+    assert filled([(Variable(min(SETS), "default"),)], {}) == []
+
+
+def test_only_a_last_star_stands_for_the_missing_fields_of_an_arn():
+    assert arn_matcher(pattern("arn:*:dynamodb:*"))(TABLE)
+    assert not arn_matcher(pattern("arn:aws:dynamodb"))(TABLE)
+    assert not arn_matcher(pattern("arn:*"))("arn:aws")
+
+
+def test_any_of_several_patterns_may_match():
+    assert list(filter(any_matcher([matcher(("a",)), matcher(("b",))]), "abc")) == ["a", "b"]

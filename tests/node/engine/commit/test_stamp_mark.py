@@ -6,7 +6,7 @@ import asyncio
 
 import pytest
 
-from stator_core.clock import COUNTER_BITS, milliseconds_of
+from stator_core.clock import COUNTER_BITS, milliseconds_of, stamp_at
 from stator_core.errors import InternalServerError
 from stator_core.model.formats import item_format
 from stator_core.model.keys import keys
@@ -111,3 +111,9 @@ def test_a_new_store_begins_at_nothing_and_its_mark_lies_ahead() -> None:
     assert mark.raised() is None
     store.write([operation], sync=True)
     assert StampMark(store).stamps.next(0) == stamp + (AHEAD_MILLISECONDS << COUNTER_BITS) + 1
+
+
+def test_the_mark_is_stored_in_eight_bytes():
+    mark = StampMark(SlowDisk())
+    mark.stamps.next(1)
+    assert mark.raised() == ("meta", b"stamps", stamp_at(1 + AHEAD_MILLISECONDS).to_bytes(8))

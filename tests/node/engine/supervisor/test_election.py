@@ -6,23 +6,30 @@ from types import SimpleNamespace
 
 import pytest
 
-from stator_core.engine.system_partition.creation import Acceptor
+from stator_core.engine.system_partition.creation import Acceptor, Ballot, Proposal
 from stator_core.engine.system_partition.head import LEASE_SECONDS, Head
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.view import SUPERVISORS
-from stator_node.engine.storage.pool_key import SEALED, PoolKey
+from stator_node.engine.storage.pool_key import SEALED, PoolKey, PoolKeyRefused
 from stator_node.engine.supervisor import first_replicas, old_record
 from stator_node.engine.supervisor.actions import ClusterActions
 from stator_node.engine.supervisor.election import (
+    ELECTING_SECONDS,
+    LOOK_SECONDS,
     ORPHANED_SECONDS,
     PATIENCE_SECONDS,
+    WARN_AGAIN_SECONDS,
     Election,
     Surroundings,
 )
 from stator_node.engine.supervisor.old_record import RecordRefused
 from stator_node.engine.system_partition import folder_copy
-from stator_node.engine.system_partition.epochs import STEERED_SECONDS, SupervisorLinks
+from stator_node.engine.system_partition.client import StoreAway
+from stator_node.engine.system_partition.epochs import STEERED_SECONDS, SupervisorLinks, with_epoch
 from stator_node.engine.system_partition.folder_copy import FolderState
 from stator_node.engine.transport.frame_format import Hello
+from stator_node.engine.transport.links import Links
+from stator_node.interfaces import StorageFailed
 from stator_node.memory import MemoryItemStore
 from support.scripted_links import LoopClock
 from support.scripted_system import ScriptedSystem
@@ -269,3 +276,202 @@ async def test_a_standby_with_a_bad_disk_does_not_say_that_it_could_take_over(le
     await asyncio.sleep(0.2)
 
     assert told == [not trouble]
+
+
+class Health:
+    """A `Fitness` and its disk. `told` has what the election has said to them."""
+
+    def __init__(self):
+        self.disk, self.trouble, self.is_deferring, self.told, self.keys = self, "", False, [], []
+        self.candidate = lambda _view, has_key: self.keys.append(has_key)
+        self.defers = lambda *_: self.is_deferring
+        self.stand_by = lambda *_: self.told.append("stand by")
+        self.check = lambda: self.told.append("check")
+        self.write_failed = lambda _: self.told.append("failed")
+        self.lead = lambda *_: asyncio.sleep(0, self.told.append("lead"))
+
+
+def refusing(error):
+    def refuse(*_):
+        raise error
+
+    return refuse
+
+
+def agree(pool):
+    """The nodes have accepted the first replicas, for a record that is to be moved in."""
+    pool.report(acceptor=Acceptor().asked(Ballot(1, "a"), Proposal(tuple("abc"), False)).to_json())
+
+
+@pytest.mark.parametrize(
+    "holder, given, leads",
+    [
+        ("first", {}, False),
+        ("own", {}, True),
+        ("first", {"is_alone": True}, True),
+        ("first", {"is_dead": bool}, True),
+    ],
+)
+@in_virtual_time
+async def test_a_running_lease_is_ignored_only_if_no_other_supervisor_can_hold_it(
+    led, holder, given, leads
+):
+    led.system.head = replace(led.system.head, supervisor=holder)
+    leading = led.begin(**given)
+    await asyncio.sleep(0.1)
+    assert leading.done() is leads
+
+
+@in_virtual_time
+async def test_a_new_leader_puts_its_epoch_on_commands_and_confirms_its_reads(led, monkeypatch):
+    noted = []
+    monkeypatch.setattr(Links, "ask", lambda *asked: noted.append(asked[5]))
+    monkeypatch.setattr(PoolKey, "reload", lambda _: noted.append("key"))
+    led.poll, led.meet_listed = (
+        lambda: asyncio.sleep(0, noted.append("poll")),
+        lambda: noted.append("meet"),
+    )
+    led.system.is_free, led.silent, led.leave = True, "c", noted.append
+    leading = led.begin()
+    noted.clear()
+    leadership = await leading
+    led.links.ask("a", 7, OperationCode.SPLIT, 0, b"", 1.0, None)
+    assert noted == ["poll", "meet", "key", "c", with_epoch(2, OperationCode.SPLIT, b"")]
+
+    led.system.let_another_claim()
+    with pytest.raises(StoreAway):
+        await leadership.confirm()
+
+
+@in_virtual_time
+async def test_a_supervisor_defers_to_a_fitter_one_and_reports_every_failure_of_its_folder(led):
+    health = Health()
+    health.is_deferring = led.system.is_free = True
+    leading = led.begin(fitness=health)
+    await asyncio.sleep(0.2)
+    assert set(health.told) == {"stand by"} and all(health.keys)
+    health.is_deferring, led.folder.fail_with = False, "full"
+    await asyncio.sleep(1)
+    assert health.told[-2:] == ["check", "failed"]
+
+    led.folder.fail_with = None
+    leadership = await leading
+    led.folder.fail_with = "full"
+    with pytest.raises(StorageFailed):
+        leadership.store.sync()
+    assert health.told[-2:] == ["lead", "failed"]
+
+
+@in_virtual_time
+async def test_a_supervisor_whose_key_is_refused_says_so_at_once_or_ends_if_alone(
+    led, monkeypatch, caplog
+):
+    monkeypatch.setattr(PoolKey, "open", refusing(PoolKeyRefused("another key")))
+    led.system.records, health, standby = {b"account/1": b"sealed"}, Health(), []
+    with pytest.raises(PoolKeyRefused):
+        await asyncio.wait_for(led.begin(is_alone=True), 1)
+
+    led.begin(fitness=health, on_standby=standby.append)
+    await asyncio.sleep(0.1)
+    assert (health.keys, standby, caplog.text.count("another key")) == (
+        [True, False],
+        [False] * 2,
+        1,
+    )
+
+
+@in_virtual_time
+async def test_why_it_waits_is_logged_after_its_patience_when_that_changes_and_now_and_then(
+    pool, caplog
+):
+    await asyncio.sleep(1_000)
+    pool.epoch = 1
+    pool.begin()
+    for pool.silent, seconds, count in (
+        ("", PATIENCE_SECONDS - 0.1, 0),
+        ("", 2, 1),
+        ("c", 2, 2),
+        ("c", WARN_AGAIN_SECONDS, 3),
+    ):
+        pool.done.clear()
+        await asyncio.sleep(seconds)
+        assert len(caplog.messages) == count
+    assert caplog.messages[0].endswith("3 nodes answer") and caplog.messages[1].endswith(
+        "do not: c"
+    )
+    assert len(pool.done) == pytest.approx(WARN_AGAIN_SECONDS / (1.5 * LOOK_SECONDS), abs=1)
+
+
+@in_virtual_time
+async def test_first_replicas_that_elect_nobody_are_created_again_with_a_new_ballot(
+    pool, monkeypatch
+):
+    attempts = []
+
+    async def create(_view, nodes, attempt, *, is_new):
+        attempts.append((nodes, attempt, is_new))
+        return True
+
+    monkeypatch.setattr(first_replicas, "create", create)
+    agree(pool)
+    pool.begin(unanswered=lambda: 2)
+    await asyncio.sleep(2.5 * ELECTING_SECONDS)
+    assert attempts == [(5, number, None) for number in (1, 2, 3)]
+
+
+@pytest.mark.parametrize(
+    "nodes, silent, unanswered, is_refused",
+    [("a", "", 0, True), ("", "", 0, False), ("ab", "b", 0, False), ("a", "", 1, False)],
+)
+@in_virtual_time
+async def test_a_copy_is_called_orphaned_only_when_every_node_has_answered(
+    pool, nodes, silent, unanswered, is_refused
+):
+    folder_copy.mark(pool.folder, FolderState.COPY)
+    pool.nodes, pool.silent = {name: pool.nodes[name] for name in nodes}, silent
+    leading = pool.begin(unanswered=lambda: unanswered)
+    await asyncio.sleep(ORPHANED_SECONDS + 1)
+    assert (leading.done() and isinstance(leading.exception(), RecordRefused)) is is_refused
+
+
+@pytest.mark.parametrize("is_begun", [True, False])
+@in_virtual_time
+async def test_an_outdated_record_is_neither_served_nor_moved_in(upgraded, monkeypatch, is_begun):
+    monkeypatch.setattr(old_record, "check", refusing(RecordRefused("outdated")))
+    if is_begun:
+        agree(upgraded)
+        upgraded.system.head, upgraded.has_leader, upgraded.system.is_free = Head(), True, True
+    (health := Health()).is_deferring = True
+    with pytest.raises(RecordRefused):
+        await asyncio.wait_for(upgraded.begin(fitness=health), 1)
+
+
+@in_virtual_time
+async def test_an_empty_folder_does_not_replace_a_record_that_is_being_moved_in(pool):
+    agree(pool)
+    pool.system.head, pool.has_leader, pool.system.is_free = Head(), True, True
+    pool.begin()
+    await asyncio.sleep(1)
+    assert set(pool.system.asked) == {"lease"}
+
+
+@pytest.mark.parametrize(
+    "silent, is_alone, done", [("abc", False, set()), ("bc", True, set()), ("c", True, {"create"})]
+)
+@in_virtual_time
+async def test_a_folder_is_not_served_from_without_nodes_or_by_a_process_that_is_alone(
+    upgraded, silent, is_alone, done
+):
+    upgraded.silent = silent
+    leading = upgraded.begin(is_alone=is_alone)
+    await asyncio.sleep(PATIENCE_SECONDS + 1)
+    assert not leading.done() and set(upgraded.done) == done
+
+
+@in_virtual_time
+async def test_a_leader_on_its_folder_stops_when_a_node_knows_an_epoch(upgraded):
+    upgraded.silent = "c"
+    leadership = await upgraded.begin(fitness=(health := Health()))
+    upgraded.epoch = 1
+    await asyncio.sleep(1)
+    assert leadership.ended.is_set() and health.told == []

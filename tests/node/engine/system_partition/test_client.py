@@ -1,11 +1,18 @@
 """When a supervisor counts the system partition as reachable."""
 
+from functools import partial
 from types import SimpleNamespace
 
 import pytest
 
-from stator_core.engine.system_partition.records import first_state
+from stator_core.engine.system_partition import records
+from stator_core.engine.system_partition.candidates import Candidate
+from stator_core.engine.system_partition.head import Head
+from stator_core.engine.system_partition.records import Section, first_state
+from stator_node.engine.system_partition import messages
 from stator_node.engine.system_partition.client import SystemClient
+from support.scripted_calls import ScriptedCalls
+from support.virtual_hosts import in_virtual_time
 
 
 @pytest.mark.parametrize(
@@ -18,3 +25,17 @@ def test_it_needs_links_to_more_than_half_of_the_voters(voters, linked, has_majo
     view = SimpleNamespace(links=links, partition_of=lambda *_: partition)
 
     assert SystemClient(SimpleNamespace(view=view)).has_majority() is has_majority
+
+
+@in_virtual_time
+async def test_a_candidate_is_sent_as_json_and_a_releases_answers_are_understood():
+    key, own = records.stored_key(b"job/1"), Candidate("own", nodes=frozenset("a"))
+    told = {"head": Head().to_json(), "is_free": True, "renewals": 3, "next": None}
+    calls = ScriptedCalls(
+        lambda *_: messages.encode(told, [("items", key, records.stored_value(key, b"value"))])
+    )
+    calls.send = partial(calls.send, is_write=False)
+
+    assert await SystemClient(calls).lease(candidate=own) == (Head(), True, 3, [], False)
+    assert messages.decode(calls.sent[0][2])[0]["candidate"] == own.to_json()
+    assert (await SystemClient(calls).page(Section.RECORDS)).records == {b"job/1": b"value"}

@@ -7,6 +7,7 @@ import pytest
 from stator_node.engine.object_store.bucket import StoreFailed
 from stator_node.engine.system_partition.client import StoreAway
 from stator_node.engine.system_partition.confirmed_objects import ConfirmedStore
+from stator_node.engine.system_partition.leadership import Leadership
 from support.memory_store import MemoryStore
 from support.virtual_hosts import in_virtual_time
 
@@ -34,3 +35,11 @@ async def test_no_change_is_made_without_a_confirmed_lead(change):
 
     assert await store.archive.get("kept") == b"old"
     assert (len(objects.archive.objects), objects.bucket("exports").objects) == (1, {})
+
+
+@in_virtual_time
+async def test_a_confirmed_deletion_is_made():
+    objects = MemoryStore()
+    objects.archive.objects["kept"] = b"old"
+    await CHANGES["delete"](ConfirmedStore(objects, Leadership(None)))
+    assert objects.archive.objects == {}

@@ -38,3 +38,13 @@ async def test_a_command_leaves_only_if_the_write_before_it_is_committed(is_repl
     commands = [(OperationCode.WITH_EPOCH, with_epoch(1, code, b"{}")) for code in codes]
     assert (sent, answers) == (([], [NOT_SENT] * len(codes)) if is_replaced else (commands, []))
     running.cancel()
+
+
+@in_virtual_time
+async def test_a_command_leaves_at_once_if_no_write_waits(monkeypatch):
+    sent = []
+    monkeypatch.setattr(Links, "ask", lambda *asked: sent.append(asked[3]))
+    links = SupervisorLinks(Hello("cluster", "first", "gateway", ""), LoopClock(), float)
+    links.lead(ScriptedSystem().store())
+    links.ask("n1", 7, OperationCode.SPLIT, 0, b"{}", 1.0, None)
+    assert sent == [OperationCode.WITH_EPOCH]

@@ -1,14 +1,16 @@
 """Records go from a release's folder into the system partition, and from there to each leader."""
 
 import base64
+from types import SimpleNamespace
 
 import pytest
 
 from stator_core.engine.system_partition.head import Head
 from stator_node.engine.storage.pool_key import PoolKey
 from stator_node.engine.system_partition import folder_copy
-from stator_node.engine.system_partition.client import StoreAway
+from stator_node.engine.system_partition.client import Page, StoreAway
 from stator_node.engine.system_partition.folder_copy import FolderCopy, FolderState
+from stator_node.engine.system_partition.replicated_store import REPLACED
 from stator_node.memory import MemoryItemStore
 from support.scripted_system import ScriptedSystem
 from support.virtual_hosts import in_virtual_time
@@ -59,3 +61,37 @@ async def test_a_move_ends_when_its_write_is_refused():
 
     with pytest.raises(StoreAway, match="another supervisor leads"):
         await copy.move_in()
+
+
+def test_a_folders_state_outlasts_a_loss_of_power():
+    folder_copy.mark(folder := MemoryItemStore(), FolderState.MOVING)
+    folder.lose_power()
+    assert folder_copy.state_of(folder) is FolderState.MOVING
+
+
+@in_virtual_time
+async def test_a_load_takes_every_page_renews_the_lease_between_and_stops_when_replaced():
+    async def page(section, start):
+        name = b"%d/%s" % (section, start.encode())
+        return Page(system.head, {name: b"value"}, {"": "a", "a": "b"}.get(start))
+
+    system, folder = ScriptedSystem(), MemoryItemStore()
+    key = SimpleNamespace(open=lambda _, sealed: sealed, is_newest=bool)
+    system.page, copy = page, FolderCopy(folder, system, system.head, key)
+    await copy.load()
+    await copy.load_minutes()
+    assert [value for _, value in folder.cursor("meta", b"0", b"9")] == [b"value"] * 9
+    assert system.asked == ["lease"] * 6
+
+    system.let_another_claim()
+    with pytest.raises(StoreAway, match=REPLACED):
+        await copy.load()
+
+
+@in_virtual_time
+async def test_a_move_sends_a_batch_once_its_records_exceed_the_limit(monkeypatch):
+    monkeypatch.setattr(folder_copy, "BATCH_BYTES", 20)
+    system, folder = ScriptedSystem(Head(1, "first")), MemoryItemStore()
+    folder.write([("meta", b"job/%d" % number, b"value") for number in range(9)], sync=True)
+    await FolderCopy(folder, system, system.head, PoolKey()).move_in()
+    assert system.head.revision == 3 + 1

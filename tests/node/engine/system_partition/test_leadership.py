@@ -19,3 +19,14 @@ async def test_it_ends_within_one_look_of_its_reason():
     await asyncio.sleep(LOOK_SECONDS)
 
     assert leadership.ended.is_set()
+
+
+@in_virtual_time
+async def test_background_work_runs_until_the_stop():
+    leadership = Leadership(MemoryItemStore())
+    leadership.run(asyncio.sleep(60))
+    await asyncio.sleep(1)
+    (work,) = asyncio.all_tasks() - {asyncio.current_task()}
+    await leadership.stop()
+    await asyncio.sleep(1)
+    assert work.done()

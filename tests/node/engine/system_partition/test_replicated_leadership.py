@@ -5,14 +5,14 @@ from types import SimpleNamespace
 
 import pytest
 
-from stator_core.errors import ResourceInUseException
+from stator_core.errors import InternalServerError, ResourceInUseException
 from stator_node.engine.storage.pool_key import PoolKey
 from stator_node.engine.system_partition.client import StoreAway
 from stator_node.engine.system_partition.folder_copy import FolderCopy
 from stator_node.engine.system_partition.leadership import Unconfirmed
 from stator_node.engine.system_partition.replicated_leadership import ReplicatedLeadership
 from stator_node.memory import MemoryItemStore
-from stator_node.pending import wait
+from stator_node.pending import Pending, wait
 from support.scripted_system import ScriptedSystem
 from support.virtual_hosts import in_virtual_time
 
@@ -117,3 +117,41 @@ async def test_minutes_that_cannot_be_read_are_tried_again_after_a_pause():
     await asyncio.sleep(3)
 
     assert len(tries) == 2
+
+
+@pytest.mark.parametrize("writes, error", [(True, Unconfirmed), (False, StoreAway)])
+@in_virtual_time
+async def test_a_slow_operations_outcome_is_unknown_only_if_it_has_written(writes, error):
+    (system, leadership), slow = await leading(), Pending()
+    answer = leadership.confirmed(lambda *_: slow)({}, None)
+    await asyncio.sleep(0.1)
+    system.let_another_claim()
+    if writes:
+        leadership.store.sync()
+    slow.resolve(b"done")
+    with pytest.raises(error):
+        await wait(answer)
+    with pytest.raises(StoreAway):
+        asked(leadership)
+
+
+@in_virtual_time
+async def test_without_rivals_reads_go_on_while_the_store_is_away_and_failures_name_it():
+    (system, leadership), slow = await leading(has_rivals=False), Pending()
+    system.has_majority = lambda: False
+    answer = leadership.confirmed(lambda *_: slow)({}, None)
+    slow.resolve(b"done")
+    assert await wait(answer) == b"done"
+    with pytest.raises(StoreAway):
+        await wait(asked(leadership, error=InternalServerError("it failed")))
+
+
+@pytest.mark.parametrize("is_away", [True, False])
+@in_virtual_time
+async def test_nothing_is_sent_after_the_stop(is_away):
+    system, leadership = await leading()
+    system.is_away = is_away
+    await leadership.stop()
+    system.asked.clear()
+    await asyncio.sleep(2)
+    assert system.asked == []

@@ -17,6 +17,7 @@ from stator_core.features.monitoring.cloudwatch.history_format import points_pre
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import PartitionCalls
 from stator_node.engine.cluster_client.view import ClusterView
+from stator_node.engine.commit.raft_commit import size_of
 from stator_node.engine.object_store.bucket import StoreFailed
 from stator_node.engine.routing.own_tables import waiting_for_store
 from stator_node.engine.storage.control_store import ControlStore
@@ -25,15 +26,19 @@ from stator_node.engine.storage_node.requests import system_requests
 from stator_node.engine.supervisor import election
 from stator_node.engine.supervisor.election import Election, Surroundings
 from stator_node.engine.supervisor.old_record import RecordRefused
+from stator_node.engine.system_partition import replicated_store
 from stator_node.engine.system_partition.client import StoreAway
 from stator_node.engine.system_partition.confirmed_objects import ConfirmedStore
 from stator_node.engine.system_partition.epochs import SupervisorLinks
 from stator_node.engine.system_partition.leadership import LOOK_SECONDS, Unconfirmed
 from stator_node.engine.system_partition.replicated_store import (
     AGAIN_SECONDS,
+    BATCHES_OFFERED_MAX,
+    RENEW_SECONDS,
     WAIT_SECONDS,
     WRITE_BYTES_MAX,
     ReplicatedStore,
+    stored_write,
 )
 from stator_node.engine.transport.frame_format import Hello, Status
 from stator_node.engine.transport.links import Address
@@ -469,3 +474,48 @@ def test_no_command_waits_for_the_deletion_of_a_range():
     store.delete_range("meta", b"job/", b"job0")
 
     assert store.is_committed and store.get_from("meta", b"job/1") is None
+
+
+@in_virtual_time
+async def test_writes_share_batches_which_go_in_order_and_offers_stop_when_many_wait(monkeypatch):
+    size = size_of([stored_write(b"job/1", b"00", PoolKey())])
+    monkeypatch.setattr(replicated_store, "BATCH_BYTES", 2 * size - 1)
+    monkeypatch.setattr(replicated_store, "WRITE_BYTES_MAX", size)
+    async with scripted() as (system, store):
+        store.has_minutes.set()
+        taken = sum(store.offer([("meta", b"job/1", b"%02d" % n)], sync=True) for n in range(30))
+        assert taken == store.synced_writes == 2 * BATCHES_OFFERED_MAX + 1
+        await store.committed()
+        assert (system.records, system.head.revision) == (
+            {b"job/1": b"16"},
+            BATCHES_OFFERED_MAX + 1,
+        )
+
+        system.has_majority = lambda: False
+        assert not store.offer([], sync=False)
+        with pytest.raises(StoreAway):
+            await store.confirm()
+
+
+@in_virtual_time
+async def test_an_idle_store_renews_its_lease_at_its_interval():
+    async with scripted() as (system, _):
+        await asyncio.sleep(3 * RENEW_SECONDS)
+        assert system.asked == ["lease"] * 3
+
+
+def test_a_copy_that_fails_is_reported_and_its_write_is_not_replicated():
+    system, folder, failures = ScriptedSystem(), MemoryItemStore(), []
+    store = ReplicatedStore(folder, system, system.head, PoolKey())
+    store.on_copy_failed, folder.fail_with = failures.append, "full"
+    for refused in (store.sync, store.reopen):
+        with pytest.raises(StorageFailed, match="full"):
+            refused()
+    assert len(failures) == 1 and store.is_committed
+
+
+def test_only_the_accounts_records_are_sealed():
+    key = SimpleNamespace(seal=lambda *_: b"sealed")
+    assert stored_write(b"account/1", b"secret", key)[2].endswith(b"sealed")
+    assert stored_write(b"job/1", b"plain", key)[2].endswith(b"plain")
+    assert stored_write(b"account/1", None, key)[2] is None

@@ -11,15 +11,18 @@ from stator_core.errors import (
     ProvisionedThroughputExceededException,
     ResourceNotFoundException,
     ServiceUnavailable,
+    ThrottlingException,
     ValidationException,
 )
 from stator_core.features.cache import leases
 from stator_core.features.cache.contents import Contents
 from stator_core.features.cache.rules import CacheRules
+from stator_core.model.expressions.translated import Translated
+from stator_core.model.keys.key_format import HASH_SPACE
 from stator_node.features.cache.counters import Counters
 from stator_node.features.cache.reads import Reads
 from stator_node.interfaces import Origin
-from stator_node.pending import Pending, failed
+from stator_node.pending import Pending, begun, failed
 from support.caching import CALLER, MUSIC, CachedCluster, song
 from support.scripted_links import music
 from support.virtual_hosts import in_virtual_time
@@ -236,3 +239,103 @@ def test_a_throttled_key_of_a_batch_is_handed_back():
     answer = reads.by_name()["BatchGetItem"]({"RequestItems": {"Music": {"Keys": keys}}}, None)
 
     assert orjson.loads(answer)["UnprocessedKeys"]["Music"]["Keys"] == keys[1:]
+
+
+GET = {"TableName": "Music", "Key": {"pk": {"S": "a"}}, "ReturnConsumedCapacity": "TOTAL"}
+SCAN = {"TableName": "Music", "ReturnConsumedCapacity": "TOTAL"}
+PAID = b'{"ConsumedCapacity":{"TableName":"Music","CapacityUnits":0.5}}'
+
+
+class Leaders:
+    """The leaders of a table with the key `pk`. `asked` has the reads that have reached them."""
+
+    def __init__(self, **rules):
+        self.table, self.answer, self.asked, self.hashes = music(), PAID, [], []
+        self.lease, self.counters = SimpleNamespace(until=1), Counters()
+        self.acquiring = Pending()
+        clock = SimpleNamespace(monotonic=float)
+        self._reads = Reads(
+            Contents(CacheRules(**rules)),
+            self,
+            lambda _: self.table,
+            self._read,
+            self.counters,
+            clock,
+        )
+
+    def leases(self, hashes):
+        self.hashes.append(hashes)
+        return (self.lease,) if self.lease.until else None
+
+    def acquire(self, _hashes):
+        return self.acquiring
+
+    def _read(self, _operation, body, _caller):
+        self.asked.append(body)
+        return self.answer
+
+    def ask(self, operation, body):
+        return begun(lambda: self._reads.by_name()[operation](body, CALLER))
+
+
+def units_of(answer):
+    return orjson.loads(bytes(answer.result()))["ConsumedCapacity"]["CapacityUnits"]
+
+
+@pytest.mark.parametrize(
+    "operation, body, kind", [("GetItem", GET, "items"), ("Scan", SCAN, "scans")]
+)
+def test_reads_share_one_that_only_the_first_pays_and_a_new_table_shares_nothing(
+    operation, body, kind
+):
+    it = Leaders()
+    it.answer, lookups = Pending(), getattr(it.counters, kind)
+    answers = [it.ask(operation, body) for _ in range(2)]
+    it.answer.resolve(PAID)
+    answers += [it.ask(operation, body) for _ in range(2)]
+    assert (list(map(units_of, answers)), lookups.misses, lookups.hits) == ([0.5, 0, 0, 0], 2, 2)
+
+    it.table, it.answer = music(), PAID
+    assert units_of(it.ask(operation, body)) == 0.5
+
+
+@pytest.mark.parametrize(
+    "is_renewed, is_same_table, hits", [(True, True, 2), (True, False, 1), (False, True, 1)]
+)
+def test_an_entry_comes_back_with_its_lease_and_without_one_the_leader_is_read(
+    is_renewed, is_same_table, hits
+):
+    it = Leaders()
+    for _ in range(2):
+        it.ask("GetItem", GET)
+    it.lease.until, it.table = 0, it.table if is_same_table else music()
+    answer = it.ask("GetItem", GET)
+    it.lease.until = is_renewed
+    it.acquiring.resolve(None)
+    assert (it.counters.items.hits, units_of(answer)) == (hits, 0 if hits == 2 else 0.5)
+
+
+def test_a_page_needs_every_lease_and_a_time_to_live_and_a_translated_body_is_another():
+    it, never = Leaders(), Leaders(query_ttl_seconds=0)
+    for body in (SCAN, SCAN, Translated(SCAN)):
+        it.ask("Scan", body)
+        never.ask("Scan", body)
+    assert (it.hashes, len(never.asked)) == ([(1, 0, HASH_SPACE)] * 2, 3)
+
+
+def test_a_strong_batch_is_read_strongly_and_fails_if_every_key_is_throttled():
+    it = Leaders()
+    it.answer = Pending()
+    answer = it.ask(
+        "BatchGetItem", {"RequestItems": {"Music": {"Keys": [GET["Key"]], "ConsistentRead": True}}}
+    )
+    it.answer.fail(error := ThrottlingException("too fast"))
+    assert it.asked[0]["ConsistentRead"] and answer.error is error
+
+
+def test_a_key_that_does_not_fit_the_table_is_refused():
+    for operation, body in (
+        ("GetItem", GET | {"Key": song()}),
+        ("BatchGetItem", {"RequestItems": {"Music": {"Keys": [song()]}}}),
+    ):
+        assert isinstance(Leaders().ask(operation, body).error, ValidationException)

@@ -1,7 +1,11 @@
 """Every answer to a cache node has all changes that it has not acknowledged."""
 
 import asyncio
+from types import SimpleNamespace
 
+import pytest
+
+from stator_core.features.cache.leases import Grant
 from stator_core.features.cache.messages import Member, news_of
 from stator_core.features.cache.rules import CacheNode
 from stator_node.engine.transport.server import OwnRequest
@@ -60,3 +64,38 @@ async def test_a_held_request_is_answered_soon_after_a_change_and_else_after_a_s
     await asyncio.sleep(PAUSE_SECONDS)
 
     assert told == [(0, b"ab")]
+
+
+@pytest.mark.parametrize("news", ["change", "revocation"])
+@in_virtual_time
+async def test_news_that_waits_is_sent_one_pause_after_the_last_answer(news):
+    subscriber = subscriber_of_shop()
+    first = asked(subscriber.hold)
+    await asyncio.sleep(5)
+    second = asked(subscriber.hold)
+    if news == "change":
+        subscriber.add(b"ab")
+    else:
+        subscriber.answer_held()
+        subscriber.granted[7] = SimpleNamespace(grant=Grant(7, 1, 3, 0, 9))
+        subscriber.revoke(7)
+    third = asked(subscriber.hold)
+    await asyncio.sleep(0.6 * PAUSE_SECONDS)
+    assert first and second and not third
+    await asyncio.sleep(0.6 * PAUSE_SECONDS)
+    assert third
+
+
+@pytest.mark.parametrize("add, seconds", [("add", 0.01), ("add_now", 0)])
+@in_virtual_time
+async def test_a_request_that_was_answered_early_does_not_shorten_the_next_ones_wait(add, seconds):
+    subscriber = subscriber_of_shop()
+    first = asked(subscriber.hold)
+    await asyncio.sleep(0.5 * HELD_SECONDS)
+    getattr(subscriber, add)(b"ab")
+    await asyncio.sleep(seconds)
+    assert first
+    subscriber.confirm(2)
+    second = asked(subscriber.hold)
+    await asyncio.sleep(0.9 * HELD_SECONDS)
+    assert not second

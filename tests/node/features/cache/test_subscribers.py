@@ -16,8 +16,14 @@ from stator_core.raft.settings import Settings
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.transport.server import OwnRequest
+from stator_node.features.cache import subscribers
 from stator_node.features.cache.subscriber import HELD_SECONDS
-from stator_node.features.cache.subscribers import SILENT_SECONDS, Subscribers
+from stator_node.features.cache.subscribers import (
+    LISTED_SECONDS,
+    SILENT_SECONDS,
+    TELL_SECONDS,
+    Subscribers,
+)
 from stator_node.pending import Pending
 from support.partition_states import MUSIC
 from support.scripted_links import LoopClock
@@ -237,7 +243,7 @@ class LeaderAlone:
         return told[0] and messages.news_of(told[0])
 
     def store(self, *operations):
-        for tell in self.hosted.on_stored.values():
+        for tell in tuple(self.hosted.on_stored.values()):
             tell(operations)
 
 
@@ -277,3 +283,107 @@ async def test_a_grant_ends_with_its_replicas_state():
     leader.on_changed(leader.hosted)
 
     assert leader.watch(first.session).revoked == first.granted != []
+
+
+OTHER = Member("shop", CacheNode(2, "z1", "other", 8111))
+
+
+def sent_to(leader, body, code=OperationCode.CACHE_WATCH):
+    """Return the list that gets the answers."""
+    told = []
+    leader._handlers[code](
+        OwnRequest(0, 0, 0, body, lambda _, it: told.append(it and messages.news_of(it)))
+    )
+    return told
+
+
+def watching(leader, member, session="", **more):
+    return sent_to(leader, messages.watch_bytes(Watch(member, session, 0, **more)))
+
+
+def telling(leader):
+    return sent_to(leader, messages.tell_bytes(OTHER, [b"key"]), OperationCode.CACHE_TELL)
+
+
+@pytest.mark.parametrize(
+    "leads, refusal, grants", [(True, None, 1), (False, None, 0), (True, "no key", 0)]
+)
+@in_virtual_time
+async def test_a_confirmed_lead_is_granted_at_once_unless_it_or_its_key_has_gone_meanwhile(
+    leads, refusal, grants
+):
+    leader, confirming = LeaderAlone(), Pending()
+    leader.hosted.confirm_lead = lambda: confirming
+    told = watching(leader, MEMBER, partitions=[7])
+    leader.still_leads, leader.keys = lambda *_: leads, SimpleNamespace(refusal=lambda _: refusal)
+    confirming.resolve(None)
+    assert len(told[0].granted) == grants
+    await asyncio.sleep(1)
+    assert len(told) == 1
+
+
+@in_virtual_time
+async def test_the_nodes_of_one_cache_hear_at_once_who_comes_and_goes():
+    leader = LeaderAlone()
+    watching(leader, Member("shop", CacheNode(3, "z", "silent", 1)))
+    await asyncio.sleep(LISTED_SECONDS + 0.1)
+    watching(leader, Member("another", CacheNode(4, "z", "host", 1)))
+    (first,) = watching(leader, MEMBER)
+    for is_leaving, nodes in ((False, [MEMBER.node, OTHER.node]), (True, [MEMBER.node])):
+        held = watching(leader, MEMBER, first.session)
+        watching(leader, OTHER, is_leaving=is_leaving)
+        assert held[0].nodes == nodes
+    held = watching(leader, MEMBER, first.session)
+    leader.watch(is_leaving=True)
+    assert held
+
+
+@pytest.mark.parametrize("source", ["the partition", "another node"])
+@in_virtual_time
+async def test_a_slow_node_gets_every_change_until_it_is_so_far_behind_that_it_is_forgotten(
+    monkeypatch, source
+):
+    size = len(messages.change(b"key", messages.NO_DIGEST))
+    monkeypatch.setattr(
+        subscribers, "CHANGES_BYTES_MAX", size * (2 if source == "the partition" else 1)
+    )
+    leader = LeaderAlone()
+    session = leader.watch().session
+    for count in (1, 2, 0):
+        if source == "the partition":
+            leader.store(("items", b"key", None))
+        else:
+            telling(leader)
+        await asyncio.sleep(2 * TELL_SECONDS)
+        news = leader.watch(session)
+        assert (len(news.changes), news.session == session) == (count * size, bool(count))
+
+
+@in_virtual_time
+async def test_a_write_waits_neither_for_its_own_node_nor_for_one_that_has_left():
+    leader = LeaderAlone()
+    watching(leader, OTHER)
+    leader.watch()
+    told = telling(leader)
+    assert not told
+    leader.watch(is_leaving=True)
+    assert told
+
+
+@in_virtual_time
+async def test_a_grant_ends_when_it_has_not_been_renewed_for_long(monkeypatch):
+    monkeypatch.setattr(subscribers, "FORGET_SECONDS", 3)
+    leader = LeaderAlone()
+    granted = leader.watch().granted
+    for seconds, revoked in ((2.5, []), (2.5, []), (4.5, granted)):
+        await asyncio.sleep(seconds)
+        assert leader.watch().revoked == revoked
+
+
+@in_virtual_time
+async def test_whoever_listened_for_changes_of_replicas_before_still_hears_them():
+    leader = LeaderAlone()
+    leader.on_changed = (heard := []).append
+    Subscribers(SimpleNamespace(host=leader, requests=SimpleNamespace(register=dict, reported={})))
+    leader.on_changed(leader.hosted)
+    assert heard == [leader.hosted]

@@ -19,13 +19,19 @@ from stator_node.engine.transport.frame_format import Status
 from stator_node.features.cache import subscribers
 from stator_node.features.cache.counters import Counters
 from stator_node.features.cache.freshness import hashes_of
+from stator_node.features.cache.subscriber import HELD_SECONDS
 from stator_node.features.cache.subscribers import (
     CACHES,
     CONFIRM_SECONDS,
     LISTED_SECONDS,
     TELL_SECONDS,
 )
-from stator_node.features.cache.subscription import Subscription
+from stator_node.features.cache.subscription import (
+    REFUSED_SECONDS,
+    ROUND_SECONDS,
+    WAY_SECONDS,
+    Subscription,
+)
 from support.caching import CachedCluster, song
 from support.partition_states import MUSIC
 from support.scripted_links import LoopClock
@@ -222,3 +228,93 @@ async def test_a_lease_is_asked_for_once_with_time_for_a_quorum_and_not_of_an_ol
     ((seconds, _),) = leader.asked
     assert seconds > CONFIRM_SECONDS and all(waits)
     assert (older.subscription.acquire(hashes_of(KEY)), older.asked) == (None, [])
+
+
+async def running_beside():
+    """A leader that has granted a lease, under which an item is kept, and holds a request."""
+    leader = ScriptedLeader()
+    leader.partition_of, leader.links.request = lambda *_: MUSIC.descriptor, lambda *_: None
+    leader.answer(RENEWAL)
+    leader.keep()
+    leader.running = asyncio.create_task(leader.subscription.run())
+    await asyncio.sleep(0.01)
+    return leader
+
+
+@in_virtual_time
+async def test_a_failed_watch_is_sent_again_and_a_lease_in_use_is_renewed():
+    leader = await running_beside()
+    leader.asked.pop()[1](Status.UNAVAILABLE, b"")
+    await asyncio.sleep(1)
+    assert [seconds for seconds, _ in leader.asked] == [
+        2 * HELD_SECONDS,
+        CONFIRM_SECONDS + WAY_SECONDS,
+    ]
+
+
+@pytest.mark.parametrize("who", ["the cache node", "the storage node"])
+@in_virtual_time
+async def test_nothing_is_served_or_asked_for_once_either_side_has_left(who):
+    leader = await running_beside()
+    _, answered = leader.asked.pop()
+    if who == "the cache node":
+        leader.subscription.leave()
+        answered(Status.RESULT, messages.news_bytes(RENEWAL))
+    else:
+        leader.nodes.clear()
+    await asyncio.sleep(ROUND_SECONDS)
+    assert leader.subscription.acquire(hashes_of(KEY)) is None
+    assert not leader.is_hit() and leader.asked == []
+
+
+@in_virtual_time
+async def test_a_refused_lease_is_counted_and_not_asked_for_again_at_once():
+    leader = ScriptedLeader()
+    for _ in range(2):
+        leader.answer(RENEWAL._replace(granted=[]))
+        assert leader.subscription.acquire(hashes_of(KEY)) is None
+        await asyncio.sleep(REFUSED_SECONDS + 0.01)
+    leader.answer(RENEWAL)
+    assert leader.subscription._counters.refused_leases == 2
+
+
+@pytest.mark.parametrize(
+    "is_known, nearest, nodes, is_told",
+    [
+        (True, "n1", 2, True),
+        (True, "n1", 1, False),
+        (True, "n2", 2, False),
+        (True, None, 2, False),
+        (False, "n1", 2, False),
+    ],
+)
+@in_virtual_time
+async def test_without_a_leader_the_other_nodes_are_told_through_a_replica_that_knows_them(
+    is_known, nearest, nodes, is_told
+):
+    leader = ScriptedLeader()
+    leader.answer(RENEWAL._replace(nodes=[CacheNode(n, "z", "h", 1) for n in range(nodes)]))
+    leader.partition_of = lambda *_: MUSIC.descriptor if is_known else None
+    leader.leader, leader.nearest = lambda _: None, lambda _: nearest
+    assert (leader.subscription.tell([KEY]) is not None) is is_told
+
+
+@in_virtual_time
+async def test_a_cache_that_need_not_be_fresh_needs_no_lease():
+    leader = ScriptedLeader()
+    leader.contents.rules = CacheRules(is_fresh=False)
+    assert leader.subscription.leases(hashes_of(KEY)) == ()
+
+
+@in_virtual_time
+async def test_its_requests_go_to_the_node_and_not_to_a_partition():
+    leader, addressed = await running_beside(), []
+    leader.links.ask = leader.links.request = lambda *asked: addressed.append((asked[1], asked[3]))
+    leader.asked.pop()[1](
+        Status.RESULT,
+        messages.news_bytes(RENEWAL._replace(nodes=[CacheNode(n, "z", "h", 1) for n in (1, 2)])),
+    )
+    await asyncio.sleep(1)
+    leader.subscription.tell([KEY])
+    leader.subscription.leave()
+    assert addressed == [(0, 0)] * 4

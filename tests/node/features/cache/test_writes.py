@@ -167,3 +167,31 @@ def test_no_other_node_is_told_of_a_batch_that_cannot_be_read():
     cache.answer, cache.telling = failed(error := ValidationException("empty")), Pending()
 
     assert cache.ask("BatchWriteItem", {"RequestItems": {}}).error is error
+
+
+def test_a_batch_that_is_refused_may_have_written_some_so_its_items_are_dropped():
+    it, body = Alone(), {"RequestItems": {"Music": [{"PutRequest": {"Item": {"pk": {"S": "a"}}}}]}}
+    it.answer = b'{"UnprocessedItems":{}}'
+    it.ask("BatchWriteItem", body)
+    assert not it.contents.is_empty
+    it.answer = Pending()
+    it.ask("BatchWriteItem", body)
+    it.answer.fail(ValidationException("one is too large"))
+    assert it.contents.is_empty
+
+
+@pytest.mark.parametrize(
+    "members, answer",
+    [
+        ({"ReturnValues": "ALL_OLD"}, b'{"Attributes":{}}'),
+        ({}, b"{}"),
+        ({"Key": song()}, b'{"Attributes":{}}'),
+    ],
+)
+def test_an_update_keeps_nothing_unless_its_answer_shows_the_new_item_of_a_valid_key(
+    members, answer
+):
+    it = Alone()
+    it.answer = answer
+    assert it.ask("UpdateItem", SET | {"Key": {"pk": {"S": "a"}}} | members).result() == answer
+    assert it.contents.is_empty

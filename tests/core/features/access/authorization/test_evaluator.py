@@ -1,17 +1,29 @@
 """Permissions that are implied, for items not known yet, or of a table in another Region."""
 
 import json
+from dataclasses import replace
+from types import SimpleNamespace
 
 import pytest
 
 from stator_core.errors import ValidationException
 from stator_core.features.access.accounts.account import Account
-from stator_core.features.access.authorization.evaluator import Evaluator, check_principals
+from stator_core.features.access.authorization.evaluator import (
+    SHUTS_OUT,
+    Evaluator,
+    check_effective,
+    check_not_shut_out,
+    check_principals,
+)
 from stator_core.features.access.authorization.required import Permission
+from stator_core.model.policies import context as keys
+from stator_core.model.policies.decisions import IN_DOUBT
+from stator_core.model.policies.principal import administrator
 from support.policy_words import (
     ACCOUNT,
     GET,
     OWN_ITEMS,
+    ROLE,
     ROOT,
     TABLE,
     USER,
@@ -81,3 +93,98 @@ def test_a_resource_policy_may_name_an_account_but_no_user_that_is_missing():
     check(ROOT)
     with pytest.raises(ValidationException, match="Invalid principal"):
         check(USER)
+
+
+def text_of(*statements):
+    return json.dumps(document(*statements))
+
+
+@pytest.mark.parametrize(
+    "statements, need, is_refused",
+    [
+        ([deny(Action="dynamodb:Query", Condition=OWN_ITEMS)], ANY_ITEM | IMPLIED, False),
+        (
+            [],
+            ANY_ITEM
+            | IMPLIED
+            | {"policy": text_of(deny(Principal={"AWS": ROLE}, Condition=OWN_ITEMS))},
+            False,
+        ),
+        (
+            [allow(), deny(Condition={"ForAnyValue:StringEquals": {"dynamodb:LeadingKeys": "a"}})],
+            ANY_ITEM | IMPLIED,
+            True,
+        ),
+        (
+            [allow(), deny(Condition={"Null": {"aws:ResourceTag/team": "true"}})],
+            IMPLIED | UNKNOWN,
+            False,
+        ),
+        ([allow(Condition=OWN_ITEMS)], UNKNOWN, False),
+        (
+            [allow(Condition={"Null": {"aws:SourceIp": "true"}})],
+            UNKNOWN | {"keys": {keys.ATTRIBUTES: ("a",)}},
+            False,
+        ),
+    ],
+)
+def test_only_statements_about_this_caller_action_and_what_is_known_count(
+    statements, need, is_refused
+):
+    assert (
+        bool(Evaluator(10).refusal(user(*statements), Permission(GET, TABLE, **need), {}))
+        is is_refused
+    )
+
+
+@pytest.mark.parametrize(
+    "resource, account", [(TABLE.replace(ACCOUNT, "9" * 12), "9" * 12), ("*", ACCOUNT)]
+)
+def test_a_resource_denies_an_implied_action_to_the_account_by_its_regions_number(
+    resource, account
+):
+    need = Permission(GET, resource, policy=text_of(deny(Principal={"AWS": account})), **IMPLIED)
+    assert DENY in str(Evaluator(10).refusal(user(), need, {}))
+
+
+def test_an_administrators_session_is_bound_by_its_policies():
+    limited = replace(administrator(ACCOUNT), session_policies=())
+    assert "session policy" in str(Evaluator(10).refusal(limited, Permission(GET, TABLE), {}))
+
+
+@pytest.mark.parametrize("is_implied", [True, False])
+def test_a_policy_that_cannot_be_evaluated_refuses_even_an_administrator(is_implied):
+    policy = text_of(deny(Principal="*", Condition={"StringLike": {"aws:UserAgent": "a*"}}))
+    need = Permission(GET, TABLE, policy=policy, is_implied=is_implied)
+    assert IN_DOUBT.reason in str(
+        Evaluator(10).refusal(administrator(ACCOUNT), need, {"aws:useragent": 7})
+    )
+
+
+def test_a_stored_policy_may_name_the_actions_of_a_later_release():
+    need = Permission(
+        GET, TABLE, policy=text_of(allow(Principal="*", Action=[GET, "dynamodb:Later"]))
+    )
+    assert Evaluator(10).refusal(user(), need, {}) is None
+
+
+def test_a_policy_that_takes_away_its_authors_only_allow_shuts_out_all_but_an_administrator():
+    given = (
+        Permission("dynamodb:PutResourcePolicy", TABLE),
+        text_of(allow(Principal={"AWS": ROLE})),
+        {},
+    )
+    check_not_shut_out(administrator("9" * 12), *given)
+    with pytest.raises(ValidationException, match=SHUTS_OUT):
+        check_not_shut_out(user(), *given)
+
+
+def test_a_new_policy_must_name_users_that_exist_and_deny_what_can_be_asked():
+    account = SimpleNamespace(number=ACCOUNT, at=lambda _kind, arn: arn if arn == USER else None)
+    check_principals(text_of(allow(Principal={"AWS": USER})), account)
+    with pytest.raises(ValidationException, match="Invalid policy document"):
+        check_effective(
+            text_of(deny(Principal="*", Resource=TABLE.replace("table/", "tables/"))),
+            TABLE,
+            ACCOUNT,
+        )

@@ -23,3 +23,9 @@ def test_any_other_value_is_left_to_the_full_evaluation(operation):
     for value in ({"S": None}, {"S": "ann", "N": "1"}, {"N": "1"}):
         with pytest.raises(UNUSUAL):
             READERS[operation]({"pk": value})
+
+
+def test_the_keys_of_a_batchs_deletions_count_too():
+    assert OF_BATCHES["BatchWriteItem"](
+        [{"DeleteRequest": {"Key": {"pk": {"S": "ann"}}}}], "pk"
+    ) == ("ann",)

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import pytest
 
-from stator_core.clock import stamp_at
+from stator_core.clock import last_stamp_at, stamp_at
 from stator_core.errors import InvalidExportTimeException, InvalidRestoreTimeException
 from stator_core.features.backups.archive import objects, pool_plan
 from stator_core.features.backups.archive.pool_objects import PoolRecord
 from stator_core.features.backups.archive.timelines import Timeline, Window
 from stator_core.features.backups.archive.unsure_times import (
+    TOLERANCE,
     ClockWatch,
     SureUntil,
     Unsure,
@@ -140,3 +141,56 @@ def test_a_small_step_forwards_makes_nothing_unsure():
 
 def test_a_step_that_was_undone_is_not_undone_again():
     assert refused(spans_after(0, 30, 0, 1.05), 1050, 1250) == []
+
+
+def test_the_ends_of_a_closed_span_are_sure():
+    spans = [Unsure(10, 12, 11, is_open=False)]
+    assert [stamp for stamp in range(20) if span_around(spans, stamp)] == [11]
+
+
+def test_an_open_span_grows_and_a_clock_that_goes_back_before_it_opens_another():
+    span, until = Unsure(5, at(200), at(100)), last_stamp_at(300_000)
+    grown = span._replace(until=until)
+    assert with_future((span,), at(300), at(99)) == (grown,)
+    assert with_future((span,), at(300), at(98)) == (grown, Unsure(0, until, at(98)))
+
+
+def test_spans_that_touch_are_joined_and_stay_open_and_one_before_the_window_goes():
+    spans = [Unsure(1, 5, 2, False), Unsure(10, 20, 11), Unsure(20, 30, 21, False)]
+    assert joined(spans, 5) == (Unsure(10, 30, 11),)
+
+
+@pytest.mark.parametrize(
+    "first, pause, second, is_undone",
+    [
+        (-3, 300, 3, True),
+        (-3, 301, 3, False),
+        (-5, 9_000, 5, True),
+        (-111, 9, 100, True),
+        (-112, 9, 100, False),
+        (-1, 9, 2, False),
+    ],
+)
+def test_a_step_that_undoes_the_last_one_makes_the_time_between_them_unsure(
+    first, pause, second, is_undone
+):
+    watch = ClockWatch(at(1_000), 500)
+    watch.look((), 0, at(1_000 + first), 500)
+    spans = watch.look((), 0, at(1_000 + first + pause + second), 500 + pause)
+    assert [each.since for each in spans] == [at(1_000 + first) - TOLERANCE] * is_undone
+
+
+@pytest.mark.parametrize("newest, since", [(at(1_001), at(996)), (at(1_001) + 1, 0)])
+def test_a_small_step_back_misdates_only_its_seconds_unless_stamps_are_further_ahead(newest, since):
+    assert [it.since for it in ClockWatch(at(1_000), 0).look((), newest, at(997), 0)] == [since]
+
+
+def test_a_span_stays_open_until_the_clock_has_passed_its_end():
+    spans = (Unsure(1, at(9_000), 2),)
+    assert ClockWatch(0, 0).look(spans, 0, at(9_000), 9_000) == spans
+
+
+def test_a_change_at_the_time_of_noticing_is_not_misdated():
+    found = SureUntil(5, 20)
+    found.note(1, 20)
+    assert found.result() == 20

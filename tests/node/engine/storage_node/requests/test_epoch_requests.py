@@ -97,3 +97,16 @@ def test_a_supervisor_without_an_epoch_is_reported_while_it_asks_for_units():
     assert host.epochs.report()["is_steered"]
     host.now += STEERED_SECONDS
     assert not host.epochs.report()["is_steered"]
+
+
+def test_a_node_reports_from_where_the_last_obeyed_command_came():
+    host = Host()
+    for epoch, peer in ((2, "new"), (1, "old")):
+        body = with_epoch(epoch, OperationCode.SPLIT, b"{}")
+        host.epochs.unwrapped(
+            SimpleNamespace(
+                partition_id=7, flags=0, body=body, answer=lambda *_: None, peer_host=peer
+            )
+        )
+    host.make_durable()
+    assert host.epochs.report() == {"epoch": 2, "host": "new"}

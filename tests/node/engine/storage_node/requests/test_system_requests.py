@@ -2,7 +2,10 @@
 
 from types import SimpleNamespace
 
+import pytest
+
 from stator_core.engine.system_partition import records
+from stator_core.engine.system_partition.candidates import Candidate
 from stator_core.engine.system_partition.head import LEASE_SECONDS
 from stator_core.engine.system_partition.records import SYSTEM_PARTITION, Section
 from stator_node.engine.cluster_client.operation_codes import OperationCode
@@ -93,3 +96,37 @@ def test_a_gateway_gets_the_account_again_only_after_a_write_to_it():
 
     assert (len(leader.account(known=0)), leader.account(known=1)) == (1, [])
     assert leader.lease()["gateway_waits"]
+
+
+@pytest.mark.parametrize(
+    "now, epoch, releases, is_free",
+    [(99, 1, False, False), (99, 2, False, True), (0, 1, True, True), (0, 2, True, False)],
+)
+def test_only_the_leading_epoch_renews_or_releases_the_lease(now, epoch, releases, is_free):
+    leader = Leader()
+    leader.now = now
+    leader.ask(OperationCode.SYSTEM_LEASE, epoch=epoch, releases=releases)
+    assert leader.lease()["is_free"] is is_free
+
+
+def test_the_leader_hears_what_standbys_say_of_themselves():
+    leader, said = Leader(), Candidate("standby").to_json()
+    leader.ask(OperationCode.SYSTEM_LEASE, epoch=0, releases=False, candidate=said)
+    assert told(leader.ask(OperationCode.SYSTEM_LEASE, epoch=1, releases=False))["candidates"] == [
+        said
+    ]
+
+
+def test_a_page_ends_once_its_records_exceed_the_limit(monkeypatch):
+    monkeypatch.setattr(
+        system_requests, "PAGE_BYTES", 2 * len(records.stored_key(b"account/1") + b"value")
+    )
+    leader = Leader()
+    for revision in range(1, 6):
+        leader.write(1, revision, b"account/%d" % revision)
+    leader.apply()
+    assert len(leader.account()) == 3
+
+
+def test_no_other_partition_takes_these_requests():
+    assert system_requests.kinds(None).of(SimpleNamespace(partition_id=1), None, None) == {}
