@@ -157,3 +157,17 @@ def test_unannounced_appends_stand_in_for_a_heartbeat_unless_a_read_waits(
         it.do("read_index", "read")
     it.tick(100)
     assert it.raft.deadline() == deadline
+
+
+def test_a_hint_without_a_term_is_taken_as_it_is():
+    it = follower_of_two()
+    it.hear(entries_from(3, 3))
+    it.now = 1_000
+    (sent,) = it.elect().hear(AppendEntriesResponse(3, 1, 3, False, 5, 1_000, 4, 0))
+    assert sent.previous_log_index == 4
+
+
+def test_no_notice_is_planned_while_nothing_new_is_committed():
+    it = leading()
+    it.do("propose", b"x")
+    assert it.raft.deadline() == 100

@@ -365,3 +365,8 @@ def test_an_indexs_partition_begins_as_it_is_and_has_no_expiries_to_empty():
     state = PartitionState(replace(MUSIC.descriptor, table_identifier=4), INDEXED)
     assert begun(state, STAMP) == state
     assert not empties_expiries(state, SimpleNamespace(table=SimpleNamespace(expires_by="at")))
+
+
+def test_an_archive_that_has_nothing_yet_is_owed_everything():
+    left = split(described(MUSIC, MUSIC.table.changed(archive_line="o/a"), 0), 99).state
+    assert {each.after for each in followed(left, left.cursors[0]).spans} == {0}

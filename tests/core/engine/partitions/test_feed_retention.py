@@ -18,6 +18,7 @@ from stator_core.engine.partitions.state import (
 from stator_core.model.feeds import stream_shards
 from stator_core.model.feeds.stream import horizon_at
 from stator_core.model.feeds.stream_shards import Shards
+from support.partition_states import MUSIC, described, streaming
 from support.small_stream import LABEL, NOW, music
 
 HOUR = 3_600_000
@@ -78,3 +79,8 @@ def test_trimming_is_due_for_a_whole_shard_or_for_a_minute_of_records() -> None:
 
 def unasked() -> int | None:
     raise AssertionError("the disk need not be asked")
+
+
+def test_no_trim_is_due_unless_it_goes_further_than_the_last():
+    shards = described(described(MUSIC, streaming("label"), 5), MUSIC.table, 9).shards
+    assert [is_trim_due(shards, trimmed, 50, lambda: None) for trimmed in (49, 50)] == [True, False]

@@ -173,3 +173,9 @@ def test_an_entry_that_is_used_outlasts_newer_ones():
         kept(contents, b"%d" % number)
         assert contents.hit(KEY, 0) is entry
     assert contents.hit(b"0", 0) is None
+
+
+def test_fills_that_have_ended_take_no_memory(contents):
+    kept(contents)
+    kept(contents, b"page", KEY[:12])
+    assert contents._groups == contents._fills == {}

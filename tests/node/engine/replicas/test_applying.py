@@ -25,7 +25,7 @@ from stator_core.raft.messages import (
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.replicas.applying import FILLING_ENTRIES_KEPT
 from stator_node.engine.storage.log_store import read_replica
-from stator_node.engine.transport.frame_format import Status
+from stator_node.engine.transport.frame_format import EVENTUAL, Status
 from support.held_commit import lock_on
 from support.lone_pod import HALF, HIGH, LOW, STATE, TABLE, on_lone_pod, settled, status, stored_key
 from support.lone_raft import change_of
@@ -284,3 +284,27 @@ async def test_all_that_is_committed_is_handed_out_though_it_takes_several_readi
     pod.receive(AppendEntriesResponse(2, 1, 2, True, 5, 0))
     pod.hosted.process()
     assert state.log.handed_out == 5
+
+
+@pytest.mark.parametrize(
+    "flags, lacks_room, applied", [(EVENTUAL, False, 3), (EVENTUAL, True, 2), (0, False, 2)]
+)
+@on_lone_pod
+async def test_deferred_writes_are_applied_for_an_eventual_read_if_there_is_room(
+    pod, flags, lacks_room, applied
+):
+    pod.receive(AppendEntries(3, 1, 9, 2, 2, [Entry(3, 9, NORMAL, write_of(b"a"))], 3, 0))
+    await settled()
+    pod.hosted.lacks_room = lacks_room
+    pod.get(flags=flags)
+    assert pod.hosted.log.applied == applied
+
+
+@on_lone_pod
+async def test_a_replica_that_has_stopped_acknowledges_nothing_that_was_still_being_written(pod):
+    pod.hold_syncs()
+    await commit_from_another(pod, write_of(b"a"))
+    pod.hosted.stop(read_replica(pod.store, 1))
+    pod.sent.clear()
+    await pod.release_syncs()
+    assert pod.sent == []

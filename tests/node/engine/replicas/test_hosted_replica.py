@@ -586,3 +586,10 @@ async def test_a_confirmed_read_runs_as_soon_as_the_writes_before_it_are_stored(
     assert not read.done
     await asyncio.sleep(0.001)
     assert b"Item" in read.result().body
+
+
+@on_lone_pod
+async def test_no_snapshot_is_offered_while_the_log_has_none(pod, monkeypatch):
+    assert pod.hosted.snapshot_message(2)
+    monkeypatch.setattr(LogStore, "snapshot", lambda _: None)
+    assert pod.hosted.snapshot_message(2) is None

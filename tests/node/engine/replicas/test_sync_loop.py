@@ -265,3 +265,12 @@ async def test_any_error_of_a_write_counts_as_a_failure_of_the_disk():
     sync.append([("no such family", b"a", b"v")], None)
     await asyncio.sleep(1)
     assert list(map(type, failures)) == [StorageFailed]
+
+
+def test_batches_of_one_turn_schedule_one_commit():
+    scheduled = []
+    loop = SimpleNamespace(call_soon=lambda *call: scheduled.append(call))
+    sync = SyncLoop(SlowDisk(), loop, None, lambda *_: None)
+    for _ in range(3):
+        sync.append((), None)
+    assert len(scheduled) == 1

@@ -22,7 +22,7 @@ from stator_node.engine.supervisor.election import (
     Election,
     Surroundings,
 )
-from stator_node.engine.supervisor.old_record import RecordRefused
+from stator_node.engine.supervisor.old_record import NotYet, RecordRefused
 from stator_node.engine.system_partition import folder_copy
 from stator_node.engine.system_partition.client import StoreAway
 from stator_node.engine.system_partition.epochs import STEERED_SECONDS, SupervisorLinks, with_epoch
@@ -475,3 +475,26 @@ async def test_a_leader_on_its_folder_stops_when_a_node_knows_an_epoch(upgraded)
     upgraded.epoch = 1
     await asyncio.sleep(1)
     assert leadership.ended.is_set() and health.told == []
+
+
+@in_virtual_time
+async def test_a_rebuild_counts_its_wait_from_when_the_mover_was_given_up(pool, monkeypatch):
+    waits = []
+
+    async def rebuild(_folder, _view, waited, *_):
+        waits.append(waited)
+        raise NotYet("a node is silent")
+
+    monkeypatch.setattr(old_record, "rebuild", rebuild)
+    agree(pool)
+    pool.system.head, pool.has_leader, pool.system.is_free = Head(), True, True
+    pool.begin()
+    await asyncio.sleep(LOST_SECONDS + 2)
+    assert 1 < waits[-1] <= 2
+
+
+@in_virtual_time
+async def test_a_silent_member_is_waited_for_no_longer_than_the_patience(upgraded, monkeypatch):
+    monkeypatch.setattr(Election, "_waited", lambda _: PATIENCE_SECONDS)
+    upgraded.silent = "c"
+    assert (await asyncio.wait_for(upgraded.begin(), 1)).epoch == 0

@@ -32,7 +32,7 @@ from stator_node.engine.transactions.coordinator import (
     UPGRADING,
     Coordinator,
 )
-from stator_node.pending import wait
+from stator_node.pending import Pending, wait
 from support.scripted_calls import ScriptedCalls, key_in
 from support.two_tables import AWAY, BOTH, HOME, add, codes_of, on_two_tables, put
 from support.virtual_hosts import in_virtual_time
@@ -348,3 +348,23 @@ async def test_nothing_is_sent_while_a_node_knows_no_transactions():
         Coordinator(calls).write(TWO_ITEMS, None)
     with pytest.raises(ServiceUnavailable, match=UPGRADING):
         Coordinator(calls).read([])
+
+
+@in_virtual_time
+async def test_a_quick_commit_is_finished_soon_though_another_is_under_way():
+    await asyncio.sleep(100)
+    calls = voting()
+    coordinator, answer, calls.answer = Coordinator(calls), calls.answer, lambda *_: Pending()
+    coordinator.write(TWO_ITEMS, None)
+    await asyncio.sleep(0.01)
+    calls.answer = answer
+    await wait(coordinator.write(TWO_ITEMS, None))
+    await asyncio.sleep(2 * PIGGYBACK_SECONDS_MIN)
+    assert calls.sent[-1][0] is FINISH
+
+
+@in_virtual_time
+async def test_a_vote_that_lacks_an_actions_answer_commits_nothing():
+    calls = ScriptedCalls(lambda *_: orjson.dumps(Verdict(Outcome.DONE, 5, [])))
+    await asyncio.gather(wait(Coordinator(calls).write(TWO_ITEMS, None)), return_exceptions=True)
+    assert [each[0] for each in calls.sent] == [PREPARE]

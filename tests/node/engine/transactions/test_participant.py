@@ -355,3 +355,11 @@ def test_old_items_beyond_a_frames_room_are_left_out_of_the_reasons(monkeypatch)
         True,
         False,
     ]
+
+
+def test_a_read_of_an_item_without_a_lock_reads_no_record():
+    it, read = Replica(), []
+    it.keep(it.key, 9)
+    it.commit.applied_record = read.append
+    it.steps.read(messages.keys_body([it.key]))
+    assert read == []

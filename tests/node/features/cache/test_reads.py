@@ -339,3 +339,9 @@ def test_a_key_that_does_not_fit_the_table_is_refused():
         ("BatchGetItem", {"RequestItems": {"Music": {"Keys": [song()]}}}),
     ):
         assert isinstance(Leaders().ask(operation, body).error, ValidationException)
+
+
+def test_a_page_without_units_is_answered_with_its_entry_from_the_first_read_on():
+    it = Leaders()
+    first, hit = (it.ask("Scan", {"TableName": "Music"}).result() for _ in range(2))
+    assert first is hit

@@ -21,6 +21,7 @@ from stator_node.features.cache.subscriber import HELD_SECONDS
 from stator_node.features.cache.subscribers import (
     LISTED_SECONDS,
     SILENT_SECONDS,
+    SLOW_SECONDS,
     TELL_SECONDS,
     Subscribers,
 )
@@ -387,3 +388,17 @@ async def test_whoever_listened_for_changes_of_replicas_before_still_hears_them(
     Subscribers(SimpleNamespace(host=leader, requests=SimpleNamespace(register=dict, reported={})))
     leader.on_changed(leader.hosted)
     assert heard == [leader.hosted]
+
+
+@in_virtual_time
+async def test_at_the_end_of_its_times_a_node_is_still_known_and_is_waited_for_again():
+    leader, now = LeaderAlone(), 0.0
+    leader.clock = SimpleNamespace(monotonic=lambda: now)
+    session = leader.watch().session
+    telling(leader)
+    await asyncio.sleep(2 * TELL_SECONDS)
+    now = SILENT_SECONDS
+    await asyncio.sleep(HELD_SECONDS)
+    assert leader.watch().session == session
+    now = SLOW_SECONDS
+    assert not telling(leader)

@@ -318,3 +318,12 @@ async def test_its_requests_go_to_the_node_and_not_to_a_partition():
     leader.subscription.tell([KEY])
     leader.subscription.leave()
     assert addressed == [(0, 0)] * 4
+
+
+@in_virtual_time
+async def test_old_refusals_take_no_memory():
+    leader = ScriptedLeader()
+    leader.answer(RENEWAL._replace(granted=[]))
+    leader.running = asyncio.create_task(leader.subscription.run())
+    await asyncio.sleep(1)
+    assert leader.subscription._refused_until == {}

@@ -18,6 +18,7 @@ from stator_operator.pools.observation import ObservedPool
 from stator_operator.pools.planning.auto_scaling import START_SECONDS_MAX, Memory, scale
 from stator_operator.pools.planning.demand import Demand, History, Sample
 from stator_operator.pools.planning.plan import plan
+from stator_operator.pools.planning.scale_in import FULL_FRACTION
 from stator_operator.pools.planning.scaling_record import Decision, ScalingRecord, record_of
 from stator_operator.resources.storage_pool import AutoScaling
 
@@ -465,3 +466,10 @@ def test_an_awaited_pod_is_remembered_while_the_supervisor_is_silent_but_not_ove
     for state, word in (("is_suspended", "suspended"), ("is_in_maintenance", "maintenance")):
         scaled = scale(replace(pool, **{state: True}), *given)
         assert scaled.memory == Memory() and word in scaled.condition.message
+
+
+@pytest.mark.parametrize("fullness, pods", [(FULL_FRACTION, 1), (FULL_FRACTION + 0.01, 2)])
+def test_a_pod_above_the_maximum_leaves_if_its_data_just_fits_into_the_rest(fullness, pods):
+    seen = observed(a_pool())
+    seen = replace(seen, pods=(*seen.pods, WELL.pods[1]))
+    assert decided(disk=2 * fullness, seen=seen, bounds=(1, 1), pods=(2, 1, 1))[0] == (pods, 1, 1)

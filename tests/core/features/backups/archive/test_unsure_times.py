@@ -194,3 +194,7 @@ def test_a_change_at_the_time_of_noticing_is_not_misdated():
     found = SureUntil(5, 20)
     found.note(1, 20)
     assert found.result() == 20
+
+
+def test_a_first_step_just_beyond_the_tolerance_undoes_nothing():
+    assert ClockWatch(at(1_000), 0).look((), 0, at(1_001.05), 0) == ()

@@ -444,3 +444,11 @@ async def test_a_replica_that_replaces_another_is_guarded_by_its_own_range(pod):
 async def test_an_eventual_read_may_be_exactly_as_old_as_the_limit(pod, age, answer):
     pod.node.items._age_of = lambda _: age
     assert status(pod.get(flags=EVENTUAL | CURRENT)) is answer
+
+
+@on_lone_pod
+async def test_no_key_is_checked_for_locks_while_there_are_none(pod):
+    checks = []
+    answer_with(pod, OperationCode.PUT_ITEM, lambda guard: checks.append(guard.locks))
+    pod.put()
+    assert checks == [None]

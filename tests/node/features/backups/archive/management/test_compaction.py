@@ -312,3 +312,16 @@ async def test_a_compaction_at_rest_takes_two_listings_and_a_put():
     requests = requests_to(it.archive)
     await compaction.compact()
     assert [verb for verb, _ in requests] == ["list", "list", "put"]
+
+
+@in_virtual_time
+async def test_a_watermark_whose_put_had_no_answer_is_read_before_it_is_written_again():
+    it = ScriptedArchive()
+    await (compaction := compaction_of(it)).compact()
+    it.settled_covers = lambda _: asyncio.sleep(0, {LINE: [cover(0, 9)]})
+    it.archive.after = lambda verb, name: (away if verb == "put" else at_once)(verb, name)
+    with pytest.raises(StoreFailed):
+        await compaction.compact()
+    it.archive.after, requests = at_once, requests_to(it.archive)
+    await compaction.compact()
+    assert [verb for verb, _ in requests] == ["get", "put"]

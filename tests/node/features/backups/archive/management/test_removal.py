@@ -208,3 +208,13 @@ async def test_exactly_what_no_kept_moment_needs_is_removed_and_bases_before_sli
     assert "/bases/" in next(name for verb, name in requests if verb == "delete")
     await remove_timeline(archive, LINE)
     assert (archive.objects, requests[-1]) == ({}, ("delete", objects.TIMELINES + LINE))
+
+
+@in_virtual_time
+async def test_the_slices_of_a_base_that_stays_are_not_listed_to_their_end():
+    archive = MemoryBucket()
+    archive.objects = {f"{objects.slices_of(LINE, 10)}{number}": b"" for number in range(50)}
+    store_base(archive, 10, 11)
+    requests = requests_to(archive)
+    await remove_unneeded(archive, LINE, [(12, retention.FOREVER)], taken_from=50)
+    assert requests.count(("list", objects.all_slices_of(LINE))) == 2

@@ -452,3 +452,13 @@ async def test_a_span_keeps_its_beginning_while_that_of_another_is_found(it):
     it.days = 0.001
     await it.work._step()
     assert [each.since for each in it.work.unsure] == [1, 7]
+
+
+@in_virtual_time
+async def test_a_silent_timeline_that_has_not_begun_asks_nothing_of_the_store(
+    it,
+):
+    it.record.change_timeline(LINE, began=0)
+    it.days, requests = 0.001, requests_to(it.archive)
+    await it.work._step()
+    assert requests == []

@@ -50,7 +50,10 @@ def changed_state(count, item=b"{}"):
     return State(get, slices, (1, 4), done, ChangedItems(None)), items
 
 
-@pytest.mark.parametrize("size, lengths", [(2, [BATCH_ITEMS, 1]), (BATCH_BYTES // 2, [2, 2, 1])])
+@pytest.mark.parametrize(
+    "size, lengths",
+    [(2, [BATCH_ITEMS, 1]), (BATCH_BYTES // 2, [2, 2, 1]), (BATCH_BYTES - 1, [2, 2])],
+)
 @in_virtual_time
 async def test_items_come_once_from_the_start_on_in_small_batches(size, lengths):
     state, items = changed_state(1 + sum(lengths), bytes(size))

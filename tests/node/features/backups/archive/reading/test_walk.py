@@ -8,7 +8,7 @@ from stator_core.features.backups.archive.bundles import Part
 from stator_core.model.formats import change_format
 from stator_node.features.backups.archive.reading import walk
 from stator_node.features.backups.archive.reading.walk import Known, Walk
-from support.memory_store import MemoryBucket
+from support.memory_store import MemoryBucket, requests_to
 from support.scripted_archive import LINE, change, cover, store_bundle, store_segment
 from support.virtual_hosts import in_virtual_time
 
@@ -97,3 +97,9 @@ async def test_a_later_walk_remembers_few_first_segments_and_still_follows_a_mer
     monkeypatch.undo()
     await (later := Walk(known, LINE, 0, Reach(20, 20), hashes=(2, 3))).run(by_watermarks=False)
     assert later.is_enough()
+
+
+@in_virtual_time
+async def test_a_walk_that_has_skipped_nothing_lists_the_segments_once():
+    requests = requests_to(archive := MemoryBucket())
+    assert await walked(archive, 0, 10, by_watermarks=False) is None and len(requests) == 1

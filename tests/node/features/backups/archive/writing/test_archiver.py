@@ -381,3 +381,12 @@ async def test_a_turn_that_leaves_an_owed_change_asks_for_the_next_at_once():
     feed.archiver._hurry = lambda: hurried.append(True)
     await feed.turn()
     assert hurried
+
+
+@in_virtual_time
+async def test_an_archiver_that_is_not_late_counts_no_waiting_bytes(monkeypatch):
+    monkeypatch.setattr(archiver, "SEGMENT_BYTES", len(b"change"))
+    feed, counted = Feed(10, 20), set()
+    feed.archive.before = lambda *_: asyncio.sleep(0, counted.add(feed.archiver.waiting_bytes))
+    await feed.turn()
+    assert counted == {0}
