@@ -4,9 +4,12 @@ import contextlib
 
 import pytest
 
-from stator_core.raft.messages import TimeoutNow
+from stator_core.raft.membership import encode_change
+from stator_core.raft.messages import FOLLOWER, MEMBERSHIP, Entry, TimeoutNow
+from stator_core.raft.reconfiguration import take_effect
 from stator_core.raft.refusals import LeadershipMoving
 from support.lone_raft import (
+    LoneRaft,
     change_of,
     leading,
     voters,
@@ -56,3 +59,10 @@ def test_a_leader_that_removes_itself_hands_over():
     it = leading()
     it.do("propose_change", change_of("remove", 1))
     assert TimeoutNow(1, 2, 2) in it.acknowledge(2) and not it.raft.leads
+
+
+def test_a_campaign_is_given_up_when_the_configuration_changes():
+    it = LoneRaft()
+    it.do("campaign")
+    take_effect(it.state, Entry(2, 2, MEMBERSHIP, encode_change(change_of("voter", 4))))
+    assert it.raft.role is FOLLOWER

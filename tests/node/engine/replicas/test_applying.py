@@ -166,7 +166,7 @@ async def test_a_deposed_leaders_write_is_answered_by_what_the_next_leader_commi
 
 
 @on_lone_pod
-async def test_an_entry_that_must_wait_holds_up_later_ones_and_can_end_its_batch(pod):
+async def test_an_entry_that_must_wait_holds_up_later_ones(pod):
     hosted, is_ready, ends = pod.hosted, False, []
 
     def applier(_hosted, _stamp, _body, batch):
@@ -308,3 +308,56 @@ async def test_a_replica_that_has_stopped_acknowledges_nothing_that_was_still_be
     pod.sent.clear()
     await pod.release_syncs()
     assert pod.sent == []
+
+
+@pytest.mark.parametrize("asks, ends", [(True, [3, 4]), (False, [4])])
+@on_lone_pod
+async def test_a_batch_ends_at_an_entry_that_must_see_the_store_as_of_its_index(pod, asks, ends):
+    def applier(_hosted, _stamp, _body, batch):
+        batch.when_stored = int if asks else None
+        return True
+
+    stored, pod.host.appliers[EntryKind.ROLL] = [], applier
+    pod.hosted.on_stored["test"] = lambda _: stored.append(pod.hosted.log.applied)
+    await commit_from_another(pod, encode_change(EntryKind.ROLL, 2**62, b""), write_of(b"a"))
+    assert stored == ends
+
+
+@on_lone_pod
+async def test_a_write_is_sent_back_once_a_later_term_has_committed_before_its_index(pod):
+    pod.is_answering, writes = False, []
+    for name in "abc":
+        writes.append(pod.put(name))
+        await settled()
+    pod.receive(AppendEntries(3, 1, 9, 3, 2, [Entry(4, 9, NORMAL, b"")], 0, 0))
+    await settled()
+    pod.receive(Heartbeat(3, 1, 9, 4, 0))
+    await settled()
+    assert list(map(status, writes)) == [Status.RESULT, Status.REDIRECT, Status.REDIRECT]
+
+
+@on_lone_pod
+async def test_applying_writes_refuses_no_write_that_waits_behind_them(pod):
+    pod.is_answering, first = False, pod.put(LOW)
+    await settled()
+    pod.receive(AppendEntriesResponse(2, 1, 2, True, 3, 0))
+    pod.hosted.process()
+    second = pod.put(HIGH)
+    pod.hosted.applying.apply()
+    assert first.done and not second.done and not pod.hosted.applying.has_only_writes
+
+
+@on_lone_pod
+async def test_the_log_of_a_table_that_is_being_filled_stays_short(pod, monkeypatch):
+    monkeypatch.setattr(type(TABLE), "is_being_filled", True)
+    await commit_from_another(pod, *[b""] * FILLING_ENTRIES_KEPT)
+    assert pod.hosted.log.first_index() == 3
+
+
+@on_lone_pod
+async def test_a_write_of_the_log_may_end_while_the_replica_waits_for_its_snapshot(pod, caplog):
+    pod.hold_syncs()
+    await commit_from_another(pod, write_of(b"a"))
+    pod.hosted.begin_rebuilding(9)
+    await pod.release_syncs()
+    assert pod.hosted.rebuilding and "could not go on" not in caplog.text

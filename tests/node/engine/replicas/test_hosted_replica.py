@@ -484,7 +484,9 @@ async def test_only_a_leader_hands_over_and_only_to_a_node_that_is_up(pod):
     assert not pod.hosted.hand_over(bool)
 
 
-@pytest.mark.parametrize("index, term, last", [(1, 1, 3), (2, 2, 3), (2, 5, 2), (9, 5, 9)])
+@pytest.mark.parametrize(
+    "index, term, last", [(1, 1, 3), (2, 2, 3), (3, 2, 3), (2, 5, 2), (9, 5, 9)]
+)
 @on_lone_pod
 async def test_a_snapshot_is_taken_over_durably_and_keeps_the_log_only_where_they_agree(
     pod, index, term, last
@@ -511,6 +513,7 @@ async def test_a_snapshot_is_taken_over_durably_and_keeps_the_log_only_where_the
         max(index, 2),
         last,
     )
+    assert (log.first_index() == 2) is (term < 5)
     assert changed and pod.host.stamps.last >= stamp and hosted.applying.is_durably_frozen
 
 
@@ -556,9 +559,10 @@ async def acknowledged_put(pod):
 @on_lone_pod
 async def test_a_write_that_was_committed_just_before_the_leader_was_deposed_succeeds(pod):
     write = await acknowledged_put(pod)
+    pod.hosted.commit.open.locks[b"known only while it leads"] = False
     pod.depose()
     pod.hosted.process()
-    assert status(write) is Status.RESULT
+    assert status(write) is Status.RESULT and not pod.hosted.commit.open.locks
 
 
 @pytest.mark.parametrize("event", ["it stops", "it is rebuilt"])

@@ -6,6 +6,7 @@ import pytest
 
 from stator_core.engine.partitions.changes import describe_body, learner_body, split_body
 from stator_core.model.formats.entry_format import EntryKind
+from stator_core.raft.messages import RequestVoteResponse, TimeoutNow
 from stator_core.raft.refusals import NotLeader
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.replicas.proposing import PROPOSED_MAX
@@ -146,3 +147,13 @@ async def test_writes_that_waited_for_the_disk_are_proposed_as_soon_as_it_has_sy
     pod.host.process_soon = (woken := []).append
     syncs[0]()
     assert (hosted.writing, woken, hosted.ingestions) == (1, [hosted], 0)
+
+
+@on_lone_pod
+async def test_a_leader_takes_no_write_between_its_election_and_its_first_ready(pod):
+    pod.is_answering = False
+    pod.depose()
+    pod.receive(TimeoutNow(3, 1, 3))
+    await settled()
+    pod.receive(RequestVoteResponse(2, 1, 4, True))
+    assert pod.hosted.raft.leads and not pod.hosted.may_write

@@ -395,7 +395,7 @@ async def test_at_the_end_of_its_times_a_node_is_still_known_and_is_waited_for_a
     leader, now = LeaderAlone(), 0.0
     leader.clock = SimpleNamespace(monotonic=lambda: now)
     session = leader.watch().session
-    telling(leader)
+    assert not telling(leader)
     await asyncio.sleep(2 * TELL_SECONDS)
     now = SILENT_SECONDS
     await asyncio.sleep(HELD_SECONDS)
