@@ -2,8 +2,8 @@
 
 Each replica digests its keys and values as of the index of a SCRUB entry (`scrub_entries.py`), and
 reports the result. One that differs from the majority has bytes that the log did not write, so the
-supervisor has it rebuilt. The walk also checks each item's checksum, which finds flipped bits that
-no client reads. Invariant: equal logs give equal digests, whatever else happens meanwhile.
+supervisor has it rebuilt. RocksDB checks each block on the way, which finds flipped bits that no
+client reads. Invariant: equal logs give equal digests, whatever else happens meanwhile.
 """
 
 from __future__ import annotations
