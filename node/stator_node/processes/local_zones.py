@@ -30,6 +30,7 @@ from stator_node.engine.routing.own_tables import waiting_for_store
 from stator_node.engine.storage import node_identity
 from stator_node.engine.storage.control_store import ControlStore
 from stator_node.engine.storage.folder import DataFolder, FolderRefused, make_private
+from stator_node.engine.storage.memory_budget import allowance
 from stator_node.engine.storage.pool_key import PoolKey, PoolKeyRefused
 from stator_node.engine.supervisor import status
 from stator_node.engine.supervisor.election import Election, Surroundings
@@ -49,12 +50,12 @@ from stator_node.processes.cluster_file import ClusterFile, ClusterFileRefused, 
 from stator_node.processes.control import cluster_control
 from stator_node.processes.features import Features
 from stator_node.processes.gateway import cluster_router
-from stator_node.processes.node_flags import node_flags
 from stator_node.processes.node_processes import HOST, NodeProcesses, folder_of
 from stator_node.processes.serving import gateway_beside, serve_locally
 from stator_node.roles.control import ClusterData
 from stator_node.roles.role import CannotStart
 from stator_node.roles.settings import LocalSettings
+from stator_node.telemetry.settings import TelemetrySettings
 
 logger = logging.getLogger(__name__)
 
@@ -188,6 +189,24 @@ class LostNodes:
                     membership.give_up(self._names[-1])
                     self._names.pop()
             await asyncio.sleep(LOOK_SECONDS)
+
+
+def node_flags(settings: LocalSettings, features: Features) -> tuple[str, ...]:
+    """Return the flags to pass on to the storage processes. Raises CannotStart."""
+    memory = allowance(settings.memory, processes=settings.zones + 1)
+    flags = ["--ttl-round-seconds", str(settings.ttl_round_seconds), "--memory", str(memory)]
+    flags += ["--enforce-capacity"] if settings.enforce_capacity else []
+    if settings.disk_reserve is not None:
+        flags += ["--disk-reserve", str(settings.disk_reserve)]
+    flags += telemetry_flags(settings.telemetry)
+    flags += [flag for feature in features.all for flag in feature.node_flags(settings)]
+    return (*flags, "--test-clock") if settings.test_clock else tuple(flags)
+
+
+def telemetry_flags(telemetry: TelemetrySettings) -> list[str]:
+    """The flags that give a storage process these settings. It inherits the environment."""
+    flags = [f"--otlp-endpoint={telemetry.endpoint}"] if telemetry.endpoint else []
+    return [*flags, f"--trace-sample-ratio={telemetry.trace_sample_ratio}"]
 
 
 async def _start(

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from stator_node.cli.commands import parse
-from stator_node.processes.node_flags import telemetry_flags
+from stator_node.processes.local_zones import telemetry_flags
 from stator_node.telemetry.settings import Collector, attributes_of, settings_of
 
 BASE = {"OTEL_EXPORTER_OTLP_ENDPOINT": "http://base:4318/"}

@@ -29,18 +29,24 @@ from stator_node.engine.feeds.expiry_sweep import ROUND_SECONDS
 from stator_node.engine.feeds.feed_maintenance import FeedMaintenance
 from stator_node.engine.feeds.index_feeder import IndexFeeder
 from stator_node.engine.feeds.sources import LedPartitions, LedReplicas
-from stator_node.engine.ingestion.file_sinks import ClusterFileSink
+from stator_node.engine.ingestion.file_receiver import FileReceiver
+from stator_node.engine.ingestion.file_sinks import RUNS, ClusterFileSink, HandOver
+from stator_node.engine.ingestion.ingest_entries import IngestEntries
 from stator_node.engine.replicas.peer_contact import PeerContact
 from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.engine.replicas.scrub_entries import Scrubbing
 from stator_node.engine.replicas.sync_loop import SyncLoop
+from stator_node.engine.storage.staged_files.kept_files import (
+    FolderKeptFiles,
+    KeptFiles,
+    MemoryKeptFiles,
+)
 from stator_node.engine.storage.worker.range_walks import Walker
 from stator_node.engine.storage_node.catching_up import CatchingUp
 from stator_node.engine.storage_node.partition_load import PartitionLoads
 from stator_node.engine.storage_node.partition_spaces import PartitionSpaces
 from stator_node.engine.storage_node.peer_health import PeerHealth
 from stator_node.engine.storage_node.requests import (
-    ingestion_requests,
     member_requests,
     range_requests,
     replica_requests,
@@ -49,7 +55,10 @@ from stator_node.engine.storage_node.requests import (
 )
 from stator_node.engine.storage_node.requests.item_requests import ItemRequests
 from stator_node.engine.storage_node.requests.node_requests import NodeRequests
-from stator_node.engine.storage_node.requests.partition_requests import PartitionRequests
+from stator_node.engine.storage_node.requests.partition_requests import (
+    PartitionRequests,
+    RequestKinds,
+)
 from stator_node.engine.storage_node.unfit_leader import UnfitLeader
 from stator_node.engine.transactions.lock_resolver import LockResolver
 from stator_node.engine.transport.contacts import Contacts
@@ -63,6 +72,7 @@ from stator_node.engine.usage.deltas import Sources
 from stator_node.engine.usage.meters import Meters
 from stator_node.interfaces import Clock, ItemStore, StorageFailed
 from stator_node.movable_clock import MovableClock
+from stator_node.pending import when_cancelled
 from stator_node.scheduler import scheduler_of
 
 logger = logging.getLogger(__name__)
@@ -214,7 +224,7 @@ def build(
     parts = host, feeder, server, links, requests, items, members, partition_calls, looking
     disks = loads.free_bytes, *_watch_disks(host, view, requests, background), walker
     taking = host, items, requests, folder, lambda: node.room_bytes(), background
-    feeder.file_sink = ClusterFileSink(looking, ingestion_requests.register(*taking))
+    feeder.file_sink = ClusterFileSink(looking, _take_table_files(*taking))
     node: Node = Node(*parts, catching_up, background, ended, *disks, feeder.file_sink, led)
     return node
 
@@ -229,6 +239,32 @@ def _housekeeping(
         loop.create_task(FeedMaintenance(partitions, clock).run()),
         loop.create_task(expiries.run()),
     ]
+
+
+def _take_table_files(
+    host: ReplicaHost,
+    items: PartitionRequests,
+    requests: NodeRequests,
+    folder: Path | None,
+    room_bytes: Callable[[], int],
+    background: list[asyncio.Task[None]],
+) -> HandOver:
+    """Register the requests and entry of `ingestion/`. Tasks join `background`. Raises OSError."""
+    staging = host.snapshot_resources.walker.staging
+    kept: KeptFiles = (
+        MemoryKeptFiles(host.store)
+        if folder is None
+        else FolderKeptFiles(folder, is_sealed=staging.is_sealed)
+    )
+    entries = IngestEntries(host, staging, kept)
+    receiver = FileReceiver(host, kept, room_bytes, entries.news.set)
+    host.register(EntryKind.INGEST, entries.apply)
+    writes = OperationCode.RUN_TICKET, OperationCode.RUN_INGEST
+    items.register(RequestKinds(entries.requests_of, writes=writes))
+    requests.register({OperationCode.RUN_STAGE: receiver.receive})
+    requests.reported[RUNS] = lambda: 1
+    background += host.loop.create_task(entries.run()), when_cancelled(receiver.stop)
+    return receiver.hand_over
 
 
 def _watch_disks(
