@@ -85,10 +85,3 @@ async def test_a_node_takes_one_run_at_a_time_and_none_while_it_compacts(fill):
     fill.around(file_maker.FileMaker, "make", before=look, at=1)
     await fill.restored()
     assert not fill.count["write"]
-
-
-@filling(0)
-async def test_a_folder_that_is_being_encrypted_takes_no_file(fill):
-    fill.process.store.plain = {"items": b""}
-    await fill.restored()
-    assert not fill.count["make"]

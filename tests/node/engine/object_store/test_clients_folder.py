@@ -1,4 +1,4 @@
-"""Links and odd files in a bucket that is a folder. What all stores do: test_store.py."""
+"""Links and odd files in a bucket that is a folder. What all stores do: test_bucket.py."""
 
 import asyncio
 import os

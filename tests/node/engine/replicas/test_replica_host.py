@@ -209,65 +209,6 @@ def test_a_replica_that_is_rebuilt_keeps_nothing_of_its_old_state() -> None:
     virtual_hosts.run(run())
 
 
-def chunk_of(state: PartitionState, sequence: int, *, until: int = 10_000) -> Chunk:
-    """A piece of somebody's snapshot, the last one where `until` is of the past."""
-    return Chunk("transfer", sequence, until, 0, [], state, None)
-
-
-def test_chunks_are_refused_where_another_partition_here_owns_a_part() -> None:
-    async def run() -> None:
-        async with SmallCluster() as cluster:
-            await with_table(cluster)
-            whole = state_of(cluster.leader())
-            await split(cluster)
-            pod = follower_of(cluster)
-            before = content(pod)
-            with pytest.raises(ChunkRefused, match="partition 2 here still owns a part"):
-                host_of(pod).snapshots.chunk_received(1, chunk_of(whole, 0))
-            assert not pod.partitions[1].rebuilding
-            assert content(pod) == before
-
-    virtual_hosts.run(run())
-
-
-@pytest.mark.parametrize(
-    "partition_id,sequence,until,reason",
-    [
-        (7, 0, 10_000, "no replica of the partition is here"),
-        (1, 3, 10_000, "not the chunk that comes next"),
-    ],
-)
-def test_chunks_that_do_not_fit_change_nothing(
-    partition_id: int, sequence: int, until: int, reason: str
-) -> None:
-    async def run() -> None:
-        async with SmallCluster() as cluster:
-            await with_table(cluster)
-            pod = cluster.leader()
-            before = content(pod)
-            chunk = chunk_of(state_of(pod), sequence, until=until)
-            with pytest.raises(ChunkRefused, match=reason):
-                host_of(pod).snapshots.chunk_received(partition_id, chunk)
-            assert content(pod) == before
-            assert pod is cluster.leader()
-
-    virtual_hosts.run(run())
-
-
-def test_a_state_that_stands_already_counts_as_delivered() -> None:
-    async def run() -> None:
-        async with SmallCluster() as cluster:
-            await with_table(cluster)
-            pod = cluster.leader()
-            before = content(pod)
-            chunk = chunk_of(state_of(pod), 0, until=1)
-            assert not host_of(pod).snapshots.chunk_received(1, chunk)
-            assert content(pod) == before
-            assert not pod.partitions[1].rebuilding
-
-    virtual_hosts.run(run())
-
-
 def test_a_pod_hands_over_all_that_it_leads() -> None:
     async def run() -> None:
         async with SmallCluster() as cluster:
@@ -322,7 +263,7 @@ def test_a_replica_stops_at_an_entry_that_it_cannot_apply_and_says_so_once(
             assert answer.status is Status.UNAVAILABLE
             with pytest.raises(ChunkRefused, match="stopped"):
                 host_of(pod).snapshots.chunk_received(
-                    music, chunk_of(state_of(pod, music), 0, until=99)
+                    music, Chunk("transfer", 0, 99, 0, [], state_of(pod, music), None)
                 )
             await cluster.execute("PutItem", TableName="Films", Item={"pk": {"S": "a"}})
 

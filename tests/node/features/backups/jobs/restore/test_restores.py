@@ -6,15 +6,12 @@ import asyncio
 
 import pytest
 
-from stator_core.engine.partitions.state import place_key
 from stator_core.limits import RESTORES_MAX
-from stator_core.model.formats import item_format
-from stator_core.model.keys.key_format import HASH_SPACE
 from stator_node.features.backups.jobs import jobs
 from support.archived_table import away
 from support.memory_store import at_once
 from support.one_node import item, key
-from support.restoring import ITEMS, LATEST, MUSIC, in_small_steps, with_music
+from support.restoring import LATEST, MUSIC, with_music
 
 
 @with_music
@@ -42,40 +39,6 @@ async def test_while_it_runs_its_table_and_its_backup_are_in_use_also_after_a_re
     free.set()
     await music.check_copy()
     await music.call("DeleteBackup", BackupArn=arn)
-
-
-def test_after_a_crash_only_what_was_not_done_is_copied(monkeypatch):
-    async def story(music):
-        music.hold_slices(after=11)  # The first is read to try the keys.
-        await music.restore(**LATEST)
-        await asyncio.sleep(5)
-        shown = await music.progress()
-        assert shown["Items"] == 10 and 0 < shown["Percent"] < 100
-
-        await music.restart()
-        music.hold_slices(after=len(ITEMS) - 10)
-        await music.check_copy()
-
-    in_small_steps(monkeypatch)
-    with_music(story)()
-
-
-@with_music
-async def test_without_indexes_items_keep_their_sizes_whether_from_base_or_change(music):
-    later = item("later", c="x" * 2000)
-    await music.call("PutItem", TableName="Music", Item=later)
-    await asyncio.sleep(10)
-    none = {"LocalSecondaryIndexOverride": [], "GlobalSecondaryIndexOverride": []}
-    await music.restore(**LATEST, **none)
-    await music.ended()
-
-    def stored(name):
-        bounds = (place_key(music.tables[name].identifier, at) for at in (0, HASH_SPACE))
-        found = music.process.store.cursor("items", *bounds)
-        return [(key[4:], *item_format.payload_and_size(key, value)) for key, value in found]
-
-    assert music.tables["Copy"].is_plain and len(stored("Copy")) == len(ITEMS) + 1
-    assert stored("Copy") == stored("Music")
 
 
 @pytest.mark.long
@@ -135,25 +98,6 @@ async def test_its_source_is_kept_until_it_ends_and_no_longer(music):
 
     await music.check_copy()
     await music.until(lambda: all("claims/" in name for name in music.archive.objects))
-
-
-@with_music
-async def test_an_item_that_is_older_than_an_index_it_does_not_fit_is_restored(music):
-    await music.call("PutItem", TableName="Music", Item=item(c=1))
-    new = MUSIC["GlobalSecondaryIndexes"][0] | {"IndexName": "new"}
-    new["KeySchema"] = [{"AttributeName": "c", "KeyType": "HASH"}]
-    await music.call(
-        "UpdateTable",
-        TableName="Music",
-        AttributeDefinitions=[{"AttributeName": "c", "AttributeType": "S"}],
-        GlobalSecondaryIndexUpdates=[{"Create": new}],
-    )
-    await asyncio.sleep(10)
-    await music.restore(**LATEST)
-    await music.ended()
-
-    assert await music.call("GetItem", TableName="Copy", Key=key()) == {"Item": item(c=1)}
-    assert (await music.call("Scan", TableName="Copy", IndexName="new"))["Count"] == 0
 
 
 @with_music

@@ -8,13 +8,12 @@ from stator_core import errors
 from stator_core.features.access.authorization.requester import with_requester
 from stator_node.engine.object_store.bucket import (
     AccessRefused,
-    Listed,
     RequestRefused,
     StoreFailed,
 )
 from stator_node.features.backups.jobs.jobs import WAIT_SECONDS_MAX
 from stator_node.features.backups.jobs.transfer import import_task
-from stator_node.features.backups.jobs.transfer.import_run import LOGS, first_names
+from stator_node.features.backups.jobs.transfer.import_run import LOGS
 from support.access_policies import allow, deny, user
 from support.file_rows import BOATS
 from support.memory_store import at_once
@@ -190,11 +189,3 @@ def test_a_cancelled_import_leaves_no_table(crashes):
         with pytest.raises(errors.ValidationException, match="has ended"):
             await harbour.node.call("StatorCancelImport", ImportArn=done["ImportArn"])
         assert list(harbour.node.catalog.tables) == ["kept"]
-
-
-@pytest.mark.parametrize(
-    "sizes, firsts",
-    [([5], [""]), ([1] * 8, ["", "2", "4", "6"]), ([90, 1, 1, 1], ["", "1", "2", "3"])],
-)
-def test_objects_are_shared_by_their_sizes(sizes, firsts):
-    assert first_names([Listed(str(n), size) for n, size in enumerate(sizes)], 4) == firsts

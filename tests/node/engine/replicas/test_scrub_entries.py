@@ -1,0 +1,65 @@
+"""When a replica takes a digest, and what it does on meeting damage."""
+
+from __future__ import annotations
+
+import asyncio
+
+import pytest
+
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.interfaces import StorageDamaged
+from support import virtual_hosts
+from support.counted_reads import CountedReads
+from support.lone_pod import LOW, on_lone_pod, settled, stored_key
+from support.small_cluster import SmallCluster
+
+
+@pytest.mark.long
+def test_a_pod_that_starts_passes_over_scrubs_and_reads_no_item() -> None:
+    async def story() -> None:
+        async with SmallCluster() as cluster:
+            await cluster.create_table()
+            for number in range(60):
+                item = {"pk": {"S": f"key-{number}"}, "v": {"S": "x" * 30_000}}
+                await cluster.execute("PutItem", TableName="Music", Item=item)
+            await asyncio.sleep(7)
+            leader = cluster.leader()
+            pod = next(each for each in cluster.pods if each is not leader)
+            pod.store.sync()
+            await pod.kill()
+            await cluster.supervisor.actions.ask(leader.node_id, 1, OperationCode.SCRUB, b"{}")
+            reads = CountedReads(pod.store)
+            await pod.start()
+            await asyncio.sleep(7)
+            assert pod.partitions[1].log.applied >= leader.partitions[1].scrubbed.index
+            assert (pod.partitions[1].scrubbed, reads.entries) == (None, 0)
+
+    virtual_hosts.run(story())
+
+
+async def scrub(pod):
+    pod.ask(OperationCode.SCRUB, {})
+    await asyncio.sleep(0.2)
+    return pod.hosted.scrubbed
+
+
+@on_lone_pod
+async def test_a_flipped_byte_changes_the_digest_and_a_later_index_does_not(pod):
+    pod.put()
+    await settled()
+    first, second, key = await scrub(pod), await scrub(pod), stored_key(LOW)
+    assert (second.index, second.digest) == (pod.hosted.log.applied, first.digest)
+
+    pod.store.write([("items", key, pod.store.get(key)[:-1] + b"?")], sync=True)
+    assert (await scrub(pod)).digest != first.digest
+
+
+@on_lone_pod
+async def test_a_damaged_block_gives_no_digest_and_has_the_replica_rebuilt(pod):
+    async def walk():
+        raise StorageDamaged("block checksum mismatch")
+
+    pod.node.walker.still = lambda *_: asyncio.create_task(walk())
+
+    assert await scrub(pod) is None
+    assert pod.hosted.rebuilding

@@ -1,0 +1,73 @@
+"""A snapshot replaces a replica's data only if it fits there, and its chunks come in order."""
+
+import pytest
+
+from stator_node.engine.replicas.snapshot_transfer import Chunk, ChunkRefused
+from support.lone_pod import HIGH, LOW, STATE, on_lone_pod, settled
+
+
+def content(pod):
+    return list(pod.store.cursor("items", b"", b"\xff"))
+
+
+async def filled(pod):
+    pod.put(LOW)
+    pod.put(HIGH)
+    await settled()
+    assert len(content(pod)) == 2
+    return content(pod)
+
+
+def receive(pod, partition_id=1, sequence=0, until=10_000, transfer="first", writes=()):
+    chunk = Chunk(transfer, sequence, until, 0, [*writes], STATE, None)
+    return pod.host.snapshots.chunk_received(partition_id, chunk)
+
+
+@on_lone_pod
+async def test_chunks_are_refused_where_another_partition_here_owns_a_part(pod):
+    before = await filled(pod)
+    await pod.split()
+    pod.depose()
+
+    with pytest.raises(ChunkRefused, match="partition 2 here still owns a part"):
+        receive(pod)
+    assert not pod.hosted.rebuilding
+    assert content(pod) == before
+
+
+@pytest.mark.parametrize(
+    "partition_id, sequence, reason",
+    [(7, 0, "no replica of the partition is here"), (1, 3, "not the chunk that comes next")],
+)
+@on_lone_pod
+async def test_chunks_that_do_not_fit_change_nothing(pod, partition_id, sequence, reason):
+    before = await filled(pod)
+
+    with pytest.raises(ChunkRefused, match=reason):
+        receive(pod, partition_id, sequence)
+    assert content(pod) == before
+    assert pod.hosted.may_write
+
+
+@on_lone_pod
+async def test_a_state_that_stands_already_counts_as_delivered(pod):
+    before = await filled(pod)
+
+    assert not receive(pod, until=1)
+    assert not receive(pod, until=pod.hosted.log.applied)
+    assert content(pod) == before
+    assert not pod.hosted.rebuilding
+
+
+@on_lone_pod
+async def test_two_transfers_are_never_mixed(pod):
+    low, high = await filled(pod)
+    pod.depose()
+    await settled()
+    receive(pod, writes=[("items", *low)])
+    assert content(pod) == [low] and pod.hosted.rebuilding
+
+    receive(pod, transfer="second", writes=[("items", *high)])
+    with pytest.raises(ChunkRefused, match="not the chunk that comes next"):
+        receive(pod, sequence=1, writes=[("items", *low)])
+    assert content(pod) == [high]

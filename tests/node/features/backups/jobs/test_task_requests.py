@@ -1,0 +1,32 @@
+"""A node answers for a task that it cannot do, and clears what a killed process has left."""
+
+import orjson
+
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.features.backups.jobs import task_requests
+from stator_node.features.backups.jobs.item_sinks import TASKS
+from stator_node.pending import wait
+from support.lone_pod import on_lone_pod
+from support.memory_store import MemoryStore
+
+
+@on_lone_pod
+async def test_a_task_of_a_later_release_fails_and_can_be_ended(pod):
+    assert TASKS not in pod.node.requests.report()  # It has no archive yet.
+    task_requests.register(pod.node, MemoryStore(), None)
+    named = {"id": ["job", "one", 0]}
+
+    begun = pod.ask(OperationCode.TASK, named | {"facts": {"work": "new"}, "progress": {}})
+    assert orjson.loads((await wait(begun)).body) == {"failed": "'new'"}
+    assert (await wait(pod.ask(OperationCode.TASK, named))).body == b"{}"
+
+
+@on_lone_pod
+async def test_a_start_removes_the_scratch_files_and_nothing_else(pod, tmp_path):
+    for folder in ("archive-scratch", "rocksdb"):
+        (tmp_path / folder).mkdir()
+        (tmp_path / folder / "file").touch()
+
+    task_requests.register(pod.node, MemoryStore(), tmp_path)
+
+    assert [*tmp_path.glob("*/file")] == [tmp_path / "rocksdb" / "file"]
