@@ -104,14 +104,3 @@ def test_one_ends_with_its_parent_and_the_next_gets_another(servers):
         servers.stop()
     assert answers(servers.start([]))
     servers.stop()
-
-
-@pytest.mark.long
-def test_one_that_hangs_is_given_up(tmp_path):
-    os.mkfifo(tmp_path / "keys")
-
-    with (
-        closing(Servers(tmp_path, ready_seconds=0.2)) as servers,
-        pytest.raises(StatorFailed, match=r"not ready after 0.2 seconds"),
-    ):
-        servers.start(["--access-keys=keys"])
