@@ -49,7 +49,8 @@ class TlsFiles:
         context = PodContext(ssl.PROTOCOL_TLS_CLIENT if connects else ssl.PROTOCOL_TLS_SERVER)
         context.peer_name = self.peer_name
         # Copy this Python's default flags, since `create_default_context` makes no subclass.
-        context.verify_flags = ssl.create_default_context(purpose).verify_flags
+        # They are the same for both purposes, and the other would load the system's authorities.
+        context.verify_flags = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH).verify_flags
         path = self.authority
         try:
             context.load_verify_locations(path)
