@@ -31,7 +31,8 @@ DYNALITE := $(STATOR_CACHE)/dynalite-4.0.0/node_modules/dynalite/cli.js
 OPENSEARCH_PY := $(STATOR_CACHE)/opensearch-py-3.0.0
 VALKEY := $(STATOR_CACHE)/valkey/bin/valkey-server
 # Plugins are named. If pytest found Stator's own, it would compile the whole node a second time.
-PYTEST := $(BIN)/python -m pytest -q --disable-plugin-autoload -p xdist -p timeout -p hypothesispytest
+PYTEST_OPTIONS := -q --disable-plugin-autoload -p timeout -p hypothesispytest
+PYTEST := $(BIN)/python -m pytest $(PYTEST_OPTIONS) -p xdist
 # A worker for each core, and one to fill what the others leave while they wait for a server.
 # A file stays with one worker, which has a server of its own.
 WORKERS ?= $(shell echo $$(($$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN) + 1)))
@@ -89,8 +90,8 @@ kind-down: ## remove the clusters of `make kind`, with their data
 setup: .venv/installed-development ## install the product and everything its tests need into .venv
 
 test: setup ## the tests that take minutes and need Python alone
-	EXAMPLES=$(or $(EXAMPLES),20) $(PYTEST) $(PARALLEL) -m "not long" tests \
-		--ignore=tests/cluster --ignore=tests/differential --ignore=tests/test_tidy.py
+	EXAMPLES=$(or $(EXAMPLES),20) $(BIN)/python -P tests/support/shards.py $(WORKERS) $(PYTEST_OPTIONS) \
+		-m "not long" tests --ignore=tests/cluster --ignore=tests/differential --ignore=tests/test_tidy.py
 
 test-long: test-long-seeds test-long-processes ## what `test` leaves out: the next two (THOROUGH=turn: what CI runs of them)
 

@@ -17,10 +17,10 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 @pytest.fixture(scope="session")
-def clean_run(tmp_path_factory: pytest.TempPathFactory, worker_id: str):
+def clean_run(tmp_path_factory: pytest.TempPathFactory, pytestconfig: pytest.Config):
     """Gives a seed's report. One that has passed in any worker of this session is not rerun."""
     own = tmp_path_factory.getbasetemp()
-    folder = own.parent if worker_id.startswith("gw") else own
+    folder = own.parent if hasattr(pytestconfig, "workerinput") else own
 
     def report_of(kind, seed: int):
         name = f"{kind.__name__}-{seed}"

@@ -1,0 +1,39 @@
+"""The shards of `make test` run every file once, and one failure fails the run."""
+
+from pathlib import Path
+
+import pytest
+
+from support import shards
+
+pytestmark = pytest.mark.long
+NAMES = "abcdefgh"
+
+
+@pytest.fixture(autouse=True)
+def project(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
+    Path("pytest.ini").write_text(f'[pytest]\npythonpath = "{Path(__file__).parent}"\n')
+    for name in NAMES:
+        Path(f"test_{name}.py").write_text(f"def test(): open('ran', 'a').write({name!r})")
+
+
+def test_every_file_runs_once():
+    assert shards.run(3, []) == 0
+    assert sorted(Path("ran").read_text()) == list(NAMES)
+
+
+@pytest.mark.parametrize("shard", ["0/2", "1/2"])
+@pytest.mark.parametrize("fault", ["assert False", "os.kill(os.getpid(), 9)"])
+def test_a_shard_that_fails_or_dies_fails_the_run(shard, fault, capfd):
+    hook = f"def pytest_runtest_call(item):\n if item.config.option.shard == {shard!r}: {fault}"
+    Path("conftest.py").write_text(f"import os\n{hook}")
+
+    assert shards.run(2, []) == 1
+    assert capfd.readouterr().out.endswith("1 of 2 shards FAILED: see above\n")
+
+
+def test_a_shard_may_be_empty_but_not_all():
+    assert shards.run(2, ["-k", "test_a.py"]) == 0
+    assert shards.run(2, ["-k", "nothing"]) == shards.NO_TESTS
