@@ -80,18 +80,18 @@ def take_ready(state: ReplicaState) -> Ready | None:
     elif after:
         # No write is under way, so what these messages acknowledge is durable already.
         messages = messages + after if messages else after
-        state.messages_after_persistence = after = []
+        after = []
     soft_state, told = None, state.soft_state_given
     if told.leader != state.leader or told.role is not state.role:
         soft_state = state.soft_state_given = SoftState(state.leader, state.role)
     read_states = state.read_states
     if not (number or messages or committed or read_states or soft_state):
         return None
+    # Empty lists are replaced too. The shell keeps this Ready until its write is durable, and would
+    # then send acknowledgements that were added meanwhile, whose own write is still under way.
     state.messages = []
-    if after:
-        state.messages_after_persistence = []
-    if read_states:
-        state.read_states = []
+    state.messages_after_persistence = []
+    state.read_states = []
     return Ready(
         number,
         hard_state,
