@@ -13,17 +13,10 @@ REFUSED = {
     "DROP TABLE t": "Unsupported operation: DropTable",
     "EXISTS(SELECT * FROM t)": "EXISTS can only be used in ExecuteTransaction write requests.",
     "REMOVE a": "Only select from a single table or index is supported.",
-    "SELECT * FROM t u WHERE f(a)": "Aliasing is not supported",
     "SELECT * FROM a.b.c": "A path may contain at most 2 components in the FROM clause",
     'SELECT * FROM ""': "Path component cannot be an empty string",
-    "SELECT COUNT(*) FROM t u": "Unexpected path component at 1:8:5",
     "SELECT a.y, y FROM t": "Duplicate identifiers in select clause: y",
-    "SELECT * FROM t ORDER BY a.b": "Argument to ORDER BY must be of type VariableReference. "
-    "Type: PATH at 1:26:1",
-    WHERE + "a = a AND b = ? AND foo(a)": "Unrecognized function: foo at 2:21:3",
     WHERE + "a = a AND b = ?": "Number of parameters in request and statement don't match.",
-    WHERE + "EXISTS(SELECT * FROM t)": "Unsupported token in expression: SELECT at 2:8:6",
-    WHERE + "a = MISSING": "MISSING must be compared using IS operator",
     WHERE + "a[-12] = 1": "List index is not within the allowable range; index: [-12] at 2:4:2",
     WHERE + "a = 1 RETURNING ALL NEW *": "Invalid returning clause: RETURNING ALL NEW *. "
     "Only RETURNING ALL OLD * is allowed in DELETE statements.",

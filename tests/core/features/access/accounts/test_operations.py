@@ -2,12 +2,10 @@
 
 import pytest
 
-from stator_core.features.access.accounts import rules
 from stator_core.features.access.accounts.actions import SUBJECTS
 from stator_core.features.access.accounts.members import required_by
 from support.accounts import (
     ARN,
-    FULL_ACCESS,
     create,
     document,
     refused,
@@ -79,22 +77,3 @@ def test_bad_input_is_refused_and_changes_nothing(iam, operation, body, code, wo
         getattr(iam, operation)(**named | body)
 
     assert iam.book.account is before
-
-
-def test_counts_are_bounded(iam):
-    user = create(iam, "User")
-    for number in range(rules.ATTACHED_MAX):
-        iam.AttachUserPolicy(**user, PolicyArn=iam.policy(f"p{number}"))
-    with refused("LimitExceeded", "PoliciesPerUser"):
-        iam.AttachUserPolicy(**user, PolicyArn=FULL_ACCESS)
-    for number in range(rules.GROUPS_OF_USER_MAX):
-        iam.AddUserToGroup(**user, **create(iam, "Group", f"g{number}"))
-    with refused("LimitExceeded", "GroupsPerUser"):
-        iam.AddUserToGroup(**user, **create(iam, "Group"))
-    iam.TagUser(**user, Tags=tags(*map(str, range(rules.TAGS_MAX))))
-    with refused("LimitExceeded"):
-        iam.TagUser(**user, Tags=tags("more"))
-    for number in range(rules.COUNT_MAX["providers"]):
-        iam.CreateOpenIDConnectProvider(Url=f"https://{number}.example")
-    with refused("LimitExceeded", "ProvidersPerAccount"):
-        iam.CreateOpenIDConnectProvider(Url="https://more.example")

@@ -1,0 +1,56 @@
+"""A Region that a request names must allow it, and any other that it changes must not deny it."""
+
+from dataclasses import replace
+
+import pytest
+
+from stator_core.features.access.authorization.required import ON_ITEMS
+from stator_core.model.tables.replication import Peer, Replication, Strong
+from support.required import ON, TABLE, lookup_of, required
+from support.table_bodies import REGION
+
+EAST, WEST = "us-east-1", "us-west-1"
+EVENTUAL = Replication(REGION, (Peer(EAST, "", ""), Peer(WEST, "", "")))
+STRONG = replace(EVENTUAL, strong=Strong("0" * 16, (REGION, EAST, WEST)))
+
+
+def needs(operation, body, replication=EVENTUAL):
+    return required(
+        operation, body, lookup_of(TABLE.changed(replication=replication), has_regions=True)
+    )
+
+
+@pytest.mark.parametrize(
+    "members, elsewhere",
+    [
+        ({"DeletionProtectionEnabled": True}, []),
+        ({"TableClass": "STANDARD"}, [f"[UpdateTable {it}:Music]" for it in (EAST, WEST)]),
+        (
+            {"ReplicaUpdates": [{"Delete": {"RegionName": EAST}}]},
+            [f"DeleteTableReplica {EAST}:Music", f"[DeleteTable {EAST}:Music]"],
+        ),
+    ],
+)
+def test_an_update_is_evaluated_in_each_region_that_it_changes(members, elsewhere):
+    assert needs("UpdateTable", ON | members) == ["UpdateTable Music", *elsewhere]
+
+
+def test_a_deny_of_the_items_in_any_region_stops_tables_from_being_joined():
+    body = {"GlobalTableName": "Music", "ReplicaUpdates": [{"Create": {"RegionName": "sa-east-1"}}]}
+    tables = ["Music", *(f"{region}:Music" for region in (EAST, WEST, "sa-east-1"))]
+
+    assert set(needs("UpdateGlobalTable", body)) > {
+        f"[{action} {table}]" for action in ON_ITEMS for table in tables
+    }
+
+
+@pytest.mark.parametrize(
+    "action, replication, deleted",
+    [("PAUSE", STRONG, []), ("GIVE_UP", EVENTUAL, [EAST]), ("GIVE_UP", STRONG, [EAST, WEST])],
+)
+def test_giving_up_a_region_counts_as_deleting_the_replicas_that_go(action, replication, deleted):
+    found = needs("StatorUpdateReplication", {"Action": action, "RegionName": EAST}, replication)
+
+    assert [each for each in found if "Delete" in each] == [
+        f"[DeleteTableReplica {region}:Music]" for region in deleted
+    ]
