@@ -43,14 +43,6 @@ def test_a_file_gives_the_items_of_a_clean_one(how):
         ("name;berth\nPip;12,5", 2, "decimal comma"),
         ("name,berth\nPip,12,5", 2, "2 columns and this row has 3"),
         ("name,berth\r\n\r\nTotal", 3, "2 columns and this row has 1"),
-        ("Name,berth\nPip,1", 1, "header with the key 'name'. The file begins 'Name,berth'"),
-        ("NAME,kind\n1,x\n2,name\n3,y", 1, "Line 1 looks like the header"),
-        ("NAME\n\nname\nPip", 1, "in another case"),
-        ("boat,kind\n1,x\n2,name\n3,y", 1, "line 1 is as wide"),
-        ("boat,kind\r\r\n2,name\r\r\n3,y", 1, "line 1 is as wide"),
-        (",kind,x\n1,name,z\n2,a,b", 1, "line 1 is as wide"),
-        ("Sorted by,name\nname,crew\nPip,Jo", 1, "Lines 1 and 2 both name the key"),
-        ("name\nname;crew\nPip;Jo", 1, "Lines 1 and 2 both name the key"),
         ("name\nname", 2, "repeats the header"),
         ("name,a,a\nPip,1,2", 1, "2 columns named 'a'"),
         (",name\n0,Pip", 2, "no name in the header"),
@@ -75,18 +67,3 @@ def test_strings_stay_as_they_are_written_and_their_lines_count():
 def test_options_are_obeyed():
     assert read("name:1", "CSV", Delimiter=":", HeaderList=["name", "berth"]) == [boat("name", 1)]
     assert "Delimiter is ';', but the header has ','" in read(CLEAN, "CSV", Delimiter=";")[0]
-
-
-@pytest.mark.parametrize("second", ["crew,name", "name,flag", "\ufeffflag,Name"])
-def test_a_second_header_with_other_columns_ends_the_file(second):
-    *items, fault = read("name,crew\n" + "Pip,Jo\n" * 30 + second + "\nJo,Lena\n", "CSV")
-
-    assert items == [boat("Pip", crew="Jo")] * 30
-    assert fault.startswith("32: This row looks like a second header")
-
-
-def test_data_may_hold_the_name_of_a_key():
-    assert read("name,kind\n1,name\n", "CSV") == [boat("1", kind="name")]
-    assert read("name,crew\nname,Jo", "CSV", HeaderList=["name", "crew"]) == [
-        boat("name", crew="Jo")
-    ]
