@@ -21,6 +21,7 @@ from typing import Any
 
 from simulation.cluster_observer import ClusterObserver, ObservedDisk
 from simulation.disk import HangingSyncs
+from simulation.durability_checker import check_durable
 from simulation.encrypted_disk import EncryptedDisk, is_sealed, seal_name
 from simulation.network import LinkSettings
 from simulation.world import Node, World
@@ -204,6 +205,7 @@ class ClusterWorld:
         product.walker.staging.name_if_sealed = seal_name(self.world.seed, node.name)
         keep_time(product, node.time)
         product.host.on_changed = self.observer.changed
+        _check_messages(product.host)
         features = Features()
         features.triggers.call = self.call
         storage_role(features, product, self.archive and MemoryStore(archive=self.archive))
@@ -329,6 +331,16 @@ class ClusterWorld:
                     found.append((made, table))
                     nodes = (*nodes[1:], nodes[0]) if parts > 1 else nodes
         return found
+
+
+def _check_messages(host: Any) -> None:
+    send = host.send
+
+    def checked(hosted: Any, message: Any) -> None:
+        check_durable(message, hosted.log)
+        send(hosted, message)
+
+    host.send = checked
 
 
 async def _poll(view: ClusterView, seconds: float) -> None:

@@ -24,6 +24,7 @@ from dataclasses import dataclass, field
 
 from random_faults import RandomFaults
 
+from simulation.durability_checker import check_durable
 from stator_core.raft.membership import MembershipChange
 from stator_core.raft.memory_storage import MemoryStorage
 from stator_core.raft.messages import (
@@ -368,6 +369,7 @@ class World:
     # ------------------------------------------------------------------------------- network
 
     def send(self, machine: Machine, message: Message) -> None:
+        check_durable(message, machine.synced)
         if self.rough and self.chance(0.03):
             if isinstance(message, InstallSnapshot):
                 self.at(20, lambda: self.snapshot_finished(message, delivered=False))
