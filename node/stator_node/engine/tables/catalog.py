@@ -90,15 +90,13 @@ class Catalog:
         self._next = FIRST_IDENTIFIER if stored_next is None else int.from_bytes(stored_next, "big")
         for descriptor in (*self.tables.values(), *self.deleted.values()):
             self._pass_identifiers(descriptor)
+        # Where a successor would go on. `_next` is ahead of it after a change that was refused.
+        self.next_identifier = self._next
 
     def _pass_identifiers(self, descriptor: Table) -> None:
         """Raise the next identifier above this table's: keys of two tables must never mix."""
         used = descriptor.identifier, *(index.identifier for index in descriptor.indexes)
         self._next = max(self._next, *(identifier + 1 for identifier in used))
-
-    @property
-    def next_identifier(self) -> int:
-        return self._next
 
     def serving(self, name: str) -> Table:
         """Return the table with this name or ARN, if it serves item operations.
@@ -153,6 +151,7 @@ class Catalog:
             ("meta", IDENTIFIERS_KEY, self._next.to_bytes(8, "big")),
         ]
         self._write(operations, descriptor, gone=False)
+        self.next_identifier = self._next
         self._remember(descriptor)
 
     def withdraw(self, name: str) -> None:

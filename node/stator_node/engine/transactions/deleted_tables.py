@@ -83,6 +83,9 @@ def announce_gone(view: ClusterView, catalog: Catalog, leaving: Container[int]) 
     for node in view.fresh():
         if missed := node.report.get(TRANSACTIONS, {}).get("missed"):
             living = {table.identifier for table in catalog.tables.values()}
-            if gone := [each for each in missed if each not in living or each in leaving]:
+            # This supervisor may have been replaced, unknown to it and to the node. An identifier
+            # that it never stored is then that of a living table, which its successor has created.
+            given = [each for each in missed if each < catalog.next_identifier]
+            if gone := [each for each in given if each not in living or each in leaving]:
                 code, body = OperationCode.TABLES_GONE, orjson.dumps(gone)
                 view.links.request(node.node_id, 0, code, 0, body, ANSWER_SECONDS)

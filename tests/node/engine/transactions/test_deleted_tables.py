@@ -15,6 +15,7 @@ from stator_core.model.formats.transaction_format import DECISION, LOCK
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.view import TRANSACTIONS
+from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.transactions import deleted_tables, recovery
 from stator_node.engine.transactions.deleted_tables import (
     LOST_SECONDS_MAX,
@@ -23,6 +24,7 @@ from stator_node.engine.transactions.deleted_tables import (
     until_settled,
 )
 from stator_node.engine.transactions.recovery import Recovery
+from stator_node.memory import MemoryItemStore
 from support.scripted_calls import ScriptedCalls
 from support.scripted_links import ScriptedLinks, music, partition
 from support.two_tables import AWAY, BOTH, HOME, on_two_tables
@@ -86,6 +88,24 @@ async def test_a_table_that_has_lost_its_majority_is_deleted_all_the_same(cluste
     assert [1 in pod.partitions for pod in cluster.pods] == [False] * 3
 
 
+@on_two_tables
+async def test_a_replaced_supervisor_does_not_call_its_successors_table_gone(cluster):
+    """It was paused before the tables were created, and the nodes have not seen a later epoch."""
+    outdated = Catalog(MemoryItemStore())
+    next(outdated.identifiers())  # for a CreateTable that it refused, and so never stored
+    # A node reports the primary's table from when it asks for an outcome until it has the answer.
+    for node in cluster.view.fresh():
+        node.report[TRANSACTIONS] = {"missed": [cluster.catalog.tables[HOME].identifier]}
+
+    announce_gone(cluster.view, outdated, ())
+
+    call = await cluster.stop_before(OperationCode.DECIDE, cluster.write(*BOTH))
+    assert await cluster.count(AWAY) == 0  # The read meets the lock, and must leave it.
+    cluster.go_on()
+    await call
+    assert await cluster.counts() == (1, 1)
+
+
 LOWER, UPPER = partition(music(), 1, 0, 9), partition(music(), 2, 9, HASH_SPACE)
 
 
@@ -109,8 +129,9 @@ async def test_a_table_is_settled_only_if_partitions_of_all_hashes_say_so(known,
 def test_a_table_that_only_does_not_answer_is_not_called_gone():
     node = SimpleNamespace(node_id="n1", report={TRANSACTIONS: {"missed": [1, 2, 3]}})
     view = SimpleNamespace(fresh=lambda: [node], links=ScriptedLinks())
+    catalog = SimpleNamespace(tables={"living": music(1), "leaving": music(2)}, next_identifier=4)
 
-    announce_gone(view, SimpleNamespace(tables={"living": music(1), "leaving": music(2)}), {2})
+    announce_gone(view, catalog, {2})
 
     assert [each.members for each in view.links.asked] == [[2, 3]]
 
