@@ -40,6 +40,7 @@ from stator_core.errors import (
 from stator_core.model.feeds.index_entries import BatchRefused
 from stator_core.model.formats.item_format import Damaged
 from stator_core.model.tables.table import Table
+from stator_core.raft.raft import Raft
 from stator_node.engine.cluster_client.operation_codes import NAMES, OperationCode
 from stator_node.engine.cluster_client.partition_call import refusal
 from stator_node.engine.commit.item_executor import ItemExecutor
@@ -82,6 +83,7 @@ OF_BACKGROUND = frozenset(
         *(OperationCode.BULK_PUT, OperationCode.LOAD, OperationCode.FILL),
     )
 )
+OF_PAGES = frozenset((OperationCode.QUERY, OperationCode.SCAN))
 OfBytes = Callable[[bytes], Answer]
 
 
@@ -287,6 +289,8 @@ class PartitionRequests:
             disk.is_checking = False
         if isinstance(answer, bytes):
             request.answer(RESULT, answer)
+        elif request.operation in OF_PAGES:
+            answer.listen(partial(self._settle_page, hosted, hosted.raft, request))
         else:
             answer.listen(partial(self._settle, hosted, request))
 
@@ -317,6 +321,20 @@ class PartitionRequests:
             request.answer(RESULT, pending.result())
         else:
             self._refuse(hosted, request, pending.error)
+
+    def _settle_page(
+        self, hosted: HostedReplica, raft: Raft, request: Request, page: Pending[bytes]
+    ) -> None:
+        """Answer a page that took several turns. `raft` is what the replica had at the first.
+
+        A page of a local index reads the store anew in each slice. If the replica was destroyed or
+        given a snapshot meanwhile, the page may lack items, so it must be read again.
+        """
+        is_here = self._host.partitions.get(hosted.partition_id) is hosted
+        if is_here and hosted.raft is raft and not hosted.rebuilding:
+            self._settle(hosted, request, page)
+        else:
+            request.answer(Status.UNAVAILABLE, b"")
 
     def _refuse(self, hosted: HostedReplica, request: Request, error: BaseException) -> None:
         """Answer an error with the status that tells the sender whether it may retry elsewhere."""
