@@ -137,9 +137,10 @@ class RaftCommit:
         """Return the group that must be applied before a client learns what `item` returned.
 
         Without a lease another leader may have changed the item. Then even an answer that writes
-        nothing waits for an entry, whose commit proves that this replica still led.
+        nothing waits for a new entry, whose commit proves that this replica still led. An entry
+        that was proposed earlier does not prove it, because the other leader may have committed it.
         """
-        return self.group_of(key) or (None if self._has_lease() else self.collecting)
+        return self.group_of(key) if self._has_lease() else self.collecting
 
     def group_of(self, key: bytes) -> Group | None:
         """The newest group in flight that writes this item key."""

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Callable
 
 import pytest
 
 from stator_core.errors import ConditionalCheckFailedException
+from stator_core.raft.messages import NORMAL, AppendEntries, Entry
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.commit.group_commit import Group
 from stator_node.engine.commit.raft_commit import (
     GROUP_BYTES_MAX,
@@ -17,8 +20,10 @@ from stator_node.engine.commit.raft_commit import (
     RaftCommit,
     stored_writes,
 )
+from stator_node.engine.transport.frame_format import Status
 from stator_node.memory import MemoryItemStore
 from stator_node.pending import Pending
+from support.lone_pod import LEASE_SECONDS, LOW, on_lone_pod, settled, status
 
 OK = b"{}"
 NOW = 1_000
@@ -378,3 +383,24 @@ def test_a_failed_disk_is_remembered(writer: Writer) -> None:
     assert (writer.commit.failed, writer.commit.reads_failed) == ("no space left", False)
     writer.commit.storage_failed(OSError("worse"), reads_too=True)
     assert writer.commit.reads_failed
+
+
+@pytest.mark.parametrize(
+    "members", [{"ConditionExpression": "attribute_exists(pk)"}, {"ReturnValues": "ALL_OLD"}]
+)
+@on_lone_pod
+async def test_without_a_lease_an_earlier_entry_does_not_confirm_a_later_answer(pod, members):
+    delete = {"TableName": "Music", "Key": {"pk": {"S": LOW}}}
+    pod.is_answering = False
+    first = pod.ask(OperationCode.DELETE_ITEM, delete)
+    await asyncio.sleep(2 * LEASE_SECONDS)
+    index, term = pod.hosted.raft.last_index, pod.hosted.raft.term
+    # By now another leader may have committed that deletion, and put the item again.
+    second = pod.ask(OperationCode.DELETE_ITEM, delete | members)
+    await settled()
+
+    opening = Entry(index + 1, term + 1, NORMAL, b"")
+    pod.receive(AppendEntries(3, 1, term + 1, index, term, [opening], index + 1, 0))
+    await settled()
+
+    assert (status(first), status(second)) == (Status.RESULT, Status.REDIRECT)
