@@ -177,6 +177,9 @@ class Snapshots:
             self._host.adopt_secret(chunk.state, chunk.secret)
             self._begin_receiving(hosted, chunk.state, chunk.until)
             self._lifecycle.delete_data(chunk.state, hosted)
+            # Claim the incoming range, which a merge may have made larger than the old one.
+            hosted.state = chunk.state
+            self._host.guard(hosted, self._host.sync.write_now, [hosted.record()])
             hosted.arrival = Arrival(self._host.now(), chunk.sender, chunk.size_bytes)
         elif hosted.next_chunk != (chunk.transfer, chunk.sequence):
             raise ChunkRefused("this is not the chunk that comes next")

@@ -1,9 +1,12 @@
 """A snapshot replaces a replica's data only if it fits there, and its chunks come in order."""
 
+from dataclasses import replace
+
 import pytest
 
 from stator_node.engine.replicas.snapshot_transfer import Chunk, ChunkRefused
-from support.lone_pod import HIGH, LOW, STATE, on_lone_pod, settled
+from support.lone_pod import HALF, HIGH, LOW, STATE, TABLE, on_lone_pod, settled
+from support.scripted_links import partition
 
 
 def content(pod):
@@ -18,8 +21,10 @@ async def filled(pod):
     return content(pod)
 
 
-def receive(pod, partition_id=1, sequence=0, until=10_000, transfer="first", writes=()):
-    chunk = Chunk(transfer, sequence, until, 0, [*writes], STATE, None)
+def receive(
+    pod, partition_id=1, sequence=0, until=10_000, transfer="first", writes=(), state=STATE
+):
+    chunk = Chunk(transfer, sequence, until, 0, [*writes], state, None)
     return pod.host.snapshots.chunk_received(partition_id, chunk)
 
 
@@ -71,3 +76,17 @@ async def test_two_transfers_are_never_mixed(pod):
     with pytest.raises(ChunkRefused, match="not the chunk that comes next"):
         receive(pod, sequence=1, writes=[("items", *low)])
     assert content(pod) == [high]
+
+
+@on_lone_pod
+async def test_a_range_that_a_merge_has_added_is_claimed_from_the_first_chunk_on(pod):
+    await pod.split()
+    pod.depose()
+    merged = replace(STATE, absorbed=frozenset({2}))
+    receive(pod, state=merged)
+    # The partition splits again. Its remaining chunks would overwrite the child's newer items.
+    child = replace(merged, descriptor=partition(TABLE, 3, HALF, 2 * HALF))
+    pod.host.lifecycle.begin_empty(3, 1)
+
+    with pytest.raises(ChunkRefused, match="partition 1 here still owns a part"):
+        receive(pod, 3, state=child)
