@@ -44,7 +44,7 @@ from stator_core.raft.refusals import (
     ReplicaDamaged,
     TransferRefused,
 )
-from stator_core.raft.replication import advance_commit, append, broadcast_heartbeat
+from stator_core.raft.replication import advance_commit, append, broadcast_heartbeat, confirm_reads
 from stator_core.raft.state import ReplicaState
 
 
@@ -123,6 +123,7 @@ def _lead_under(state: ReplicaState, configuration: Configuration) -> None:
     # The quorum has changed, so the same answers may give another lease and commit index.
     renew_lease(state)
     advance_commit(state)
+    confirm_reads(state)  # A peer that repeats its answer would not release them.
 
 
 def _leave_office(state: ReplicaState) -> None:

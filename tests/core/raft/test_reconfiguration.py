@@ -5,7 +5,7 @@ import contextlib
 import pytest
 
 from stator_core.raft.membership import encode_change
-from stator_core.raft.messages import FOLLOWER, MEMBERSHIP, Entry, TimeoutNow
+from stator_core.raft.messages import FOLLOWER, MEMBERSHIP, Entry, HeartbeatResponse, TimeoutNow
 from stator_core.raft.reconfiguration import take_effect
 from stator_core.raft.refusals import LeadershipMoving
 from support.lone_raft import (
@@ -66,3 +66,16 @@ def test_a_campaign_is_given_up_when_the_configuration_changes():
     it.do("campaign")
     take_effect(it.state, Entry(2, 2, MEMBERSHIP, encode_change(change_of("voter", 4))))
     assert it.raft.role is FOLLOWER
+
+
+def test_a_read_that_the_new_quorum_has_confirmed_already_is_released():
+    it = leading(voters(1, 2, 3, 4))  # Replica 3 is down.
+    it.do("propose_change", change_of("remove", 4))
+    it.do("read_index", "read")
+    it.acknowledge(2)
+    it.hear(HeartbeatResponse(2, 1, 2, it.now, 1))
+    assert it.reads == []
+    it.acknowledge(4)
+    for peer in (4, 2):
+        it.hear(HeartbeatResponse(peer, 1, 2, it.now, 1))
+    assert [each.context for each in it.reads] == ["read"]
