@@ -180,6 +180,10 @@ class FillPass:
         )
         if hosted.state is None or hosted.state.table.time_to_live != self._setting:
             return True
+        if hosted.is_taking_over or hosted.state.descriptor.range.end > descriptor.range.end:
+            # A merge leaves its items to the unfinished fill, so that must not end at the old
+            # border. The next round goes on from the stored cursor.
+            return True
         self._slices += 1
         if self._position is None or self._slices % FOLLOW_SLICES == 0:
             filled = None if self._position is None else self._position.hex()

@@ -140,6 +140,11 @@ class HostedReplica:
             self.state is not None and self.state.frozen_for is not None
         )
 
+    @property
+    def is_taking_over(self) -> bool:
+        """Whether this leader has proposed a merge that it has not applied yet."""
+        return self._proposing.last_merge > self.log.applied
+
     def node_of(self, replica_id: int) -> str | None:
         """The node that holds a replica of this partition."""
         if (state := self.state) is not self._nodes_in:

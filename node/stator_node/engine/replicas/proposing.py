@@ -59,6 +59,7 @@ class Proposing(Generic[Hosted]):
         self._context = replica_context
         self.term_start = 0  # index of the leader's first entry of its own term, or 0
         self.wall = 0  # index of a split or a freeze that this leader has proposed and not applied
+        self.last_merge = 0  # index of the last MERGE that this leader has proposed
         self._state_all_known: PartitionState | None = None  # Raft knows all of its replicas
 
     def lead(self) -> None:
@@ -67,7 +68,7 @@ class Proposing(Generic[Hosted]):
 
     def lead_no_more(self) -> None:
         """Note that the replica no longer leads. Its proposals are left to the next leader."""
-        self.term_start = self.wall = 0
+        self.term_start = self.wall = self.last_merge = 0
 
     def pass_barrier(self) -> None:
         """Refuse the waiting writes, which were checked before the split or freeze applied."""
@@ -88,6 +89,8 @@ class Proposing(Generic[Hosted]):
         )
         if kind in WRITE_BARRIERS:
             self.wall = index
+        elif kind is EntryKind.MERGE:
+            self.last_merge = index
         return index
 
     def propose_writes(self, *, all_of_it: bool = False) -> None:

@@ -8,13 +8,16 @@ from typing import Any
 import orjson
 import pytest
 
+from stator_core.engine.partitions.merge import freeze_body, merge_body
 from stator_core.engine.partitions.state import EXPIRIES
 from stator_core.errors import InternalServerError
 from stator_core.model.feeds import expiry
 from stator_core.model.feeds.expiry import entry_key, partition_bounds, second_of
+from stator_core.model.formats.entry_format import EntryKind
 from stator_core.model.formats.item_format import payload_of
 from stator_core.model.keys.key_format import HASH_SPACE, hash_of
 from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.feeds import cluster_expiries
 from stator_node.engine.feeds.cluster_expiries import ClusterSweptPartition, FillPass
 from stator_node.engine.feeds.expiry_filling import SLICE_ENTRIES
 from stator_node.engine.replicas.hosted_replica import HostedReplica
@@ -315,3 +318,47 @@ def test_a_damaged_item_has_its_replica_rebuilt_and_goes_by_the_next_leader(
             await cluster.until(lambda: agree(cluster))
 
     virtual_hosts.run(run())
+
+
+@pytest.mark.parametrize("is_applied", [False, True])
+def test_a_merge_during_the_last_slice_of_a_fill_has_its_items_filled_too(
+    monkeypatch, is_applied
+) -> None:
+    fill = cluster_expiries.fill_slice
+
+    async def run() -> None:
+        async with SmallCluster() as cluster:
+
+            async def fill_and_merge(commit: Any, table: Any, partition_id: int, *more: Any) -> Any:
+                position = await fill(commit, table, partition_id, *more)
+                if partition_id == 1:
+                    monkeypatch.undo()
+                    await enabled.wait()
+                    await propose_merge(cluster, 90)
+                    if is_applied:
+                        await cluster.until(lambda: len(replicas(cluster)) == 3)
+                return position
+
+            enabled = asyncio.Event()
+            monkeypatch.setattr(cluster_expiries, "fill_slice", fill_and_merge)
+            await cluster.create_table()
+            await put_many(cluster, {f"{number}": now() + HOUR for number in range(20)})
+            body = {"at_hash": f"{HASH_SPACE // 2:017x}", "child_id": 90}
+            await cluster.ask(cluster.leader().node_id, 1, OperationCode.SPLIT, body)
+            await cluster.until(lambda: cluster.has_leader(90))
+            await enable(cluster)
+            enabled.set()
+            await cluster.until(lambda: len(replicas(cluster)) == 3 and is_filled(cluster))
+
+            assert missing(cluster) == set()
+
+    virtual_hosts.run(run())
+
+
+async def propose_merge(cluster: SmallCluster, right_id: int) -> None:
+    """Freeze a partition, and return in the turn in which partition 1 proposes to take it over."""
+    left, right = (cluster.leader(each).partitions[each] for each in (1, right_id))
+    epochs = left.state.descriptor.generation, right.state.descriptor.range_epoch
+    right.propose_change(EntryKind.FREEZE, freeze_body(*epochs))
+    await cluster.until(lambda: sum(bool(it.state.frozen_for) for it in replicas(cluster)) == 3)
+    left.propose_change(EntryKind.MERGE, merge_body(right.state))
