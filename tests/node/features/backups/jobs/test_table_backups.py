@@ -113,3 +113,18 @@ async def test_a_backup_says_why_it_waits_and_fails_unless_its_table_is_being_de
     assert waiting["TableName"] == "Other" and "does not answer" in waiting["Message"]
     await music.call("DeleteBackup", BackupArn=waiting["Id"])
     await music.until(lambda: "Other" not in music.tables)
+
+
+@with_music
+async def test_a_deletion_makes_its_backup_in_an_empty_store_that_replaces_a_lost_one(music):
+    music.archive.before = away
+    await music.call("DeleteTable", TableName="Music")
+    await asyncio.sleep(10)
+    music.archive.objects.clear()
+    await music.restart()
+    music.archive.before = at_once
+    await music.until(lambda: not music.tables)
+
+    (last,) = await system_backups(music)
+    await music.restore(BackupArn=last["BackupArn"])
+    await music.check_copy()

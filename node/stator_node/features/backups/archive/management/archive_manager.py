@@ -449,7 +449,9 @@ class ArchiveManager:
             self.watermark.advance()
             self.compaction.has_changes = True
         # The feed of a table that is being deleted grows no more, and its last backup needs it.
-        if timeline in self._held or table.status == "DELETING":
+        # But no backup becomes whole on a broken timeline, so the last one is made on a new one.
+        needs_new = work.kept.is_broken and table.recovery_days
+        if timeline in self._held or (table.status == "DELETING" and not needs_new):
             return
         if not table.recovery_days and not self._points.waiting_on(timeline):
             self._end(table, timeline)
