@@ -7,10 +7,12 @@ import asyncio
 import pytest
 
 from stator_node.features.backups.jobs import table_backups
+from support import archived_node
 from support.archived_table import away
 from support.memory_store import at_once
 from support.one_node import item, table_body
 from support.restoring import ITEMS, with_music
+from support.virtual_hosts import in_virtual_time
 
 
 async def system_backups(music):
@@ -128,3 +130,21 @@ async def test_a_deletion_makes_its_backup_in_an_empty_store_that_replaces_a_los
     (last,) = await system_backups(music)
     await music.restore(BackupArn=last["BackupArn"])
     await music.check_copy()
+
+
+@in_virtual_time
+async def test_a_deletion_at_the_start_of_a_folder_that_was_put_back_makes_its_backup():
+    original = await archived_node.music()
+    await asyncio.sleep(5)
+    start_copy = archived_node.copy_of(original)
+    await original.put("a", "second")
+    await asyncio.sleep(5)
+    await original.process.crash()
+
+    copy = start_copy()
+    await copy.process.call("DeleteTable", TableName="Music")
+    await asyncio.sleep(30)
+
+    assert not copy.process.catalog.tables
+    (last,) = copy.archive_manager.retained_points.values()
+    assert await copy.restored(last.moment) == copy.items

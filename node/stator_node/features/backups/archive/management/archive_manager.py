@@ -450,12 +450,13 @@ class ArchiveManager:
             self.compaction.has_changes = True
         # The feed of a table that is being deleted grows no more, and its last backup needs it.
         # But no backup becomes whole on a broken timeline, so the last one is made on a new one.
-        needs_new = work.kept.is_broken and table.recovery_days
+        is_broken = work.kept.is_broken or Progress.of_lost(timeline) in reports
+        needs_new = is_broken and table.recovery_days
         if timeline in self._held or (table.status == "DELETING" and not needs_new):
             return
         if not table.recovery_days and not self._points.waiting_on(timeline):
             self._end(table, timeline)
-        elif work.kept.is_broken or any(each.gives_up for each in reports):
+        elif is_broken or any(each.gives_up for each in reports):
             self._give_up(table, timeline)
 
     async def _check_foreign(self, point: RetainedPoint) -> None:
