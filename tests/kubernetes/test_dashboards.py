@@ -27,7 +27,7 @@ UNSCRAPED = (
     "node/stator_node/engine/supervisor/lacking_copies.py",
     "node/stator_node/features/access/accounts/account_cache.py",
     "node/stator_node/features/global_tables/membership/service.py",
-    "node/stator_node/features/global_tables/replication/senders.py",
+    "node/stator_node/features/global_tables/replication/replicator.py",
     "node/stator_node/features/global_tables/strong/hosted_members.py",
 )
 LATE = ('kind="accessed"', 'kind="throttled"', 'mode="on_demand"')  # hot keys and cost

@@ -56,7 +56,7 @@ class ReplicationRequests:
         requests.reported[REGION_LOGS] = lambda: 1
         requests.reported[COPIES] = lambda: copy_messages.VERSION
         node.background.append(host.loop.create_task(self._replicator.run(node.led_partitions)))
-        node.sources.add_samples(self._replicator.senders.samples)
+        node.sources.add_samples(self._replicator.samples)
 
     def _of(
         self, hosted: HostedReplica, executor: ItemExecutor, guard: KeyGuard
@@ -85,7 +85,7 @@ class ReplicationRequests:
         }
 
     def _progress(self, request: Request) -> None:
-        reports = self._replicator.senders.progress()
+        reports = self._replicator.progress()
         request.answer(Status.RESULT, orjson.dumps(reports, default=list))
 
     def _conflicts(self, request: Request) -> None:

@@ -60,7 +60,7 @@ class LocalReplication:
         self._replicator = Replicator(
             carrier, self._deliver, CopyMeans(walker, Clients(consumed)), clock
         )
-        self.samples = self._replicator.senders.samples
+        self.samples = self._replicator.samples
         self.families = self._replicator.families
         executor.strong_items = StrongItems(
             executor,
@@ -84,7 +84,7 @@ class LocalReplication:
         return 1
 
     async def progress(self) -> list[Progress]:
-        return self._replicator.senders.progress()
+        return self._replicator.progress()
 
     async def conflicts(self, table: Table) -> list[Conflict]:
         return self._replicator.applier.conflicts(table.identifier)

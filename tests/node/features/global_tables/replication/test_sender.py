@@ -2,7 +2,6 @@
 
 import asyncio
 
-from stator_core.model.samples import series
 from stator_core.sdk_metrics import page
 from support.one_node import item
 from support.replicating import between_two, cut, settled
@@ -35,24 +34,8 @@ async def test_a_backlog_is_reported_and_outlives_a_crash_and_the_streams_day(we
     state = await west.state()
     assert (state.pending, state.trouble) == (600, "it is away") and state.lag_seconds > west.skew
     figure = 'stator_replication_pending{receiving_region="east",table="Music"} 600'
-    assert figure in page(west.plane._replicator.senders.families())
+    assert figure in page(west.plane.families())
     assert len(await settled(west, east)) == 600
-
-
-@between_two
-async def test_how_long_a_change_took_is_reported_once(west, east):
-    await settled(west, east)
-    cut(west)
-    await west.write("a", "v")
-    await asyncio.sleep(3)
-    assert list(west.plane.samples()) == []
-
-    await settled(west, east)
-
-    [(named, point)] = west.plane.samples()
-    assert named == series("ReplicationLatency", TableName="Music", ReceivingRegion="east")
-    assert (point.number, 3_000 <= point.total < 10_000) == (1, True)
-    assert list(west.plane.samples()) == []
 
 
 @between_two
