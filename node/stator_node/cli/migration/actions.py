@@ -24,7 +24,7 @@ from stator_node.features.migration.endpoint import POLL_SECONDS, Endpoint, Stop
 from stator_node.features.migration.items import Reader
 from stator_node.features.migration.progress_table import Entry, ProgressItem
 from stator_node.features.migration.settings import WAIT_SECONDS, MigrateSettings, Names
-from stator_node.features.migration.table_migration import source_reader
+from stator_node.features.migration.table_migration import source_reader, stream_readers
 from stator_node.printing import announce, printable
 
 FAILED: Final = 1
@@ -180,7 +180,7 @@ def _is_equal(source: Endpoint, target: Endpoint, names: Names, settings: Migrat
 
 
 def _endpoint(side: str, settings: MigrateSettings, stop: Stop) -> Endpoint:
-    connections = (2 * settings.workers + settings.stream_readers + 2) * len(settings.tables)
+    connections = (2 * settings.workers + stream_readers(settings) + 2) * len(settings.tables)
     return Endpoint(side, getattr(settings, side), connections, stop)
 
 

@@ -43,8 +43,3 @@ class MigrateSettings:
     export: str | None = None
     export_endpoint_url: str | None = None
     output: str = "table"
-
-    @property
-    def stream_readers(self) -> int:
-        """Most calls of a large stream only wait for an empty page, so it gets more threads."""
-        return min(4 * self.workers, 256)

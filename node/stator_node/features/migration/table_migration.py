@@ -68,6 +68,11 @@ def source_reader(source: Endpoint, table: Description, settings: MigrateSetting
     return Reader(source, table, units, settings.workers)
 
 
+def stream_readers(settings: MigrateSettings) -> int:
+    """Most calls of a large stream only wait for an empty page, so it gets more threads."""
+    return min(4 * settings.workers, 256)
+
+
 class TableMigration:
     """One thread calls `run`, and another `save`. `are_all_safe` is about the command's tables."""
 
@@ -149,7 +154,7 @@ class TableMigration:
         with (
             ThreadPoolExecutor(settings.workers) as writing,
             ThreadPoolExecutor(settings.workers) as reading,
-            ThreadPoolExecutor(settings.stream_readers) as following,
+            ThreadPoolExecutor(stream_readers(settings)) as following,
         ):
             try:
                 writer = Writer(self._target, copy, writing, self._lease.check)

@@ -6,6 +6,7 @@ import asyncio
 from collections import Counter
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Final, Protocol
 
 from stator_core.features.triggers.batches import Event
@@ -52,7 +53,7 @@ class Calls:
     last_error: str | None = None
     last_logged: str | None = None
     logged_at: float = 0.0  # by the loop's time
-    objects: asyncio.Semaphore = field(default_factory=lambda: asyncio.Semaphore(OBJECTS_AT_ONCE))
+    objects: asyncio.Semaphore = field(default_factory=partial(asyncio.Semaphore, OBJECTS_AT_ONCE))
 
 
 @dataclass(slots=True)
