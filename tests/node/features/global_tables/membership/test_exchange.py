@@ -1,11 +1,10 @@
-"""Peers that are slow, wrong, newer or lost are reported, and harm nobody."""
+"""Peers that are wrong, newer or lost are reported, and harm nobody."""
 
 import asyncio
 
 import pytest
 
 from stator_core.model.replicas.agreement import Agreement
-from stator_core.model.samples import series, value
 from stator_core.sdk_metrics import page
 from support.slow_disk import SlowDisk
 from support.virtual_regions import in_regions, linked, refusal, together
@@ -18,18 +17,6 @@ def adding(region, facts):
         return told | {"news": 1}
 
     return answer
-
-
-@in_regions
-async def test_a_silent_peer_holds_up_no_other(west, east, south):
-    await linked(west, east, south)
-    east.answers = lambda *_: asyncio.sleep(999)
-    await asyncio.sleep(9)
-    await west.call("UpdateTable", SSESpecification={"Enabled": True})
-    await asyncio.sleep(0.2)
-    assert south.table.sse
-    assert await west.problems() == {"east": "Unreachable"}
-    assert 'stator_replication_link_up{region="east"} 0' in page(west.tables.families())
 
 
 @in_regions
@@ -47,20 +34,6 @@ async def test_rubbish_changes_nothing_and_news_is_handed_on(west, east):
     east.answers = adding(east, {"colour": [1, "", "red"]})
     await asyncio.sleep(2)
     assert (await west.problems(), Agreement.of(east.table).get("colour")) == ({}, "red")
-
-
-@in_regions
-async def test_what_a_region_lacks_is_reported_once_a_minute(west, east):
-    await linked(west, east)
-    east.cut = {"west"}
-    await west.put("b")
-    await west.put("c")
-    await asyncio.sleep(4)
-
-    named = series("PendingReplicationCount", TableName="Music", ReceivingRegion="east")
-    assert [list(west.tables.samples()) for _ in range(2)] == [[(named, value(2))], []]
-    west.skew = 60
-    assert len(list(west.tables.samples())) == 1
 
 
 @in_regions

@@ -1,0 +1,51 @@
+"""Which table of another Region may join, and which answers about it are believed."""
+
+import asyncio
+from types import SimpleNamespace
+
+import pytest
+
+from stator_node.features.global_tables.links.calls import RegionUnreachable
+from stator_node.features.global_tables.membership.joining import (
+    TableSummary,
+    fetch_summary,
+    obstacle,
+)
+from support.virtual_time import run
+
+LIKENESS = {"keys": ["pk"], "times to live": None}
+FIT = TableSummary("id", True, "", {}, LIKENESS)
+
+
+def fetched(looks):
+    context = SimpleNamespace(ask=lambda *_: asyncio.sleep(0, {"looks": looks}))
+    return run(fetch_summary(context, "east", "Music"))
+
+
+@pytest.mark.parametrize(
+    "changes, reason",
+    [
+        ({}, "NotReady"),
+        ({"members": {"south": "other"}}, "AnotherGlobalTable"),
+        ({"parted": "given up"}, "Diverged"),
+        ({"likeness": LIKENESS | {"times to live": "until"}}, "TablesDiffer"),
+    ],
+)
+def test_a_lasting_obstacle_is_named_before_one_that_passes(changes, reason):
+    assert obstacle(LIKENESS, FIT._replace(is_ready=False, **changes), "east").reason == reason
+
+
+@pytest.mark.parametrize("likeness", [{"keys": ["pk"]}, LIKENESS | {"colours": "red"}])
+def test_what_only_one_of_two_releases_knows_is_no_obstacle(likeness):
+    summary = fetched({"Music": FIT._asdict() | {"likeness": likeness, "later": 1}})
+
+    assert obstacle(LIKENESS, summary, "east") is None
+
+
+@pytest.mark.parametrize(
+    "looks", [None, {}, {"Music": {}}, {"Music": FIT._asdict() | {"is_ready": "no"}}]
+)
+def test_an_unreadable_answer_is_not_taken_for_a_missing_table(looks):
+    assert fetched({"Music": None}) is None
+    with pytest.raises(RegionUnreachable, match="cannot be read"):
+        fetched(looks)
