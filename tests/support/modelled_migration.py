@@ -3,6 +3,10 @@
 from __future__ import annotations
 
 import functools
+from types import SimpleNamespace
+
+from stator_node.features.migration.endpoint import Endpoint
+from stator_node.features.migration.settings import Address
 
 
 def in_virtual_time(test):
@@ -11,6 +15,12 @@ def in_virtual_time(test):
         world.play(lambda: test(world, **parameters))
 
     return play
+
+
+def endpoints(world):
+    """Return those of the source and the target, for a test that runs no command."""
+    stop = SimpleNamespace(sleep=world.sleep)
+    return Endpoint("source", Address("old"), 1, stop), Endpoint("target", Address("new"), 1, stop)
 
 
 def ready(world, shards=1, **flags):
