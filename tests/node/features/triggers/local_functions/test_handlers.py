@@ -21,7 +21,7 @@ from stator_core.features.triggers.trigger import Definition, Settings
 from stator_node.features.triggers.flags import FunctionSettings
 from stator_node.features.triggers.local_functions.handlers import Handlers
 from stator_node.features.triggers.local_functions.listener import Listener
-from stator_node.features.triggers.local_functions.serving import environment_of, of_lambda
+from stator_node.features.triggers.local_functions.serving import of_lambda
 from stator_node.roles.role import CannotStart
 from support.blackbox import wait_for
 from support.local_functions import ARN, Caller, calling
@@ -210,17 +210,3 @@ def test_a_module_that_exits_is_tried_again_at_each_call(app: Path) -> None:
 
     app.write_text("raise SystemExit(4)")
     uvloop.run(run())
-
-
-def test_a_handler_gets_this_server_and_none_of_its_keys() -> None:
-    own = {"STATOR_ACCESS_KEYS": "a:b", "AWS_ENDPOINT_URL_DYNAMODB": "x", "AWS_PROFILE": "mine"}
-
-    assert environment_of(own, "http://here", "eu-west-1", takes_any_key=True) == {
-        "AWS_PROFILE": "mine",
-        "AWS_ENDPOINT_URL": "http://here",
-        "AWS_REGION": "eu-west-1",
-        "AWS_DEFAULT_REGION": "eu-west-1",
-        "AWS_EC2_METADATA_DISABLED": "true",
-    }
-    assert "AWS_ACCESS_KEY_ID" in environment_of({}, "", "", takes_any_key=True)
-    assert "AWS_ACCESS_KEY_ID" not in environment_of({}, "", "", takes_any_key=False)

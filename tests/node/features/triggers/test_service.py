@@ -1,0 +1,48 @@
+"""What the control role keeps of triggers, and what it restores from its records."""
+
+import asyncio
+
+import pytest
+
+from stator_core.errors import LimitExceededException
+from stator_core.features.triggers.progress import DELIVERED
+from stator_node.features.triggers import service
+from support.triggering import in_one_process
+
+
+@in_one_process
+async def test_a_table_at_its_limit_takes_changes_but_no_further_trigger(music):
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(service, "TRIGGERS_OF_A_TABLE_MAX", 2)
+        first, second = await music.add(), await music.add()
+        await music.change(is_enabled=False)
+        with pytest.raises(LimitExceededException, match="at most 2 triggers"):
+            await music.add()
+
+        await music.service.delete(first.uuid)
+        third = await music.add()
+
+    assert music.table.triggers == (second.feed, third.feed)
+
+
+@in_one_process
+async def test_counts_outlast_a_change_of_the_trigger_and_a_restart(music):
+    await music.add()
+    await music.put(1, 2)
+    await asyncio.sleep(service.COUNTS_SECONDS + 2)
+    await music.change(is_enabled=False)
+
+    await music.restart()
+
+    assert music.status.counts[DELIVERED] == 2
+
+
+@in_one_process
+async def test_a_description_that_disagrees_with_the_records_is_mended_at_the_start(music):
+    trigger = await music.add()
+    music.process.catalog.save(music.table.changed(triggers=()))
+
+    await music.restart()
+    await asyncio.sleep(1)
+
+    assert music.table.triggers == (trigger.feed,)
