@@ -1,0 +1,55 @@
+"""What a supervisor makes of the operator's requests about one `Trigger` object."""
+
+import asyncio
+import uuid
+
+import pytest
+
+from stator_core.features.triggers.trigger import CONCURRENCY_MAX
+from stator_node.features.operator_api.http_messages import OperatorRequest, Refused
+from stator_node.features.operator_api.triggers import OperatorTriggers
+from support.triggering import AWAY, in_one_process
+
+TARGET = {"url": "http://f", "protocol": "invoke", "timeout_seconds": 3, "headers": {}}
+SPEC = {"uid": "1", "table": "Music", "mapping": {"StartingPosition": "LATEST"}, "target": TARGET}
+
+
+async def put(music, **members):
+    triggers = OperatorTriggers(music.kept, music.process.catalog, music.process.clock)
+    return await triggers.put(OperatorRequest("PUT", ("triggers", "shop", "a"), {}, SPEC | members))
+
+
+@in_one_process
+async def test_a_malformed_request_binds_and_maps_nothing(music):
+    for members, said in (
+        ({"limit": 0}, "limit is from 1"),
+        ({"limit": CONCURRENCY_MAX + 1}, "limit is from 1"),
+        ({"target": TARGET | {"protocol": "kinesis"}}, "invoke or cloudevents"),
+        ({"target": {"url": "http://f"}}, "protocol is missing"),
+    ):
+        with pytest.raises(Refused, match=said):
+            await put(music, **members)
+
+    assert (music.service.triggers, [*music.kept.functions]) == ({}, ["f"])
+
+
+@in_one_process
+async def test_the_uuid_is_that_of_release_0_2_0_so_an_upgrade_keeps_the_mapping(music):
+    name = f"1/{music.table.table_id}/{music.table.latest_stream_label}"
+
+    assert (await put(music))["uuid"] == str(uuid.uuid5(uuid.NAMESPACE_URL, name))
+
+
+@in_one_process
+async def test_a_new_object_of_the_same_name_gets_no_record_that_waited_for_the_old_one(music):
+    music.function.handler = lambda _: AWAY
+    await put(music)
+    await music.put(1)
+    await asyncio.sleep(2)
+
+    new = await put(music, uid="2")
+    music.function.handler = lambda _: None
+    await music.put(2)
+
+    await music.has_taken(2)
+    assert [*music.service.triggers] == [new["uuid"]]
