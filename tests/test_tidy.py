@@ -1,7 +1,6 @@
 """The project's style, as tests about the source itself.
 
-They check what ruff, mypy and import-linter cannot: sizes, names, words, and where tests lie. The
-exceptions stand in the tables below. An entry that is no longer needed fails too.
+They check what ruff, mypy and import-linter cannot: sizes, names, words, and where tests lie.
 """
 
 from __future__ import annotations
@@ -37,171 +36,6 @@ FILE_LINES_MAX = 600  # 400 is the aim
 IMPORTED_FROM_OUTSIDE = {
     "stator_node.client": "users",
     "stator_core.raft.memory_storage": "the tests and the benchmark of Raft",
-}
-
-# Modules with logic that have no test file of their name yet: by folder, the modules and the tests
-# that reach them. A test without a folder lies in the modules' own test folder.
-TESTED_ELSEWHERE = {
-    "core": {"services": "node/api/http/services/test_dispatcher.py"},
-    "core/features/access/accounts": {"descriptions rules": "test_operations.py"},
-    "core/features/access/authorization": {
-        "items shapes statements": "test_operations.py",
-        "backups tables": "node/features/access/authorization/test_full_evaluation.py",
-        "explain_access": "node/features/access/authorization/test_explain.py",
-        "replicas": "node/features/access/authorization/test_other_regions.py",
-        "services": "node/features/access/authorization/test_resource_lookup.py",
-        "triggers": "node/features/access/authorization/test_every_operation.py",
-    },
-    "core/features/backups/archive": {
-        "timelines": "node/features/backups/archive/reading/test_reader.py"
-    },
-    "core/features/cache/clusters": {"changes descriptions": "test_cluster_operations.py"},
-    "core/features/capacity/scaling": {
-        "changes descriptions members settings": "node/features/capacity/scaling/",
-        "replica_requests": "node/features/capacity/scaling/test_replicas.py",
-        "targets": "node/features/capacity/scaling/test_target_store.py",
-    },
-    "core/features/monitoring/cloudwatch": {
-        "alarm_filters": "node/features/monitoring/cloudwatch/test_alarms.py"
-    },
-    "core/features/templates": {
-        "changes": "node/cli/templates/test_actions.py",
-        "descriptions objects": "node/features/templates/test_manifests.py",
-        "template values": "test_stacks.py",
-    },
-    "core/features/triggers": {"members": "test_mappings.py"},
-    "core/features/vectors": {"permissions": "node/features/vectors/test_with_other_features.py"},
-    "core/model/keys": {"vector_rules": "conformance/test_vector_indexes.py"},
-    "core/model/policies": {"checks context": "test_model.py"},
-    "core/raft": {"messages ready refusals": "test_raft.py"},
-    "core/requests/partiql": {
-        "forms key_tests single": "test_writes.py",
-        "support": "test_statement.py",
-    },
-    "core/requests/partiql/grammar": {"tree": "core/requests/partiql/test_statement.py"},
-    "core/requests/tables": {"vector_index": "conformance/test_vector_indexes.py"},
-    "node/api/http/services": {"dialect": "test_dispatcher.py"},
-    "node/cli": {
-        "cluster": "cluster/test_cluster_command.py",
-        "local": "node/processes/test_local.py",
-    },
-    "node/cli/access": {"arguments explain": "node/features/access/authorization/test_explain.py"},
-    "node/cli/backups": {"listing": "node/cli/kubectl/test_main.py"},
-    "node/cli/global_tables": {
-        "actions arguments": "node/features/global_tables/membership/test_stator_operations.py"
-    },
-    "node/cli/migration": {"actions": "node/features/migration/test_command.py"},
-    "node/cli/triggers": {"arguments": "test_actions.py"},
-    "node/cli/usage": {"arguments": "test_actions.py"},
-    "node/engine/cluster_client": {"metrics": "cluster/test_metrics.py"},
-    "node/engine/feeds": {
-        "index_reading": "test_index_rounds.py",
-        "local_index_filling": "node/features/backups/jobs/test_run_writing.py",
-    },
-    "node/engine/ingestion": {"file_maker": "node/features/backups/jobs/test_run_writing.py"},
-    "node/engine/local": {"table_work": "node/engine/tables/test_lifecycle.py"},
-    "node/engine/object_store": {"bucket clouds obstore_buckets settings": "test_store.py"},
-    "node/engine/operations": {
-        "own_region": "node/features/access/authorization/test_every_operation.py",
-        "request_counts": "test_request_metrics.py",
-    },
-    "node/engine/replicas": {
-        "scrub_entries": "test_scrub_comparison.py",
-        "snapshots": "test_replica_host.py",
-    },
-    "node/engine/storage_node/requests": {
-        "ingestion_requests": "node/engine/ingestion/test_file_receiver.py",
-        "item_requests": "test_partition_requests.py",
-        "transaction_requests": "node/engine/transactions/",
-    },
-    "node/engine/supervisor": {"requests": "cluster/test_cluster_command.py"},
-    "node/engine/tables": {"no_regions": "conformance/test_global_tables.py"},
-    "node/engine/usage": {"delivery": "cluster/test_capacity.py"},
-    "node/features/access/accounts": {"replica_account": "simulation/test_election.py"},
-    "node/features/access/audit": {"stage": "node/features/access/audit/"},
-    "node/features/access/authorization": {"fast_path": "test_authorizer.py"},
-    "node/features/backups/archive": {
-        "local node_requests partitions": "node/features/backups/archive/"
-    },
-    "node/features/backups/jobs": {
-        "context service": "node/features/backups/jobs/restore/test_restores.py",
-        "fill_requests item_sinks task_requests": "test_workers.py",
-    },
-    "node/features/backups/jobs/restore": {"restore_task": "test_restores.py"},
-    "node/features/backups/jobs/transfer": {
-        "export_task transfers": "test_exports.py",
-        "import_run import_task": "test_imports.py",
-    },
-    "node/features/cache": {
-        "operator_requests": "operator/caches/test_reconcile.py",
-        "stage": "test_reads.py",
-    },
-    "node/features/capacity/cost": {"watched": "test_costs.py"},
-    "node/features/console/tables": {
-        "archive fields parts samples": "node/features/console/views/"
-    },
-    "node/features/encryption": {"opening purge": "test_encrypted_folder.py"},
-    "node/features/encryption/key_sources": {"key_source": "node/features/encryption/key_sources/"},
-    "node/features/global_tables": {"node_requests": "cluster/test_regions.py"},
-    "node/features/global_tables/links": {"listening": "cluster/test_regions.py"},
-    "node/features/global_tables/membership": {
-        "context joining service": "test_replica_changes.py"
-    },
-    "node/features/global_tables/replication": {
-        "cluster copy_reading": "test_copy_sending.py",
-        "local reading replicator senders": "test_sender.py",
-        "region_log_client": "node/features/global_tables/strong/test_items.py",
-    },
-    "node/features/global_tables/strong": {"hosted_member": "test_items.py"},
-    "node/features/migration": {
-        "comparing progress_table running": "test_table_migration.py",
-        "endpoint listing": "test_bad_days.py",
-        "export_files preparing settings tables": "test_command.py",
-    },
-    "node/features/monitoring/cloudwatch": {"reading": "test_alarms.py"},
-    "node/features/monitoring/usage": {
-        "collector": "node/features/monitoring/insights/test_rules.py"
-    },
-    "node/features/operator_api": {
-        "backups": "operator/backups/test_reconcile.py",
-        "triggers": "operator/triggers/test_reconcile.py",
-    },
-    "node/features/triggers": {
-        "leaders service wiring": "node/features/triggers/delivery/test_deliverer.py"
-    },
-    "node/features/triggers/delivery": {
-        "context": "node/features/triggers/",
-        "deliverers": "test_deliverer.py",
-    },
-    "node/features/triggers/local_functions": {"invocations serving": "test_handlers.py"},
-    "node/features/triggers/targets": {
-        "kinesis": "node/features/triggers/test_kinesis_endpoint.py",
-        "posts": "test_connections.py",
-    },
-    "node/features/vectors": {
-        "loaded_range memory threads": "test_held_index.py",
-        "searches": "test_hosted.py",
-    },
-    "node/item_files": {
-        "csv_header csv_table": "test_csv_rows.py",
-        "ion_values": "test_ion_rows.py",
-    },
-    "node/processes": {
-        "console": "test_console_child.py",
-        "features": "test_control.py",
-        "gateway supervisor": "cluster/test_separate_processes.py",
-        "local_zones": "cluster/",
-        "node_flags": "node/telemetry/test_settings.py",
-        "serving": "test_local.py",
-    },
-    "node/roles": {
-        "archived_records": "node/features/backups/jobs/restore/test_pool_restores.py",
-        "control settings": "node/processes/test_control.py",
-        "storage": "node/processes/test_storage.py",
-        "topics": "node/cli/test_commands.py",
-    },
-    "node/telemetry": {"collector_outages": "test_span_export.py"},
-    "node/testing": {"forking": "test_servers.py"},
 }
 
 BANNED_FILE_NAMES = {"utils", "util", "helpers", "helper", "common", "manager", "misc", "base"}
@@ -513,24 +347,8 @@ def test_every_core_and_node_module_with_logic_has_a_test_file_of_its_name() -> 
         and re.sub(r"(\w+)/\w+/(.*/)?(.+)", r"tests/\1/\2test_\3", path) not in tracked()
         and has_logic(tree_of(path))
     }
-    listed = {
-        f"{folder}/{name}.py"
-        for folder, entries in TESTED_ELSEWHERE.items()
-        for name in " ".join(entries).split()
-    }
 
-    assert without - listed == set(), "these need a test file"
-    assert listed - without == set(), "take these out of TESTED_ELSEWHERE"
-
-
-def test_the_tests_that_stand_in_for_a_modules_own_are_there() -> None:
-    named = [
-        f"tests/{tests}" if "/" in tests else f"tests/{folder}/{tests}"
-        for folder, entries in TESTED_ELSEWHERE.items()
-        for tests in entries.values()
-    ]
-
-    assert [each for each in named if not any(path.startswith(each) for path in tracked())] == []
+    assert without == set()
 
 
 @pytest.mark.parametrize(
