@@ -208,6 +208,8 @@ class KeyManager:
         elif (desired, version) != (key, wrapped.version):
             anew = await asyncio.to_thread(wrap_and_verify, self.source, desired, secret)
             if (desired, anew.version) != (key, wrapped.version):
+                if key == desired:  # The key may have been swapped since it was last checked.
+                    await asyncio.to_thread(self.source.unwrap, desired, wrapped)
                 await asyncio.to_thread(key_sets.save_key, number, KeyRecord(desired, anew))
                 whose = "the folder" if number == FOLDER_KEY_SET else f"table {number}"
                 logger.info("the data keys of %s are wrapped by %s now", whose, anew.version)

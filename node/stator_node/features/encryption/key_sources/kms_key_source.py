@@ -97,9 +97,16 @@ class KmsKeySource:
         versions = self._versions.setdefault(name, [])
         if wrapped.version not in versions:
             versions.append(wrapped.version)
+            self._forget_secrets(name)
         if wrapped.version != versions[-1]:
             raise plugin.failure(f"went back from {versions[-1]} to {wrapped.version}")
         return wrapped
+
+    def _forget_secrets(self, name: str) -> None:
+        """A new version may be another plugin's, which cannot unwrap what the last one could."""
+        for question, outcome in list(self._outcomes.items()):
+            if question[0] == name and isinstance(outcome.answer, bytes):
+                del self._outcomes[question]
 
     def _wrap(self, name: str, secret: bytes) -> Wrapped:
         plugin, wrapped = self._plugin(self._socket, name), self._encrypt(name, secret)

@@ -139,3 +139,16 @@ def test_a_table_that_cannot_be_opened_at_a_start_is_refused_so_that_sdks_retry(
     folder.own.fault = ""
     assert not folder.closed(11)[-1]
     assert folder.store.get(OWN_KEY) == b"item"
+
+
+@pytest.mark.parametrize("kind", [Aws])
+def test_a_wrong_plugin_wraps_nothing_while_the_right_one_s_answer_is_cached(folder):
+    before = dict(folder.key_files)
+    assert folder.serves_for(59)  # Decrypt has just been asked again, and Status is next.
+    folder.kms.keys.clear()
+    folder.kms.rotate("wrong")
+
+    folder.closed(2)
+
+    assert folder.key_files == before
+    assert [*folder.key_manager.failing] == [""]
