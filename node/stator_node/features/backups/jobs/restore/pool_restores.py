@@ -216,10 +216,14 @@ class PoolRestores:
         sources = {each.name: each for each in record.tables}
         for plan in _tables(facts):
             child = self._jobs.get(restores.KIND, _child_name(job, plan))
-            if child is None or (child.failure and child.facts["try"] < facts["try"]):
-                if plan.name not in sources:
-                    raise NotRestorable(f"the archive no longer has table {plan.name}")
+            if child is not None and not (child.failure and child.facts["try"] < facts["try"]):
+                continue
+            if child is not None and self._has_left_its_table(child):
+                self._jobs.start(restores.KIND, child.name, child.facts | {"try": facts["try"]})
+            elif plan.name in sources:
                 await self._start(job, plan, sources[plan.name])
+            else:
+                raise NotRestorable(f"the archive no longer has table {plan.name}")
         if not facts["has_records"]:
             for kind, records in self._opened(record)[0].items():
                 if taken := self._records.kinds[kind].conflicts(records):
@@ -227,6 +231,11 @@ class PoolRestores:
                 self._records.kinds[kind].restore(records)
             facts["has_records"] = True
             self._jobs.save(job)
+
+    def _has_left_its_table(self, failed: RestoreJob) -> bool:
+        """A table that was filled stays if its job then fails, and may still lack its recovery."""
+        table = self._context.filling.table_of(failed)
+        return table is not None and not table.is_being_filled and table.status != "DELETING"
 
     async def _start(self, job: PoolRestoreJob, plan: TablePlan, table: Table) -> None:
         while self._activating() >= ACTIVATING_MAX:  # noqa: ASYNC110  # Other jobs do it.

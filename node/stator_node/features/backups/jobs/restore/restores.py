@@ -4,7 +4,7 @@
 each share copied by a `restore_task.py`.
 
 Each step of a share is on record, so a restart repeats at most one. Invariants: a source of this
-cluster is retained while it is read; a restore that fails leaves no table.
+cluster is retained while it is read; a restore that fails leaves no unfinished table.
 """
 
 from __future__ import annotations

@@ -232,3 +232,17 @@ async def test_a_table_s_missing_key_is_named_before_anything_is_made():
 class NoKeys:
     def check(self, name):
         raise KeyUnknown(name)
+
+
+@in_virtual_time
+async def test_a_new_try_takes_up_the_tables_that_were_filled_when_it_was_cancelled():
+    pool = await lost_pool()
+    await pool.ask(ClientToken="one")
+    await pool.until(lambda: sum(not it.is_being_filled for it in pool.tables.values()) == 2)
+    await pool.ask(Cancel=True)
+    assert (await pool.restore_all())["Message"] == "it was cancelled"
+    made = table_ids(pool)
+
+    assert (await pool.restore_all("two"))["Status"] == "COMPLETED"
+    assert (table_ids(pool), await pool.keys("Bob")) == (made, ["first"])
+    assert all(each.recovery_days for each in pool.tables.values())
