@@ -140,7 +140,7 @@ class BulkRun:
             # marks of the lost one must not count for those, so the series have a random part.
             began = [self._context.clock.now()] * len(self._shares)
             self._job.facts |= {"plan": uuid.uuid4().hex, "stepped_at": began}
-            self._save()
+        self._save()  # The last attempt may have failed to, and marks must rest on what is saved.
         check_repeatable(self._job, self._context.clock.now())
         objects = await self._objects()
         await side_by_side(self._read(table, objects, n) for n in range(len(self._shares)))

@@ -8,6 +8,7 @@ import pytest
 from stator_core.features.access.authorization.requester import with_requester
 from stator_core.model.formats.transaction_format import MEMO, bounds
 from stator_node.engine.object_store.bucket import AccessRefused, Tagged
+from stator_node.engine.system_partition.client import AWAY, StoreAway
 from stator_node.engine.transactions import memo_sweep
 from stator_node.features.backups.jobs import service
 from stator_node.features.backups.jobs.item_sinks import LocalSink
@@ -269,3 +270,26 @@ def test_a_worker_that_has_lost_its_task_writes_nothing_after_the_memos_are_gone
         await bulk.check_left(left, 4)
 
     virtual_hosts.run(main())
+
+
+def refuse_write(*_records, **_options):
+    raise StoreAway(AWAY)
+
+
+def test_it_writes_nothing_on_a_plan_that_could_not_be_saved():
+    @with_boats
+    async def _(bulk):
+        jobs = bulk.process.backups.jobs
+
+        async def lose_the_control_store(_verb, _name):
+            jobs.save = refuse_write
+
+        bulk.bucket.objects["in/a"] = boats(range(4))
+        bulk.bucket.before = lose_the_control_store
+        await bulk.start()
+        await asyncio.sleep(10)
+        assert not await bulk.items()
+
+        bulk.bucket.before = memory_store.at_once
+        del jobs.save
+        assert counts(await bulk.ended()) == ("COMPLETED", 4, 0)
