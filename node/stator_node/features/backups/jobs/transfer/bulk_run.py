@@ -251,18 +251,20 @@ class BulkRun:
         for kind, rows in step.found.items():
             content = await asyncio.to_thread(gzip.compress, "\n".join([*rows, ""]).encode(), 3)
             await self._upload(self._names.rows(number, kind, share.files.get(kind, 0)), content)
-        share.files |= {kind: share.files.get(kind, 0) + 1 for kind in step.found}
-        share.progress = reached
-        self._job.facts["stepped_at"][number] = self._context.clock.now()
         if reached["is_done"]:
             is_stopped = reached["is_stopped"]
             status = outputs.PARTIALLY_PROCESSED if is_stopped else outputs.FULLY_PROCESSED
             read = status, reached["rows"] - is_stopped
+            # This may fail, and another share may then save this one. So nothing changes before.
             self._context.jobs.save_part(self._job, f"read-{share.at}", read)
             if is_stopped and reached["bytes_read"] < listed.size:
                 share.unread = share.unread or listed.name
             share.before = total_of([share.before, reached])
             share.at, share.progress = share.at + 1, bulk_task.BEGINNING
+        else:
+            share.progress = reached
+        share.files |= {kind: share.files.get(kind, 0) + 1 for kind in step.found}
+        self._job.facts["stepped_at"][number] = self._context.clock.now()
         self._save()
         if self._job.facts.get("is_cancelled"):
             raise _Cancelled

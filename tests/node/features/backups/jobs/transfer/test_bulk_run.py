@@ -13,6 +13,7 @@ from stator_node.engine.transactions import memo_sweep
 from stator_node.features.backups.jobs import service
 from stator_node.features.backups.jobs.item_sinks import LocalSink
 from stator_node.features.backups.jobs.transfer import bulk_run, import_run
+from stator_node.features.backups.jobs.workers import Workers
 from support import memory_store, virtual_hosts
 from support.access_policies import allow, deny, user
 from support.bulk_putting import (
@@ -293,3 +294,31 @@ def test_it_writes_nothing_on_a_plan_that_could_not_be_saved():
         bulk.bucket.before = memory_store.at_once
         del jobs.save
         assert counts(await bulk.ended()) == ("COMPLETED", 4, 0)
+
+
+def test_an_object_whose_end_could_not_be_saved_is_not_left_half_counted(monkeypatch):
+    monkeypatch.setattr(Workers, "count", 2)
+    monkeypatch.setattr(bulk_run, "SHARE_BYTES_MIN", 1)
+    run = Workers.run
+
+    async def run_unless_done(workers, job, task, progress, note):
+        assert not progress["is_done"], "the share would loop for ever, and never yield"
+        await run(workers, job, task, progress, note)
+
+    monkeypatch.setattr(Workers, "run", run_unless_done)
+
+    @with_boats
+    async def _(bulk):
+        jobs = bulk.process.backups.jobs
+        save_part = jobs.save_part
+
+        def refuse_once(job, name, part):
+            if name.startswith("read-"):  # The other share's step ends in the same turn.
+                del jobs.save_part
+                refuse_write()
+            save_part(job, name, part)
+
+        jobs.save_part = refuse_once
+        done = await bulk.put({"in/a": boats([1]), "in/b": boats([2])})
+
+        assert counts(done) == ("COMPLETED", 2, 0)
