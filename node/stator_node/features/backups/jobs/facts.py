@@ -116,6 +116,7 @@ class ExportTaskFacts(TaskFacts, TransferFacts):
 class ImportTaskFacts(TaskFacts, TransferFacts, total=False):
     object: str  # its name
     objects: list[str]  # in its place, for a large import
+    sizes: dict[str, int]  # by name, as they were listed. An older supervisor sends none.
 
 
 class BulkPutTaskFacts(TaskFacts, TransferFacts):

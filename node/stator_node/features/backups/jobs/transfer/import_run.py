@@ -160,9 +160,8 @@ class ImportRun:
 
         for each in objects:
             done.turn_to(each)
-            task = Task(
-                share, self._facts("import") | {"object": each.name}, self._table.identifier
-            )
+            facts = self._facts("import", [each]) | {"object": each.name}
+            task = Task(share, facts, self._table.identifier)
             progress = {"rows": done.rows, "bytes_read": done.bytes_read, "is_done": done.is_read}
             await self._context.workers.run(self._job, task, progress, note)
 
@@ -177,14 +176,16 @@ class ImportRun:
 
         for at in range(1 if done.is_read else 0, len(objects), TASK_OBJECTS_MAX):
             some = objects[at : at + TASK_OBJECTS_MAX]
-            facts = self._facts(large_import_task.WORK) | {"objects": [each.name for each in some]}
+            facts = self._facts(large_import_task.WORK, some)
+            facts["objects"] = [each.name for each in some]
             task = Task(share, facts, self._table.identifier, needs=file_sinks.RUNS)
             done.turn_to(some[0])
             progress = large_import_task.progress_of(rows=done.rows)
             await self._context.workers.run(self._job, task, progress, partial(note, some))
 
-    def _facts(self, work: str) -> ImportTaskFacts:
-        return {"work": work, "shown": self._job.facts["shown"], "table": to_json(self._table)}
+    def _facts(self, work: str, objects: list[Listed]) -> ImportTaskFacts:
+        shown, table = self._job.facts["shown"], to_json(self._table)
+        return {"work": work, "shown": shown, "table": table, "sizes": dict(objects)}
 
     async def _note(
         self, share: int, rows: int, bytes_read: int, is_read: bool, wrong: list[Any]

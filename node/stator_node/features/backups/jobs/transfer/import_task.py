@@ -41,11 +41,9 @@ async def steps(context: TaskContext, task: ImportTask, progress: Json) -> Async
 
     async def chunks() -> AsyncIterator[bytes]:
         nonlocal bytes_read
-        with transfers.asking_a_clients_bucket():
-            bucket = context.store.bucket(shown["S3BucketSource"]["S3Bucket"])
-            async for chunk in bucket.read(task.facts["object"]):
-                bytes_read += len(chunk)
-                yield chunk
+        async for chunk in transfers.read_object(context.store, task.facts, task.facts["object"]):
+            bytes_read += len(chunk)
+            yield chunk
 
     async def write_batch() -> None:
         if batch:

@@ -168,11 +168,9 @@ class _Object:
 
     async def _chunks(self) -> AsyncIterator[bytes]:
         self.bytes_read = 0
-        with transfers.asking_a_clients_bucket():
-            bucket = self._context.store.bucket(self._facts["shown"]["S3BucketSource"]["S3Bucket"])
-            async for chunk in bucket.read(self._name):
-                self.bytes_read += len(chunk)
-                yield chunk
+        async for chunk in transfers.read_object(self._context.store, self._facts, self._name):
+            self.bytes_read += len(chunk)
+            yield chunk
 
 
 def _result_of(portion: Steps[Parsed]) -> Parsed:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import AsyncIterator, Iterator
 from contextlib import contextmanager
 from typing import Final, TypeVar
 
@@ -15,11 +15,10 @@ from stator_node.engine.object_store.bucket import (
     NoSuchObject,
     ObjectChanged,
     RequestRefused,
+    Store,
 )
 from stator_node.features.backups.jobs.context import Members
-from stator_node.features.backups.jobs.facts import (
-    TransferJob,
-)
+from stator_node.features.backups.jobs.facts import ImportTaskFacts, TransferJob
 from stator_node.features.backups.jobs.jobs import (
     CANCELLED,
     FOR_ARCHIVE,
@@ -62,6 +61,20 @@ def asking_a_clients_bucket() -> Iterator[None]:
         raise TransferFailed(KMS_FAILURE, str(error)) from None
     except RequestRefused as error:
         raise TransferFailed("S3RequestRefused", str(error)) from None
+
+
+async def read_object(store: Store, facts: ImportTaskFacts, name: str) -> AsyncIterator[bytes]:
+    """Yield an import's object in parts. Raises TransferFailed if it has not the size listed.
+
+    A later try passes over the rows that were counted, so it would mix two versions of a file.
+    """
+    size = 0
+    with asking_a_clients_bucket():
+        async for chunk in store.bucket(facts["shown"]["S3BucketSource"]["S3Bucket"]).read(name):
+            size += len(chunk)
+            yield chunk
+        if size != facts.get("sizes", {}).get(name, size):
+            raise ObjectChanged(f"{name} changed during the import")
 
 
 def check_allowed(refusal: str | None) -> None:

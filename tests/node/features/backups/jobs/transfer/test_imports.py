@@ -13,7 +13,7 @@ from stator_node.engine.object_store.bucket import (
 )
 from stator_node.features.backups.jobs.jobs import WAIT_SECONDS_MAX
 from stator_node.features.backups.jobs.transfer import import_task
-from stator_node.features.backups.jobs.transfer.import_run import LOGS
+from stator_node.features.backups.jobs.transfer.import_run import LOGS, ImportRun
 from support.access_policies import allow, deny, user
 from support.file_rows import BOATS
 from support.memory_store import at_once
@@ -79,6 +79,24 @@ def test_a_file_that_changes_halfway_leaves_no_table():
         harbour.bucket.objects["a.csv"] = b"name\nother"
 
         assert (await harbour.ended(begun))["FailureCode"] == "S3ObjectChanged"
+        assert not harbour.node.catalog.tables
+
+
+@pytest.mark.parametrize("by_files", [False, True])
+@pytest.mark.parametrize("content", [b"name\nAl", b"name\nPip\nAl"])
+def test_a_file_that_changes_between_a_tasks_tries_leaves_no_table(monkeypatch, by_files, content):
+    monkeypatch.setattr(ImportRun, "_sorts_needed", lambda *_: int(by_files))
+
+    @in_a_harbour
+    async def _(harbour):
+        async def replace_once(verb, name):
+            if verb == "get":
+                harbour.bucket.objects[name], harbour.bucket.before = content, at_once
+                raise StoreFailed("the connection is lost")
+
+        harbour.bucket.objects["b.csv"], harbour.bucket.before = FILES["b.csv"], replace_once
+
+        assert (await harbour.ended(await start(harbour))).get("FailureCode") == "S3ObjectChanged"
         assert not harbour.node.catalog.tables
 
 
