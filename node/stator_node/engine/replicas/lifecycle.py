@@ -194,6 +194,9 @@ class ReplicaLifecycle:
             done()
 
         self._host.sync.append(operations, durable)
+        # A snapshot may take the range from now on. If that became durable without the tombstone,
+        # the range would have two owners after a crash.
+        self._host.sync.write_queued()
 
     def _forget_replica(self, hosted: HostedReplica, tombstone: ReplicaRecord) -> None:
         """Stop running a replica, and keep late messages from creating it again."""

@@ -71,6 +71,10 @@ class SyncLoop:
         self._store.write(operations, sync=False)
         self.append((), lambda: None)
 
+    def write_queued(self) -> None:
+        """Write the batches that wait, so that no later write becomes durable before them."""
+        self._waiting = self._write()
+
     async def durable(self) -> None:
         """Return when all that was written so far is durable."""
         synced = asyncio.Event()

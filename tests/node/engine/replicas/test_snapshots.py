@@ -90,3 +90,19 @@ async def test_a_range_that_a_merge_has_added_is_claimed_from_the_first_chunk_on
 
     with pytest.raises(ChunkRefused, match="partition 1 here still owns a part"):
         receive(pod, 3, state=child)
+
+
+@on_lone_pod
+async def test_a_destroyed_replica_whose_range_a_snapshot_took_does_not_return_after_a_crash(pod):
+    await filled(pod)
+    pod.host.lifecycle.begin_empty(2, 1)
+    pod.host.lifecycle.destroy(1, 1, lambda: None)
+    receive(pod, 2, state=replace(STATE, descriptor=partition(TABLE, 2, HALF, 2 * HALF)))
+    pod.store.fail_with = "the power is off"
+    await pod.kill()
+    await settled()
+    pod.store.fail_with = None
+
+    await pod.start()
+
+    assert list(pod.partitions) == [2]
