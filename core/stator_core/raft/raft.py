@@ -46,6 +46,7 @@ from stator_core.raft.messages import (
     NORMAL,
     AppendEntriesResponse,
     Configuration,
+    HardState,
     Message,
     Role,
 )
@@ -408,6 +409,15 @@ class Raft:
         Raises ReplicaDamaged for a membership entry that cannot be.
         """
         return take_ready(self._state)
+
+    def started_unsynced(self, durable: HardState) -> None:
+        """Note, before the first Ready, that a crash could take term and vote back to `durable`.
+
+        That Ready then writes them again, and the answers that depend on them wait for it.
+        """
+        state = self._state
+        assert state.last_number == 0
+        state.hard_state_given, state.durable_term = durable, durable.term
 
     def persisted(self, now: int, number: int) -> bool:
         """Note that the write of Ready `number`, and all earlier ones, are durable.

@@ -265,8 +265,10 @@ class ReplicaLifecycle:
         partition_id = child.descriptor.partition_id
         record = read_replica(self._store, partition_id)
         assert record is not None
-        self._partitions.pop(partition_id, None)  # a blank one, which a peer's message created
+        blank = self._partitions.pop(partition_id, None)  # A peer's message may have created one.
         hosted = self._host.adopt(partition_id, record)
+        if blank is not None and blank.writing:
+            hosted.raft.started_unsynced(blank.log.hard_state())
         hosted.range_since = self._host.now()
         parent = self._partitions.get(child.descriptor.parent_id or 0)
         if parent is not None and parent.raft.leads:

@@ -206,3 +206,22 @@ async def test_only_the_parents_leader_campaigns_for_the_child(pod):
     pod.receive(Heartbeat(3, 1, 9, pod.hosted.raft.last_index, 0))
     await asyncio.sleep(0.05)
     assert standing == [] and pod.partitions[2].range_since == pod.hosted.range_since > began
+
+
+@pytest.mark.parametrize("message", [Heartbeat(3, 1, 5, 0, 0), RequestVote(3, 1, 5, 1, 1)])
+@on_lone_pod
+async def test_a_child_promises_nothing_until_its_blank_replicas_term_is_durable(pod, message):
+    pod.is_answering = False
+    await split_unled(pod)
+    pod.hold_syncs()
+    pod.host.lifecycle.begin_empty(2, 1)
+    pod.receive(message, 2)
+    await pod.answer_again()
+    assert pod.partitions[2].state is not None
+
+    pod.receive(message, 2)
+    await settled()
+
+    assert [each for each in pod.sent if each.term == 5] == []
+    await pod.release_syncs()
+    assert len([each for each in pod.sent if each.term == 5]) == 2
