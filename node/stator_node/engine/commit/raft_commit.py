@@ -21,7 +21,7 @@ import asyncio
 import logging
 import zlib
 from collections import Counter, deque
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 
 from stator_core.engine.full_disk import Space
 from stator_core.errors import DynamoDBError, InternalServerError
@@ -338,7 +338,11 @@ class RaftCommit:
 
     def _give_up_uncertain(self) -> None:
         uncertain, self._uncertain = self._uncertain, {}
-        for group in uncertain.values():
+        self.give_up(uncertain.values())
+
+    def give_up(self, groups: Iterable[Group]) -> None:
+        """Fail proposed groups with OutcomeUnknown, because other replicas may apply them."""
+        for group in groups:
             _answer(group, OutcomeUnknown(OUTCOME_UNKNOWN))
 
     def _not_proposed(self) -> list[Group]:

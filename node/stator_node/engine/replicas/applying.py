@@ -85,6 +85,7 @@ class Applying(Generic[Hosted]):
         self._proposing = proposing
         self.committed = Committed()
         self.has_only_writes = False  # `committed` holds only writes, left to the turn's end
+        self._unfinished: Batch | None = None  # This stays set only if `gather` raises.
         self._durably_frozen_for: Generation | None = None
         self._compacted_at = hosted.log.applied
         self._kept: dict[int, tuple[int, float]] = {}  # by peer: after which index, and until when
@@ -120,6 +121,9 @@ class Applying(Generic[Hosted]):
         """Drop the entries that are not applied. They come again, from the log or a snapshot."""
         self.committed.clear()
         self.has_only_writes = False
+        unfinished, self._unfinished = self._unfinished, None
+        if unfinished is not None:  # Its groups have left the commit, so nothing else answers them.
+            self._hosted.commit.give_up(unfinished.groups)
 
     def apply(self) -> None:
         """Apply the committed entries, up to one that must wait, as a merge may have to."""
@@ -141,7 +145,7 @@ class Applying(Generic[Hosted]):
         assert not hosted.rebuilding
         assert hosted.state is not None
         self.has_only_writes = False
-        batch = Batch(hosted.state, hosted.log.applied)
+        batch = self._unfinished = Batch(hosted.state, hosted.log.applied)
         timestamp = hosted.log.newest_timestamp
         taken = 0
         entries = self.committed.entries()
@@ -163,6 +167,7 @@ class Applying(Generic[Hosted]):
             taken += 1
             if kind is not WRITES and batch.ends_here:
                 break
+        self._unfinished = None
         configuration = self.committed.take(taken)
         if not taken:
             return None

@@ -9,6 +9,7 @@ import pytest
 from stator_core.clock import stamp_at
 from stator_core.engine.partitions import changes as partition_changes
 from stator_core.engine.partitions.changes import describe_body, trim_body
+from stator_core.engine.partitions.merge import merge_body
 from stator_core.engine.partitions.state import FeedCursor
 from stator_core.model.feeds import expiry
 from stator_core.model.formats.change_format import change_key
@@ -361,3 +362,27 @@ async def test_a_write_of_the_log_may_end_while_the_replica_waits_for_its_snapsh
     pod.hosted.begin_rebuilding(9)
     await pod.release_syncs()
     assert pod.hosted.rebuilding and "could not go on" not in caplog.text
+
+
+@pytest.mark.parametrize("cause", ["an unknown entry", "a merge with an ended neighbour"])
+@on_lone_pod
+async def test_a_writer_is_answered_if_a_later_entry_of_its_batch_cannot_be_applied(pod, cause):
+    data = b"\xff" * 20
+    if cause != "an unknown entry":
+        await pod.split()
+        right = replace(pod.partitions[2].state, frozen_for=pod.hosted.state.descriptor.generation)
+        pod.host.lifecycle.end(pod.partitions[2])
+        data = encode_change(EntryKind.MERGE, pod.host.stamps.last + 9, merge_body(right))
+    pod.is_answering = False
+    answer = pod.put()
+    await settled()
+    term, last = pod.hosted.raft.term, pod.hosted.raft.last_index
+
+    entries = [Entry(last + 1, term + 1, NORMAL, data)]
+    pod.receive(AppendEntries(3, 1, term + 1, last, term, entries, 0, 0))
+    await settled()
+    pod.receive(Heartbeat(3, 1, term + 1, last + 1, 0))
+    await settled()
+
+    assert pod.hosted.stopped or pod.hosted.rebuilding
+    assert status(answer) is Status.UNKNOWN
