@@ -63,3 +63,20 @@ async def test_a_damaged_block_gives_no_digest_and_has_the_replica_rebuilt(pod):
 
     assert await scrub(pod) is None
     assert pod.hosted.rebuilding
+
+
+@on_lone_pod
+async def test_damage_that_is_found_after_the_replica_was_destroyed_leaves_its_tombstone(pod):
+    async def walk():
+        await asyncio.sleep(0.5)
+        raise StorageDamaged("block checksum mismatch")
+
+    pod.node.walker.still = lambda *_: asyncio.create_task(walk())
+    await scrub(pod)
+    pod.host.lifecycle.destroy(1, 1, lambda: None)
+    await asyncio.sleep(0.5)
+    await pod.kill()
+
+    await pod.start()
+
+    assert pod.partitions == {}
