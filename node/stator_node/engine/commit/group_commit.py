@@ -93,6 +93,7 @@ class Commit(Protocol):
     syncing: Group | None  # its writes are stored and not yet durable: reads of them wait
     failed: str | None
     reads_failed: bool
+    reopenings: int  # after each, the store may lack writes that were not synced
     space: Space  # of the disks that a write needs
 
     def item(self, key: bytes) -> bytes | None: ...

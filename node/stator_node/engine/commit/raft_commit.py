@@ -69,6 +69,7 @@ class RaftCommit:
         self.space = Space.AMPLE
         self.failed: str | None = None
         self.reads_failed = False
+        self.reopenings = 0  # always 0: a pod whose disk fails ends instead
         self.collecting = Group()
         self.collecting_bytes = 0
         self._piggyback_ends: asyncio.TimerHandle | None = None

@@ -96,6 +96,7 @@ class LocalTableWork:
             return
         table = self._catalog.tables[name]
         self._catalog.save(table_status.index_backfilling(table, index.name))
+        reopenings = self._executor.commit.reopenings
 
         def wanted(start: bytes, end: bytes) -> tuple[bytes, bytes] | None:
             return None if self._is_deleting(name, index.name) else (start, end)
@@ -109,6 +110,8 @@ class LocalTableWork:
                 if is_disk_full or not self._put_entries(name, index, walk.entries(start, end)):
                     await asyncio.sleep(STALL_SECONDS_MAX)
         await self._executor.commit.drain()
+        if self._executor.commit.reopenings != reopenings:
+            return  # Unsynced entries may be lost. The index stays CREATING, and is filled again.
         if not self._is_deleting(name, index.name):
             self._catalog.save(table_status.index_active(self._catalog.tables[name], index.name))
 

@@ -242,3 +242,30 @@ def test_deleting_a_table_goes_on_while_another_is_written_without_pause() -> No
         await node.commit.drain()
 
     run(story())
+
+
+def test_a_backfill_begins_again_if_a_failed_sync_has_lost_its_entries() -> None:
+    async def story() -> None:
+        node = Node()
+        await node.create(table_body())
+        for sk in "123":
+            await node.call("PutItem", TableName="Music", Item=item(sk=sk, a="x"))
+        await node.call("UpdateTable", **ADD_BY_A)
+        offer = node.store.offer
+
+        def stall_after_one(operations, *, sync):
+            return not entries(node)["by-a"] and offer(operations, sync=sync)
+
+        node.store.offer = stall_after_one
+        await asyncio.sleep(DELAY_SECONDS + 1)
+        assert len(entries(node)["by-a"]) == 1
+        node.store.offer = lambda *_, sync: False
+        node.store.lose_power()
+        node.commit.storage_failed(OSError("the sync has failed"), reads_too=True)
+        await asyncio.sleep(2)
+        node.store.offer = offer
+        await node.rest()
+        assert await index_status(node) == "ACTIVE"
+        assert entries(node) == expected_entries(node)
+
+    run(story())
