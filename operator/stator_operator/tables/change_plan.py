@@ -96,10 +96,14 @@ def decide(
     """What to do. `found`: objects of this table name; `owner_uid`: of whose the table is."""
     if ask.before is None:
         return _creation(ask, found, namespace, pool)
-    owner = _owner(found, owner_uid)
+    # An object in another pool stands for another table, whose items would go with it.
+    owner = _owner([each for each in found if table_object(each).pool == pool], owner_uid)
     if owner is None:
         if ask.after is None:
             return DeleteBare(owner_uid or "")
+        if found:
+            message = f"{IN_USE}: A Table of another pool has this name: {ask.table_name}"
+            return RefuseChange("ResourceInUseException", message)
         # A table without an object gets one when somebody changes it.
         return _new_object(ask, namespace, pool)
     if ask.after is None:

@@ -102,3 +102,13 @@ def test_a_deleted_table_takes_its_object_along() -> None:
     assert decided(gone, ending(table_body())) == DeleteObject(ending(table_body()))
     assert decided(gone, owner="u-9") == DeleteBare("u-9")
     assert decided(gone, owner=None) == DeleteBare("")
+
+
+def test_the_object_of_a_namesake_in_another_pool_is_neither_deleted_nor_changed() -> None:
+    """This pool's table was retained or restored, so it has no object."""
+    elsewhere = table_body(pool="other")
+
+    assert decided(ask(BODY, None, "DeleteTable"), elsewhere, owner="u-9") == DeleteBare("u-9")
+    decision = decided(ask(BODY, TAGGED), elsewhere, owner="u-9")
+    assert isinstance(decision, RefuseChange)
+    assert decision.error == "ResourceInUseException"
