@@ -160,7 +160,8 @@ def _ending(observed: ObservedTable) -> TablePlan:
     if table.deletes_backups and table.table_id is not None:
         if entry.description is None or entry.description["TableId"] != table.table_id:
             backups = (DeleteBackups(table.table_id),)
-    if table.storage is None:
+    # A table that is still there is not this object's, so the volumes that hold it must stay.
+    if table.storage is None or entry.description is not None:
         return TablePlan((*backups, *go.actions))
     if observed.lodgers:
         return TablePlan(waiting=_pool_in_use(observed))

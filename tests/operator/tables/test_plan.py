@@ -126,6 +126,13 @@ def test_storage_of_its_own_goes_after_the_items_and_before_the_object() -> None
     assert planned == TablePlan((SetFinalizers(()),))
 
 
+def test_volumes_stay_while_they_hold_a_table_that_never_was_the_objects() -> None:
+    """An earlier object retained it, and this one was refused, as for another key schema."""
+    planned = plan(observed(OWN, pool_owner="u-1", entry=an_entry(object=OTHERS)))
+
+    assert planned == TablePlan((SetFinalizers(()),))
+
+
 def test_storage_that_other_tables_lie_in_stays() -> None:
     planned = plan(observed(OWN, pool_owner="u-1", entry=GONE, lodgers=("Books", "Films")))
 
