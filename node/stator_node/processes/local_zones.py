@@ -315,11 +315,12 @@ def is_dispensable(data: ClusterData, node_id: str) -> bool:
     from stator_node.features.operator_api.pool_facts import pool_facts
 
     view, membership, clock = data.view, data.supervisor.membership, data.view.links.clock
-    states = membership.states()
+    states, deleted = membership.states(), data.supervisor.deleted_partitions()
+    lines = status.partitions_of(view, clock.now()) + status.system_of(view, clock.now())
     facts = pool_facts(
         view.links.hello.cluster_id,
         status.nodes_of(view, states, clock.monotonic()),
-        status.partitions_of(view, clock.now()) + status.system_of(view, clock.now()),
+        [line for line in lines if line["partition_id"] not in deleted],
         data.supervisor.served_names(),
         [],
         pool_problems(view, membership.replaced),

@@ -39,6 +39,7 @@ from stator_core.engine.placement.types import (
     SplitPartition,
     TransferLeader,
 )
+from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER
 from stator_core.model.tables import status as table_status
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.action_text import describe_action
@@ -264,6 +265,20 @@ class Supervisor:
                 *(f"{table.name}/{i.name}" for i in table.global_indexes if i.status != "DELETING"),
             )
         ]
+
+    def deleted_partitions(self) -> set[int]:
+        """Return the ids of partitions that a node has kept because it missed their deletion."""
+        catalog = self._catalog
+        recorded = {SYSTEM_IDENTIFIER, *catalog.deleted}
+        for table in catalog.tables.values():
+            recorded |= {table.identifier, *(index.identifier for index in table.global_indexes)}
+        return {
+            partition_id
+            for node in self._view.nodes.values()
+            for partition_id, each in node.replicas.items()
+            if (identifier := each.descriptor.table_identifier) not in recorded
+            if identifier < catalog.next_identifier  # A successor may have given a later one.
+        }
 
     # The planner's inputs.
 

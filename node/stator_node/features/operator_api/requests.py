@@ -156,10 +156,13 @@ class OperatorRequests:
         epoch, now = self._supervisor.leadership.epoch, self._clock.now()
         control = {"epoch": epoch, "supervisor": self._view.links.hello.sender_id}
         facts = {"gateways": gateways, "control": control, **archive, **self.more_facts()}
+        # These never get their copies back, so they would hold up every restart for ever.
+        deleted = self._supervisor.deleted_partitions()
+        lines = cluster_status.partitions_of(self._view, now)
         return facts | pool_facts(
             self._cluster_id,
             [self._marked(line) for line in self._nodes()],
-            cluster_status.partitions_of(self._view, now)
+            [line for line in lines if line["partition_id"] not in deleted]
             + cluster_status.system_of(self._view, now),
             self._supervisor.served_names(),
             [f"{each.subject}: {each.text}" for each in self._supervisor.reasons],

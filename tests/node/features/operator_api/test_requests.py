@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 
+from stator_node.engine.transport.links import Address
 from stator_node.features.operator_api.http_messages import OperatorRequest, Refused
 from stator_node.features.operator_api.requests import OperatorRequests
 from support import virtual_hosts
@@ -64,6 +65,27 @@ def test_a_pool_is_whole_when_every_partition_has_its_replicas() -> None:
         await cluster.until(
             lambda: cluster.supervisor.membership.states()[away.node_id].name == "SUSPECT"
         )
+        assert (await ask("GET", "pool"))["partitions"]["lacking"] == 1
+
+    with_cluster(story)
+
+
+def test_a_table_that_was_deleted_while_a_node_was_away_lacks_nothing() -> None:
+    async def story(cluster: SmallCluster, ask: Asked) -> None:
+        await cluster.create_table()
+        away = next(pod for pod in cluster.pods if pod is not cluster.leader())
+        await away.kill()
+        await cluster.execute("DeleteTable", TableName="Music")
+        await cluster.until(lambda: not cluster.catalog.tables)
+        needed = [node["needed"] for node in (await ask("GET", "pool"))["nodes"]]
+
+        await away.start()
+        cluster.view.join(away.node_id, away.zone, Address("127.0.0.1", away.port))
+        await cluster.until(lambda: len(cluster.view.fresh()) == 3)
+        assert (await ask("GET", "pool"))["partitions"]["lacking"] == 0
+        assert needed == [0, 0, 0]
+
+        cluster.catalog.next_identifier = 1  # As if a successor had created the table.
         assert (await ask("GET", "pool"))["partitions"]["lacking"] == 1
 
     with_cluster(story)
