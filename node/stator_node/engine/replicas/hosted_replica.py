@@ -80,6 +80,7 @@ class HostedReplica:
             lambda: replica_context.process_soon(self),
             lambda: self._has_lease(replica_context.now()),
         )
+        self.has_ended = False  # It was destroyed or merged away.
         self.raft = self._new_raft()
         log.on_loaded = self._entries_loaded
         self.current_at = LONG_AGO  # when it was last known to be current: see `peer_contact.py`
@@ -288,6 +289,8 @@ class HostedReplica:
         def durable() -> None:
             self.writing -= 1
             self.log.written(ready.hard_state, ready.entries)
+            if self.has_ended:
+                return  # Its log is wiped, so it must not count as a copy of these entries.
             if self.rebuilding or self.raft is not raft:
                 self._take_over_if_still()
                 return  # The Raft that made these promises is paused or replaced.
@@ -330,7 +333,7 @@ class HostedReplica:
 
     def end(self) -> None:
         """End a removed replica. Drop an arrived snapshot, which would overwrite its tombstone."""
-        self._arrived = None
+        self._arrived, self.has_ended = None, True
         self.commit.stand_still()
         self._reading.fail()
 

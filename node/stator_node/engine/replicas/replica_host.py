@@ -193,7 +193,7 @@ class ReplicaHost:
         """Stop trusting a replica's state, and pause it until a peer has sent a snapshot."""
         if hosted.rebuilding or hosted.stopped:
             return
-        if self.partitions.get(hosted.partition_id) is not hosted:
+        if hosted.has_ended:
             return  # It was removed while it was read. Its record would overwrite the tombstone.
         logger.error("partition %d: this replica is rebuilt from its peers", hosted.partition_id)
         self._timed.add(hosted.partition_id)

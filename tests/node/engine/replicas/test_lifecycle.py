@@ -10,7 +10,7 @@ from stator_core.engine.partitions.descriptor import WHOLE_SPACE, new_partition
 from stator_core.engine.partitions.merge import merge_body
 from stator_core.engine.partitions.state import PartitionState
 from stator_core.model.formats.entry_format import EntryKind
-from stator_core.raft.messages import Heartbeat, RequestVote
+from stator_core.raft.messages import NORMAL, AppendEntries, Entry, Heartbeat, RequestVote
 from stator_core.raft.refusals import ReplicaDamaged
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.replicas.lifecycle import NEW_CAMPAIGN_SECONDS, ReplicaLifecycle
@@ -225,3 +225,18 @@ async def test_a_child_promises_nothing_until_its_blank_replicas_term_is_durable
     assert [each for each in pod.sent if each.term == 5] == []
     await pod.release_syncs()
     assert len([each for each in pod.sent if each.term == 5]) == 2
+
+
+@on_lone_pod
+async def test_a_replica_that_is_destroyed_during_a_sync_acknowledges_nothing(pod):
+    term, last = pod.hosted.raft.term, pod.hosted.raft.last_index
+    pod.hold_syncs()
+    entry = Entry(last + 1, term + 1, NORMAL, b"")
+    pod.receive(AppendEntries(3, 1, term + 1, last, term, [entry], last, 0))
+    await settled()
+
+    pod.host.lifecycle.destroy(1, 1, lambda: None)
+    pod.sent.clear()
+    await pod.release_syncs()
+
+    assert pod.sent == []

@@ -330,8 +330,7 @@ class PartitionRequests:
         A page of a local index reads the store anew in each slice. If the replica was destroyed or
         given a snapshot meanwhile, the page may lack items, so it must be read again.
         """
-        is_here = self._host.partitions.get(hosted.partition_id) is hosted
-        if is_here and hosted.raft is raft and not hosted.rebuilding:
+        if hosted.raft is raft and not (hosted.has_ended or hosted.rebuilding):
             self._settle(hosted, request, page)
         else:
             request.answer(Status.UNAVAILABLE, b"")
