@@ -235,6 +235,7 @@ class Run:
         self.pool.run(9.0 if self.plot == "turns" else 1.0)
         self.pool.calm_down()
         self.pool.do("c1", self._read_everything)
+        self.pool.calm_down()  # A DeleteTable that had waited may have been answered just now.
         self.clients.judge()
         if self.pool.leader.leadership.store.get_from("meta", STALE) is not None:
             raise PromiseBroken("a replaced supervisor has written")
