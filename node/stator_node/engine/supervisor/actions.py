@@ -64,9 +64,9 @@ class ClusterActions:
         )
         return all(taken)
 
-    async def delete(self, action: DeletePartition, table: Table) -> bool:
+    async def delete(self, action: DeletePartition, table_id: str) -> bool:
         """Have every node destroy its replica, unless that belongs to another table."""
-        body = orjson.dumps({"replica_id": ANY_REPLICA, "table_id": table.table_id})
+        body = orjson.dumps({"replica_id": ANY_REPLICA, "table_id": table_id})
         taken = await asyncio.gather(
             *(
                 self.ask(node_id, action.partition_id, OperationCode.DESTROY_REPLICA, body)

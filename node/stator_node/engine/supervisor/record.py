@@ -28,6 +28,8 @@ class SupervisorRecord:
     - `replaced`: nodes that were given up, by a person or because their folder was found empty.
     - `members`: by node, its `host`, `port`, `zone` and `pod`, so that an absent one is waited for.
     - `leaving`: deleted tables whose partitions may be destroyed.
+    - `deleted`: the TableId by identifier of tables and indexes that were deleted while a node was
+      away, which may still have their replicas. A release ignores it.
     - `lacking_since`: see `lacking_copies.py`. A release ignores it.
     """
 
@@ -38,6 +40,7 @@ class SupervisorRecord:
     members: dict[str, dict[str, Any]] = field(default_factory=dict)
     leaving: set[int] = field(default_factory=set)
     lacking_since: float | None = None
+    deleted: dict[int, str] = field(default_factory=dict)
 
     def operation(self) -> Operation:
         """Return the write that stores the record."""
@@ -50,6 +53,7 @@ class SupervisorRecord:
                 "members": self.members,
                 **({"leaving": sorted(self.leaving)} if self.leaving else {}),
                 **({} if self.lacking_since is None else {"lacking_since": self.lacking_since}),
+                **({"deleted": sorted(self.deleted.items())} if self.deleted else {}),
             }
         )
         return "meta", RECORD_KEY, log_format.with_checksum(RECORD_KEY, content)
@@ -73,4 +77,5 @@ def read(store: ItemStore) -> SupervisorRecord | None:
         members.get("members", {}),
         set(members.get("leaving", ())),
         members.get("lacking_since"),
+        dict(members.get("deleted", ())),
     )

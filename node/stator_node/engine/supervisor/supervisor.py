@@ -287,7 +287,7 @@ class Supervisor:
         is_replicated = self.leadership.epoch > 0
         parts = self._catalog, self._view, self._record, self.warming.partitions()
         tables = specified_tables(*parts, is_replicated=is_replicated)
-        return Specification(tables, self._configuration)
+        return Specification(tables, self._configuration, frozenset(self._left_over()))
 
     def observation(self) -> Observation:
         """The nodes and their replicas as they last reported."""
@@ -326,9 +326,8 @@ class Supervisor:
                 described = table if table.fill else table_status.table_active(table)
                 taken = await self.actions.create(action, described)
         elif isinstance(action, DeletePartition):
-            table = self._table(action.table_identifier)
-            table = table or self._catalog.deleted.get(action.table_identifier)
-            taken = table is not None and await self.actions.delete(action, table)
+            table_id = self._table_id(action.table_identifier)
+            taken = table_id is not None and await self.actions.delete(action, table_id)
         else:
             taken = await self.actions.execute(action)  # type: ignore[arg-type]  # _begin filters
         if taken:
@@ -343,6 +342,21 @@ class Supervisor:
             if table.identifier == identifier or any(i.identifier == identifier for i in indexes):
                 return table
         return None
+
+    def _table_id(self, identifier: int) -> str | None:
+        """Return the TableId of a table or index, also of one that is deleted."""
+        table = self._table(identifier) or self._catalog.deleted.get(identifier)
+        return self._record.deleted.get(identifier) if table is None else table.table_id
+
+    def _left_over(self) -> dict[int, str]:
+        """Return those of the record's `deleted` that some node has last reported a replica of."""
+        deleted = self._record.deleted
+        return {
+            identifier: deleted[identifier]
+            for node in (self._view.nodes.values() if deleted else ())
+            for each in node.replicas.values()
+            if (identifier := each.descriptor.table_identifier) in deleted
+        }
 
     # The record.
 
@@ -366,7 +380,13 @@ class Supervisor:
         self._in_flight += [InFlight(action, self._clock.now()) for action in actions]
 
     def _forget(self, identifier: int) -> None:
+        """Note that no node that answers has anything left of a table or index."""
         self.gone.add(identifier)
+        # Replicas of an unknown table are left alone, so an absent node would keep its own.
+        if (table_id := self._table_id(identifier)) is not None:
+            self._record.deleted[identifier] = table_id
+        if len(self._view.fresh()) == len(self._view.nodes):
+            self._record.deleted = self._left_over()
         self._record.recorded = {
             partition_id: descriptor
             for partition_id, descriptor in self._record.recorded.items()

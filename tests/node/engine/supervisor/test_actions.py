@@ -114,7 +114,7 @@ def test_every_node_of_a_new_partition_is_asked_and_all_must_take_it(steered: St
 def test_a_deleted_partition_goes_from_every_node_whatever_replica_it_has(
     steered: Steered,
 ) -> None:
-    assert run(steered.actions.delete(DeletePartition(7, 1, NODES), music()))
+    assert run(steered.actions.delete(DeletePartition(7, 1, NODES), music().table_id))
 
     assert [asked.node_id for asked in steered.links.asked] == list(NODES)
     for asked in steered.links.asked:

@@ -9,13 +9,14 @@ import pytest
 
 from stator_core.engine.placement.types import CreatePartition, NodeState, Reason, SplitPartition
 from stator_node.engine.cluster_client.view import ClusterView
-from stator_node.engine.supervisor import supervisor
+from stator_node.engine.supervisor import record, supervisor
 from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.engine.transport.links import Address
 from stator_node.interfaces import StorageFailed
 from support import virtual_hosts
 from support.restoring import Restoring
 from support.small_cluster import CONFIGURATION, Pod, SmallCluster
+from support.table_bodies import attributes, index
 
 
 def members_of(cluster: SmallCluster, partition_id: int) -> set[str]:
@@ -268,3 +269,40 @@ def test_partitions_are_not_given_up_before_the_record_says_so(monkeypatch) -> N
             assert cluster.supervisor.specification() == before
 
     virtual_hosts.run(run())
+
+
+@pytest.mark.parametrize("whole_table", [True, False], ids=["a table", "an index"])
+@virtual_hosts.in_virtual_time
+async def test_a_node_that_missed_a_deletion_catches_up_under_the_next_supervisor(whole_table):
+    async def create_and_delete_another():
+        await cluster.create_table("Other")
+        await cluster.execute("DeleteTable", TableName="Other")
+        await cluster.until(lambda: "Other" not in cluster.catalog.tables)
+
+    async with SmallCluster() as cluster:
+        definitions, indexes = attributes(pk="S", g="S"), [index("ByG", "g")]
+        await cluster.create_table(AttributeDefinitions=definitions, GlobalSecondaryIndexes=indexes)
+        await cluster.execute("PutItem", TableName="Music", Item={"pk": {"S": "a"}})
+        away, tables = cluster.pods[2], cluster.catalog.tables
+        await asyncio.sleep(1)
+        await away.kill()
+        if whole_table:
+            await cluster.execute("DeleteTable", TableName="Music")
+        else:
+            updates = [{"Delete": {"IndexName": "ByG"}}]
+            await cluster.execute(
+                "UpdateTable", TableName="Music", GlobalSecondaryIndexUpdates=updates
+            )
+        await cluster.until(lambda: not any(each.global_indexes for each in tables.values()))
+        await create_and_delete_another()
+        await cluster.begin_supervisor_anew()
+
+        await away.start()
+        assert len(away.partitions) == 2
+        cluster.view.join(away.node_id, away.zone, Address("127.0.0.1", away.port))
+        await asyncio.sleep(3)
+
+        assert list(away.partitions) == ([] if whole_table else [1])
+        assert len([*away.node.host.store.cursor("items", b"", b"\xff")]) == (not whole_table)
+        await create_and_delete_another()
+        assert record.read(cluster.store).deleted == {}
