@@ -68,6 +68,7 @@ class Run:
         self._check_problems()
         self.network.heal()
         self.bank.need(lambda: "a cut is still reported" if self.reporting() else "", 6.0)
+        self.cluster.run(1.0)  # A gateway may still be sending a put whose client was cancelled.
         for key in self.keys:
             self.complete(self._delete(key))
         self.bank.close()
