@@ -54,14 +54,16 @@ class TriggerRun:
         self.before_latest = None  # no stamp had been greater when that trigger was in force
         self.is_stormy = False
 
-    async def _call(self, definition, event, _confirm=None):
+    async def _call(self, definition, event, confirm):
         """It takes records when they arrive, and its answer may be late or lost."""
         chance, count = self.world.random, len(event.records)
         fate = chance.random() if self.is_stormy else 1
         done = 0 if fate < 0.3 else chance.randrange(count) if fate < 0.4 else count
+        deliverer = confirm.__self__
+        by = {"partition": deliverer.source.partition_id, "groups": deliverer._trigger.groups}
         for record in orjson.loads(event.json())["Records"][:done]:
             key = keys.item_key(TABLE, record["dynamodb"]["Keys"])
-            self.taken[definition.uuid][key].append(record["dynamodb"])
+            self.taken[definition.uuid][key].append(record["dynamodb"] | by)
         await asyncio.sleep(chance.expovariate(1 / (0.3 if chance.random() < 0.1 else 0.01)))
         if fate < 0.5:
             return outcomes.failed("no", done if fate < 0.4 else 0, is_away=fate < 0.15)
@@ -149,9 +151,15 @@ def check_changes(stamps, records, owed_after):
         raise PromiseBroken(f"a change that never was is delivered: {set(taken) - set(stamps)}")
     places, owed = [*map(stamps.index, taken)], sum(each <= owed_after for each in stamps)
     # Before it was in force, each partition has begun where it heard of it.
-    for before, place in zip([owed - 1, *places], places, strict=False):
+    before, last, reached = owed - 1, None, {}
+    for place, record in zip(places, records, strict=True):
+        sender = record["partition"], record["groups"]
+        if last is not None and sender[0] != last[0] and sender[1] != last[1]:
+            # A parent with new groups repeats, while its child still goes on with the old ones.
+            before = max(before, reached.get(sender, before))
         if place > max(before + 1, owed):
             raise PromiseBroken(f"an item's changes come out of order: {places}")
+        before, last, reached[sender] = place, sender, place
     if owed < len(stamps) and places[-1:] != [len(stamps) - 1]:
         raise PromiseBroken(f"an item's last change is not the last of {len(stamps)}: {places}")
 
