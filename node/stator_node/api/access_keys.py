@@ -49,6 +49,7 @@ class AccessKeys:
         self._keys: Mapping[str, AccessKey] = keys or {}
         self._path = path
         self._stamp = _stamp(path) if path is not None else None
+        self._reads_again = False
         self._warned = False
         self._others: OtherKeys | None = None
         self._watchers: list[Callable[[], None]] = []
@@ -111,14 +112,18 @@ class AccessKeys:
         if self._path is None:
             return
         stamp = _stamp(self._path)
-        if stamp == self._stamp:
+        has_changed = stamp != self._stamp
+        if not has_changed and not self._reads_again:
             return
-        self._stamp = stamp
+        self._stamp, self._reads_again = stamp, False
         try:
             keys = _read(self._path)
         except AccessKeysRefused as refused:
             # A half-written file must not lock everybody out.
-            log.error("access keys unchanged: %s", refused)
+            if has_changed:
+                log.error("access keys unchanged: %s", refused)
+            # A lack of descriptors or permissions ends without a new stamp.
+            self._reads_again = isinstance(refused.__cause__, OSError)
             return
         self._warn_about_permissions(self._path)
         self._keys = keys
@@ -162,7 +167,7 @@ def _read(path: Path) -> dict[str, AccessKey]:
         is_wide = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
         text = data.decode("utf-16" if is_wide else "utf-8-sig")
     except OSError as error:
-        raise AccessKeysRefused(f"{path}: {error.strerror}") from None
+        raise AccessKeysRefused(f"{path}: {error.strerror}") from error
     except UnicodeDecodeError as error:
         line = error.object.count(b"\n", 0, error.start) + 1
         raise AccessKeysRefused(f"{path}, line {line}: not UTF-8") from None

@@ -10,6 +10,7 @@ import pytest
 
 from stator_node.api.access_key_forms import ENVIRONMENT_VARIABLE
 from stator_node.api.access_keys import AccessKey, AccessKeys, AccessKeysRefused
+from support.file_descriptors import no_descriptor_left
 
 
 @pytest.fixture
@@ -180,3 +181,17 @@ def test_an_emptied_file_keeps_the_keys_and_a_comment_revokes_the_last(path, cap
     assert keys.find("AKIA1") is None
     assert not keys.accepts_any
     assert "every request is refused" in caplog.text
+
+
+def test_a_key_is_revoked_although_the_file_could_not_be_opened_at_first(path, caplog):
+    path.write_text("AKIA1 one\n")
+    keys = AccessKeys.from_file(path)
+
+    change(path, "AKIA2 two\n")
+    with no_descriptor_left():
+        keys.reload()
+        keys.reload()
+    keys.reload()
+
+    assert keys.find("AKIA1") is None
+    assert caplog.text.count("access keys unchanged") == 1

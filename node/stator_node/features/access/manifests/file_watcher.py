@@ -33,6 +33,7 @@ class AccessFiles:
         self._declaration = read(path, number, self._opened)
         self._seen = self._now()
         self._last_read: _Seen | None = None
+        self._reads_again = False
 
     def hand_to(self, book: AccountStore, is_administrators: Callable[[str], bool]) -> None:
         """Now, and after each change that `run` finds."""
@@ -51,7 +52,8 @@ class AccessFiles:
     def look(self) -> Members | None:
         """The declaration, if there is a new one. It reads files, and touches nothing else."""
         before, self._seen = self._seen, self._now()
-        if self._seen != before or self._seen == self._last_read:
+        has_changed = self._seen != self._last_read
+        if self._seen != before or not (has_changed or self._reads_again):
             return None
         declaration, refusal, self._opened = None, None, set()
         try:
@@ -60,10 +62,12 @@ class AccessFiles:
             refusal = refused
         finally:
             self._last_read, self._seen = self._seen, self._now()
+            # A lack of descriptors ends without a new stamp.
+            self._reads_again = refusal is not None and isinstance(refusal.__cause__, OSError)
         if self._seen != self._last_read:  # It has changed meanwhile, or names other files now.
             self._last_read = None
             return None
-        if refusal is not None:
+        if refusal is not None and has_changed:
             logger.error("access unchanged: %s", refusal)
         return declaration
 

@@ -154,7 +154,7 @@ class _Reading:
             except (OSError, ValueError) as error:
                 whose = "" if named_at.file == str(file) else f"{file}: "
                 cause = getattr(error, "strerror", error)
-                raise FileRefused(named_at, f"{whose}{cause}") from None
+                raise FileRefused(named_at, f"{whose}{cause}") from error
             self._bytes += len(content)
             if self._bytes > BYTES_MAX:
                 raise FileRefused(Place(str(file)), f"all files may have {BYTES_MAX} bytes")

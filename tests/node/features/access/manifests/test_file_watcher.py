@@ -7,6 +7,7 @@ import pytest
 from stator_node.features.access.accounts.account_store import AccountStore
 from stator_node.features.access.manifests.file_watcher import AccessFiles
 from stator_node.memory import ManualClock, MemoryItemStore
+from support.file_descriptors import no_descriptor_left
 
 NUMBER = "111122223333"
 ANN = "users:\n  ann:\n    keys: [{id: ID, secret: hush}]\n"
@@ -68,3 +69,12 @@ def test_a_key_that_is_an_administrators_too_is_told_of(followed, caplog):
     followed.after(2)
 
     assert "ADMIN is an administrator's key too" in caplog.text
+
+
+def test_a_key_is_revoked_although_the_file_could_not_be_opened_at_first(followed, caplog):
+    followed.file.write_text(ANN.replace("ID", "NEW"))
+    with no_descriptor_left():
+        followed.after(4)
+
+    assert list(followed.after(2).keys) == ["NEW"]
+    assert caplog.text.count("access unchanged") == 1
