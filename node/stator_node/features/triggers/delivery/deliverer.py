@@ -130,10 +130,11 @@ class Deliverer(Consumer):
             self.problem = None
 
     async def _step(self) -> None:
+        await self._pass_expired()
+        # Checked after that wait, because a rest below clears the event and may keep the buffer.
         if self._redefined.is_set():
             self._redefined.clear()
             raise Outdated
-        await self._pass_expired()
         self.save_cursor_if_due()
         known = self._context.definitions
         definition = None if known is None else known.get(self.uuid)

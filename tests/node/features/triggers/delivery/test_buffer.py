@@ -8,6 +8,7 @@ import pytest
 
 from stator_core.features.triggers import s3
 from stator_core.model.keys.key_format import HASH_SPACE
+from stator_node.engine.feeds import portions
 from stator_node.engine.object_store.bucket import NoSuchBucket, StoreFailed
 from stator_node.features.triggers.delivery import context
 from stator_node.features.triggers.targets import binding
@@ -196,6 +197,27 @@ async def test_the_last_changes_of_a_deleted_table_are_written(music):
     await music.call("DeleteTable", TableName="Music")
     await asyncio.sleep(10)
     assert numbers(bucket) == [[1]]
+
+
+@in_one_process
+async def test_a_trigger_that_was_disabled_during_a_read_of_the_disk_forgets_its_target(music):
+    bucket, is_loaded = bind(music, "seconds=20"), asyncio.Event()
+    start_an_hour(music)
+    await music.put(1)
+    await music.add(start=0)
+    await asyncio.sleep(5)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(portions, "load_range", lambda *_: is_loaded.wait())
+        await music.put(2)
+        await asyncio.sleep(0.01)
+        await music.change(is_enabled=False)
+    is_loaded.set()
+    await asyncio.sleep(1)
+
+    music.kept.functions.of_flags["f"] = binding.target_of(f"s3://{lake.BUCKET}/new?seconds=0", {})
+    await music.change(is_enabled=True)
+    await asyncio.sleep(20)
+    assert [name.partition("/")[0] for name in bucket.objects] == ["new"]
 
 
 @pytest.mark.long
