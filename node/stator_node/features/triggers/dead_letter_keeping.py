@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable
 from typing import Final, Literal
 
-from stator_core.errors import ResourceInUseException
+from stator_core.errors import DynamoDBError, ResourceInUseException
 from stator_core.features.triggers import dead_letters
 from stator_core.features.triggers.trigger import Json
 from stator_core.model.tables.table import Table
@@ -49,7 +49,12 @@ class DeadLetterKeeping:
             self._records.save({name: {"table_id": None, "is_ready": False}})
             of = self._catalog.tables.get(source)
             key = {"SSESpecification": of.sse} if of and of.sse else {}
-            await self._ask("CreateTable", dead_letters.definition(source) | key)
+            try:
+                await self._ask("CreateTable", dead_letters.definition(source) | key)
+            except DynamoDBError as error:
+                if error.http_status < 500:  # Else the next table of that name would pass for ours.
+                    self._records.save({name: record})
+                raise
             table, record = self._catalog.tables.get(name), self._records[name]
         if table is None:
             return

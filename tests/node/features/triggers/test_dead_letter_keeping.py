@@ -5,6 +5,7 @@ import asyncio
 import pytest
 
 from stator_core.features.triggers import dead_letters
+from stator_node.engine.tables import lifecycle
 from support.triggering import (
     backlog,
     in_one_process,
@@ -37,3 +38,17 @@ async def test_dead_letters_beyond_their_bound_are_dropped_and_counted(music):
         await music.put(2)
         await music.until(lambda: music.status.counts["Dropped"] == 1)
     assert len((await music.letters())[0]) == 1
+
+
+@in_one_process
+async def test_a_table_that_somebody_else_made_after_a_refused_creation_gets_none(music):
+    music.function.handler = poisoned(1)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(lifecycle, "TABLES_MAX", 1)
+        await backlog(music, 1, retries=0)
+        await music.until(lambda: "cannot be made" in str(music.status.progress.problem))
+    await music.call("CreateTable", **dead_letters.definition("Music"))
+    await asyncio.sleep(10)
+
+    assert not (await music.call("Scan", TableName="Music.dead-letters"))["Items"]
+    assert "Somebody else has made a table" in music.status.progress.problem
