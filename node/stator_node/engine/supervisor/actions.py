@@ -67,10 +67,16 @@ class ClusterActions:
     async def delete(self, action: DeletePartition, table_id: str) -> bool:
         """Have every node destroy its replica, unless that belongs to another table."""
         body = orjson.dumps({"replica_id": ANY_REPLICA, "table_id": table_id})
+        # The planner does not see a replica without a state, and later nothing tells whose it was.
+        with_empty = [
+            node.node_id
+            for node in self._view.fresh()
+            if any(it["partition_id"] == action.partition_id for it in node.report.get("empty", ()))
+        ]
         taken = await asyncio.gather(
             *(
                 self.ask(node_id, action.partition_id, OperationCode.DESTROY_REPLICA, body)
-                for node_id in action.node_ids
+                for node_id in (*action.node_ids, *with_empty)
             )
         )
         return all(taken)

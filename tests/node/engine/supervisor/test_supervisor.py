@@ -271,6 +271,20 @@ def test_partitions_are_not_given_up_before_the_record_says_so(monkeypatch) -> N
     virtual_hosts.run(run())
 
 
+@virtual_hosts.in_virtual_time
+async def test_a_replica_that_has_no_state_yet_goes_with_its_table():
+    async with SmallCluster(4) as cluster:
+        await cluster.create_table()
+        spare = next(pod for pod in cluster.pods if not pod.partitions)
+        spare.node.host.lifecycle.begin_empty(1, 4)
+        await cluster.until(lambda: cluster.view.nodes[spare.node_id].report["empty"])
+
+        await cluster.execute("DeleteTable", TableName="Music")
+        await cluster.until(lambda: not cluster.catalog.tables)
+
+        assert not spare.partitions
+
+
 @pytest.mark.parametrize("whole_table", [True, False], ids=["a table", "an index"])
 @virtual_hosts.in_virtual_time
 async def test_a_node_that_missed_a_deletion_catches_up_under_the_next_supervisor(whole_table):
