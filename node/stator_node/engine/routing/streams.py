@@ -21,6 +21,7 @@ from stator_core.model.feeds.stream import Stream
 from stator_core.model.feeds.stream_shards import Shard
 from stator_core.model.formats.change_format import ChangeDamaged
 from stator_core.model.keys.key_format import HASH_SPACE
+from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Table
 from stator_core.requests.streams.get_records import FeedPage
 from stator_node.engine.cluster_client.operation_codes import OperationCode
@@ -69,7 +70,9 @@ class ClusterStreams:
             present = self._present(of_table[0].table)
             shards = [shard for feed in of_table for shard in feed.shards]
             described = of_table[0].table if present is None else present
-            yield from stream.streams_of(described, shards, horizon, deleted=present is None)
+            # Partitions end their shards before the catalog drops the table.
+            deleted = present is None or all(feed.table.status == DELETED for feed in of_table)
+            yield from stream.streams_of(described, shards, horizon, deleted=deleted)
 
     def _present(self, table: Table) -> Table | None:
         """Return the table's current description, or None if it was deleted or replaced."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -13,6 +14,7 @@ from stator_core.errors import InternalServerError, ResourceNotFoundException, S
 from stator_core.model.formats.entry_format import EntryKind
 from stator_core.raft.refusals import Refusal
 from stator_node.engine.replicas.hosted_replica import HostedReplica
+from stator_node.engine.routing.streams import ClusterStreams
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.interfaces import Family
 from support import virtual_hosts
@@ -322,6 +324,22 @@ def test_a_deleted_tables_stream_is_read_until_it_is_trimmed_and_then_nothing_is
             assert stored(cluster, "changes") == [1, 1, 1]
             with pytest.raises(ResourceNotFoundException):
                 await cluster.execute("DescribeStream", StreamArn=arn)
+
+    virtual_hosts.run(run())
+
+
+def test_a_deleted_tables_stream_ends_with_its_shards_while_the_catalog_lags() -> None:
+    async def run() -> None:
+        async with SmallCluster() as cluster:
+            await streaming(cluster)
+            lagging = SimpleNamespace(tables=dict(cluster.catalog.tables))
+            await delete(cluster)
+            source = ClusterStreams(cluster.view, None, lagging)
+
+            (found,) = source.streams(0)
+
+            assert found.status == "DISABLED"
+            assert list(source.streams(found.shards[0].end)) == []
 
     virtual_hosts.run(run())
 
