@@ -249,6 +249,8 @@ class ReplicaLifecycle:
         known = self._partitions.get(partition_id)
         member = child.descriptor.replica_on(self._host.node_id)
         if member is None or self._destroyed.get(partition_id, 0) >= member.replica_id:
+            if known is None:  # So that a restart deletes the data, if a crash comes first.
+                operations.append(replica_operation(partition_id, self._tombstone_of(child)))
             return False
         if known is not None and not is_blank(known, member.replica_id):
             return False
@@ -259,7 +261,16 @@ class ReplicaLifecycle:
         return True
 
     def child_refused(self, child: PartitionState) -> None:
-        self.delete_data(child, None)
+        partition_id = child.descriptor.partition_id
+        if partition_id in self._partitions:
+            self.delete_data(child, None)
+        else:
+            self._clear_destroyed(partition_id, self._tombstone_of(child))
+
+    def _tombstone_of(self, child: PartitionState) -> ReplicaRecord:
+        """Return a tombstone that names a refused child's data, and keeps out no new replica."""
+        last = self._destroyed.get(child.descriptor.partition_id, 0)
+        return ReplicaRecord(last, child, Configuration(), destroyed=True)
 
     def child_stored(self, child: PartitionState) -> None:
         partition_id = child.descriptor.partition_id

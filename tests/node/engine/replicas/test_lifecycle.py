@@ -36,17 +36,26 @@ async def test_a_child_keeps_the_vote_that_it_gave_before_the_split_was_applied_
     assert child.state is not None and (child.raft.term, child.raft.state.vote) == (5, 3)
 
 
+@pytest.mark.parametrize("is_interrupted", [True, False])
 @on_lone_pod
-async def test_a_child_that_was_destroyed_here_is_not_born_and_its_items_go(pod):
+async def test_a_child_that_was_destroyed_here_is_not_born_and_its_items_go(pod, is_interrupted):
+    pod.put(LOW)
     pod.put(HIGH)
     pod.host.lifecycle.begin_empty(2, 1)
     pod.host.lifecycle.destroy(2, 1, lambda: None)
     await settled()
     assert pod.store.get(stored_key(HIGH)) is not None
 
+    if is_interrupted:  # A crash keeps the split's batch, and loses the deletion after it.
+        pod.host.lifecycle.child_refused = lambda _: pod.store.write([], sync=True)
     await split_unled(pod)
+    if is_interrupted:
+        await pod.kill()
+        await pod.start()
 
     assert 2 not in pod.partitions and pod.store.get(stored_key(HIGH)) is None
+    assert pod.store.get(stored_key(LOW)) is not None and read_replica(pod.store, 2).state is None
+    assert [pod.host.lifecycle.may_begin(2, replica) for replica in (1, 2)] == [False, True]
 
 
 @on_lone_pod
