@@ -313,17 +313,26 @@ class Commands:
                 await self._add_learner(replica, nodes[0])
 
     async def _clear_strays(self) -> None:
-        """Throw away replicas that their group has removed."""
+        """Throw away replicas that their group has removed, also if it was merged away since."""
         led = {
             replica["descriptor"]["partition_id"]: partition_descriptor.from_json(
                 replica["descriptor"]
             )
             for replica in self._led()
         }
+        absorbers = {
+            partition_id: led[replica["descriptor"]["partition_id"]]
+            for replica in self._led()
+            for partition_id in replica["absorbed"]
+        }
         for node in self.cluster.console.view.fresh():
             held = [(it, heard.said["replica_id"]) for it, heard in node.replicas.items()]
             held += [(it["partition_id"], it["replica_id"]) for it in node.report.get("empty", ())]
             for partition_id, replica_id in held:
+                absorber = absorbers.get(partition_id)
+                if absorber is not None and absorber.replica_on(node.node_id) is None:
+                    await self._destroy(node.node_id, partition_id, replica_id)
+                    continue
                 descriptor = led.get(partition_id)
                 if descriptor is None or descriptor.replica(replica_id) is not None:
                     continue
