@@ -1,23 +1,68 @@
-"""Sends one HTTP request and waits for its answer, for commands and for threads.
+"""Sends HTTP requests and waits for their answers, for commands and for threads.
 
 It follows no redirect and never retries: only the caller knows whether a request may be repeated.
-Code on an event loop uses aiohttp instead, and `stator migrate` needs urllib3's kept connections.
+Code on an event loop uses aiohttp instead.
 """
 
 from __future__ import annotations
 
 import http.client
+import logging
 import ssl
-import urllib.error
-import urllib.request
 from collections.abc import Mapping
+from contextlib import closing
 from typing import Any, NamedTuple
+from urllib.parse import unquote, urlsplit
+from urllib.request import getproxies, proxy_bypass
+
+import urllib3
+from urllib3.exceptions import HTTPError, LocationValueError
+
+# Its warning about a malformed header quotes the URL, which may be signed.
+logging.getLogger("urllib3.connection").setLevel(logging.ERROR)
 
 
 class Response(NamedTuple):
     status: int
-    headers: http.client.HTTPMessage
+    headers: Mapping[str, str]
     body: bytes
+
+
+class HttpClient:
+    """Keeps connections to one URL. Threads may share it.
+
+    `uses_proxy` obeys HTTP_PROXY and its like. `options` are those of urllib3's connection pools.
+    """
+
+    def __init__(self, url: str, *, uses_proxy: bool, **options: Any) -> None:
+        """Raises urllib3's HTTPError."""
+        parts = urlsplit(url)
+        proxy = uses_proxy and not proxy_bypass(parts.netloc) and getproxies().get(parts.scheme)
+        self._url = url
+        self._pools = _proxied(proxy, options) if proxy else urllib3.PoolManager(**options)
+
+    def send(
+        self,
+        method: str,
+        body: bytes | None,
+        headers: Mapping[str, Any],
+        bytes_max: int | None = None,
+    ) -> Response:
+        """Return the answer, whatever its status. Raises urllib3's HTTPError.
+
+        The body is cut off at `bytes_max`.
+        """
+        answer = self._pools.urlopen(
+            method,
+            self._url,
+            body=body,
+            headers=headers,
+            redirect=False,
+            retries=False,
+            preload_content=False,
+        )
+        with closing(answer):  # This ends the connection only if some of the body is unread.
+            return Response(answer.status, answer.headers, answer.read(bytes_max))
 
 
 def fetch(
@@ -31,22 +76,33 @@ def fetch(
     uses_proxy: bool = False,
     bytes_max: int | None = None,
 ) -> Response:
-    """Return the answer, whatever its status. Raises OSError, also after `seconds` of silence.
-
-    `uses_proxy` obeys HTTP_PROXY and its like. The body is cut off at `bytes_max`.
-    """
-    opener = urllib.request.OpenerDirector()  # without the handlers for redirects, errors and files
-    opener.add_handler(urllib.request.ProxyHandler(None if uses_proxy else {}))
-    opener.add_handler(urllib.request.HTTPHandler())
-    opener.add_handler(urllib.request.HTTPSHandler(context=tls))
-    opener.add_handler(urllib.request.UnknownHandler())
-    request = urllib.request.Request(url, body, dict(headers or {}), method=method)
+    """Send one request on a new connection. Raises OSError, also after `seconds` of silence."""
+    if (scheme := urlsplit(url).scheme) == "https":
+        tls = tls or ssl.create_default_context()  # urllib3's own ignores common names.
+    elif scheme != "http":
+        raise OSError(f"unknown url type: {scheme}")
     try:
-        with opener.open(request, timeout=seconds) as answer:
-            return Response(answer.status, answer.headers, answer.read(bytes_max))
-    except urllib.error.URLError as error:
-        raise (error.reason if isinstance(error.reason, OSError) else error) from None
-    except http.client.InvalidURL:  # Its text may quote a signed URL.
-        raise OSError("its URL is not valid") from None
-    except http.client.HTTPException as error:
-        raise OSError(f"its answer broke off ({type(error).__name__})") from None
+        client = HttpClient(url, uses_proxy=uses_proxy, timeout=seconds, ssl_context=tls)
+        return client.send(method, body, {**(headers or {}), "connection": "close"}, bytes_max)
+    except HTTPError as error:
+        raise _cause_of(error) from None
+
+
+def _proxied(proxy: str, options: dict[str, Any]) -> urllib3.PoolManager:
+    url = urllib3.util.parse_url(proxy if "://" in proxy else f"http://{proxy}")
+    # urllib3 encodes with Latin-1, so the proxy gets the bytes that the URL stands for.
+    headers = urllib3.make_headers(proxy_basic_auth=url.auth and unquote(url.auth, "latin-1"))
+    return urllib3.ProxyManager(url._replace(auth=None).url, proxy_headers=headers, **options)
+
+
+def _cause_of(error: BaseException) -> OSError:
+    """Find the error that urllib3 has wrapped. Its own texts may quote a signed URL."""
+    if isinstance(error, LocationValueError | http.client.InvalidURL):
+        return OSError("its URL is not valid")
+    if not isinstance(error, http.client.HTTPException):
+        if isinstance(error, OSError):
+            return error
+        for each in (error.__cause__, *error.args):
+            if isinstance(each, Exception):
+                return _cause_of(each)
+    return OSError(f"its answer broke off ({type(error).__name__})")

@@ -15,7 +15,7 @@ import re
 from collections.abc import Awaitable, Callable, Sequence
 from datetime import timedelta
 from functools import partial
-from typing import Any, Literal, TypeVar
+from typing import TYPE_CHECKING, Any, Literal, TypeVar
 from urllib.parse import quote, unquote_plus, urlencode
 from xml.etree import ElementTree
 
@@ -39,7 +39,9 @@ from stator_node.engine.object_store.obstore_buckets import (
     bare_etag,
     check_name,
 )
-from stator_node.http_client import Response, fetch
+
+if TYPE_CHECKING:
+    from stator_node.http_client import Response
 
 T = TypeVar("T")
 LESSONS_MAX = 2  # the Region, and the checksum
@@ -212,6 +214,8 @@ def _with_full_names(config: dict[str, str]) -> dict[str, str]:
 
 def _fetch(method: str, url: str) -> Response:
     """Raises OSError. It takes the environment's proxy, as obstore does."""
+    from stator_node.http_client import fetch  # Most processes never need urllib3.
+
     return fetch(method, url, clouds.REQUEST_SECONDS_MAX, uses_proxy=True, bytes_max=PAGE_BYTES_MAX)
 
 

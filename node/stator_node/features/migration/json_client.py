@@ -10,16 +10,15 @@ import os
 import time
 import zlib
 from typing import Any, Final
-from urllib.parse import unquote
 
 import orjson
 import urllib3
 from botocore import exceptions
 from botocore.httpsession import get_cert_path
-from botocore.utils import get_environ_proxies
 
 from stator_node.api.access_key_forms import AccessKey
 from stator_node.api.sigv4_signing import with_signature
+from stator_node.http_client import HttpClient
 
 CONNECT_SECONDS: Final = 5
 ANSWER_SECONDS: Final = 30
@@ -42,14 +41,13 @@ class JsonClient:
         url = urllib3.util.parse_url(self.url)
         self._headers = {"host": str(url.netloc), "content-type": "application/x-amz-json-1.0"}
         bundle = session.get_config_variable("ca_bundle") or os.environ.get("REQUESTS_CA_BUNDLE")
-        options = {
-            "maxsize": connections,
-            "retries": False,
-            "timeout": urllib3.Timeout(connect=CONNECT_SECONDS, read=ANSWER_SECONDS),
-            "ca_certs": get_cert_path(bundle or True),
-        }
-        proxy = get_environ_proxies(self.url).get(url.scheme)
-        self._pool = _proxied(proxy, options) if proxy else urllib3.PoolManager(**options)
+        self._http = HttpClient(
+            self.url,
+            uses_proxy=True,
+            maxsize=connections,
+            timeout=urllib3.Timeout(connect=CONNECT_SECONDS, read=ANSWER_SECONDS),
+            ca_certs=get_cert_path(bundle or True),
+        )
 
     def send(self, operation: str, body: bytes) -> tuple[dict[str, Any], str | None]:
         """One try. Returns the answer and its `Date`."""
@@ -61,22 +59,16 @@ class JsonClient:
         headers = self._headers | {"x-amz-target": f"{self._prefix}.{operation}"}
         signed = with_signature(headers, body, key, self.region, b"dynamodb", time.time())
         try:
-            response = self._pool.urlopen("POST", self.url, False, body=body, headers=signed)
+            response = self._http.send("POST", body, signed)
         except urllib3.exceptions.HTTPError as error:
             raise exceptions.ConnectionError(error=f"{self.url}: {error}") from None
-        answer = _object_of(response.data)
+        answer = _object_of(response.body)
         if response.status != 200:
             raise _refusal(operation, response.status, answer or {})
         checksum = response.headers.get("x-amz-crc32")
-        if answer is None or checksum not in (None, str(zlib.crc32(response.data))):
+        if answer is None or checksum not in (None, str(zlib.crc32(response.body))):
             raise exceptions.HTTPClientError(error="the answer is damaged, or not DynamoDB's")
         return answer, response.headers.get("date")
-
-
-def _proxied(proxy: str, options: dict[str, Any]) -> urllib3.PoolManager:
-    url = urllib3.util.parse_url(proxy if "://" in proxy else f"http://{proxy}")
-    headers = urllib3.make_headers(proxy_basic_auth=url.auth and unquote(url.auth))
-    return urllib3.ProxyManager(url._replace(auth=None).url, proxy_headers=headers, **options)
 
 
 def _object_of(body: bytes) -> dict[str, Any] | None:
