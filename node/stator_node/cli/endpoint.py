@@ -13,6 +13,7 @@ from urllib.parse import urlsplit
 
 import orjson
 
+from stator_core.answers import error_of, object_of
 from stator_node.api import sigv4
 from stator_node.api.access_key_forms import AccessKey
 from stator_node.api.sigv4_signing import with_signature
@@ -58,15 +59,14 @@ class Endpoint:
             raise Unanswered(f"no answer from {self._url}: {error}") from None
         except (ValueError, orjson.JSONEncodeError):  # Their texts may show a session token.
             raise Refused("a name or an AWS_ variable has characters that cannot be sent") from None
+        answer = object_of(text)
+        if status == 200 and answer is not None:
+            return answer
         kind = Unanswered if status >= 500 else Refused
-        try:
-            answer: Json = {**orjson.loads(text or b"{}")}  # TagResource answers nothing.
-            if status == 200:
-                return answer
-            name = str(answer["__type"]).rpartition("#")[2]
-        except (ValueError, TypeError, KeyError):
-            raise kind(f"{self._url} answers {status}, and not as Stator does") from None
-        raise kind(f"{name}: {answer.get('message') or answer.get('Message') or operation}", name)
+        name, message = error_of(answer or {})
+        if not name:
+            raise kind(f"{self._url} answers {status}, and not as Stator does")
+        raise kind(f"{name}: {message or operation}", name)
 
     def _tls(self) -> ssl.SSLContext | None:
         if self._parts.scheme == "http":

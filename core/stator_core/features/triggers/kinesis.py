@@ -10,6 +10,7 @@ from collections import Counter, defaultdict, deque
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from stator_core.answers import error_of
 from stator_core.features.triggers import outcomes
 from stator_core.features.triggers.outcomes import Outcome
 from stator_core.features.triggers.records import Record
@@ -129,9 +130,10 @@ def of_summary(status: int, answer: bytes) -> Outcome:
 
 
 def _refusal(status: int, members: Json) -> Outcome:
-    code = str(members.get("__type", status)).rpartition("#")[2]
+    name, message = error_of(members)
+    code = name or str(status)
     # What it says of a wrong signature repeats the request, with the session's token.
-    message = str(members.get("message") or members.get("Message") or "").partition("\n")[0]
+    message = message.partition("\n")[0]
     is_away = code in AWAY or status == 429 or status >= 500
     return outcomes.failed(f"Kinesis answers {code}: {message}".rstrip(": "), is_away=is_away)
 

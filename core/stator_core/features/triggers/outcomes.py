@@ -8,6 +8,7 @@ from typing import Any, Final, NamedTuple
 
 import orjson
 
+from stator_core.answers import object_of
 from stator_core.features.triggers.batches import Event
 from stator_core.features.triggers.trigger import Json, Settings
 
@@ -97,11 +98,7 @@ class Requests(ABC):
 
 def members_of(answer: bytes) -> Json:
     """Empty where the answer is no object of JSON."""
-    try:
-        found = orjson.loads(answer)
-    except orjson.JSONDecodeError:
-        return {}
-    return found if isinstance(found, dict) else {}
+    return object_of(answer) or {}
 
 
 def failure_in(answer: bytes, *, is_error: bool | None) -> Outcome | None:

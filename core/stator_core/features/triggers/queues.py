@@ -15,6 +15,7 @@ from xml.etree import ElementTree
 import orjson
 from xxhash import xxh3_128_hexdigest
 
+from stator_core.answers import error_of
 from stator_core.features.triggers import outcomes
 from stator_core.features.triggers.batches import Event
 from stator_core.features.triggers.outcomes import Outcome
@@ -200,8 +201,7 @@ def _read_sqs(status: int, answer: bytes) -> Results | Fault:
     try:
         found: Any = orjson.loads(answer)
         if status != 200:
-            code = str(found.get("__type", "")).rpartition("#")[2]
-            return Fault(status, code, str(found.get("message") or found.get("Message") or ""))
+            return Fault(status, *error_of(found))
         results: Results = {it["Id"]: None for it in found.get("Successful") or ()}
         for it in found.get("Failed") or ():
             whose = 400 if it.get("SenderFault") else 500

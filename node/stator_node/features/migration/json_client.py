@@ -11,11 +11,11 @@ import time
 import zlib
 from typing import Any, Final
 
-import orjson
 import urllib3
 from botocore import exceptions
 from botocore.httpsession import get_cert_path
 
+from stator_core.answers import error_of, object_of
 from stator_node.api.access_key_forms import AccessKey
 from stator_node.api.sigv4_signing import with_signature
 from stator_node.http_client import HttpClient
@@ -62,7 +62,7 @@ class JsonClient:
             response = self._http.send("POST", body, signed)
         except urllib3.exceptions.HTTPError as error:
             raise exceptions.ConnectionError(error=f"{self.url}: {error}") from None
-        answer = _object_of(response.body)
+        answer = object_of(response.body)
         if response.status != 200:
             raise _refusal(operation, response.status, answer or {})
         checksum = response.headers.get("x-amz-crc32")
@@ -71,18 +71,10 @@ class JsonClient:
         return answer, response.headers.get("date")
 
 
-def _object_of(body: bytes) -> dict[str, Any] | None:
-    try:
-        parsed = orjson.loads(body or b"{}")
-    except orjson.JSONDecodeError:
-        return None
-    return parsed if isinstance(parsed, dict) else None
-
-
 def _refusal(operation: str, status: int, answer: dict[str, Any]) -> Exception:
-    code = str(answer.get("__type", status)).rpartition("#")[2]
-    unsaid = "" if "__type" in answer else "this is no answer of DynamoDB's: check host and port"
-    error = {"Code": code, "Message": answer.get("message") or answer.get("Message") or unsaid}
+    name, message = error_of(answer)
+    unsaid = "" if name else "this is no answer of DynamoDB's: check host and port"
+    error = {"Code": name or str(status), "Message": message or unsaid}
     refusal: Exception = exceptions.ClientError(
         {"Error": error, "ResponseMetadata": {"HTTPStatusCode": status}}, operation
     )

@@ -10,6 +10,7 @@ from xml.etree import ElementTree
 
 import orjson
 
+from stator_core.answers import error_of, object_of
 from stator_core.services import LAMBDA
 from stator_node.api.http.services.definitions import SERVICES
 from stator_node.api.http.services.rest import ROUTES
@@ -58,7 +59,7 @@ def request_of(operation: str, members: Mapping[str, Any]) -> HttpRequest:
 def answer_of(body: bytes) -> Json:
     """XML has only text, and an empty list is an empty text there. Raises ValueError."""
     if not body.startswith(b"<"):
-        answer = orjson.loads(body or b"{}")
+        answer = object_of(body)
     else:
         try:
             answer = _value(ElementTree.fromstring(body)[0]) or {}
@@ -72,11 +73,11 @@ def answer_of(body: bytes) -> Json:
 def failure_of(headers: Mapping[str, str], body: bytes) -> Failure:
     """Raises ValueError."""
     members = answer_of(body)
-    code = members.get("__type") or members.get("Code") or headers.get("x-amzn-errortype")
+    name, message = error_of(members)
+    code = name or members.get("Code") or headers.get("x-amzn-errortype")
     if not isinstance(code, str):
         raise ValueError("no error's name")
-    message = members.get("message") or members.get("Message") or ""
-    return Failure(code.rpartition("#")[2], str(message), members)
+    return Failure(code, message, members)
 
 
 def _rest(name: str, members: Json) -> HttpRequest:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Awaitable, Mapping, Sequence
 from typing import Final, NamedTuple, Protocol
 
+from stator_core.answers import error_of
 from stator_core.features.triggers import outcomes
 from stator_core.features.triggers.outcomes import Outcome
 from stator_core.features.triggers.trigger import Target
@@ -75,4 +76,5 @@ async def note_result(
 def _message(body: bytes) -> str:
     """That of an error in the JSON of AWS."""
     members = outcomes.members_of(body)
-    return str(members.get("errorMessage") or members.get("message", members.get("Message", "")))
+    _, message = error_of(members)
+    return str(members.get("errorMessage") or message)
