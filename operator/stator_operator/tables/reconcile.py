@@ -40,6 +40,7 @@ class TableReconcile:
         found = await self.observer.table(key)
         if found is None:
             self.writer.writer.applied.forget(key)
+            self.status_writer.metrics.said(key.kind, key.namespace, key.name, [])
             return None
         outcome = await self.writer.carry_out(key, plan(found.observed), found)
         observed = replace(found.observed, entry=outcome.entry)

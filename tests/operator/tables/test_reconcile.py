@@ -78,6 +78,20 @@ def test_a_table_waits_for_its_pool_and_says_which_one() -> None:
     play(scene)
 
 
+def test_a_table_that_is_gone_leaves_no_condition_for_an_alert() -> None:
+    async def scene(kept: Kept) -> None:
+        metrics = kept.reconcile.status_writer.metrics
+        kept.put_table(pool="second")
+        await kept.until(lambda: True)
+        assert 'name="music"' in metrics.text()
+
+        del kept.server.objects["tables", NAMESPACE, "music"]
+        await kept.until(lambda: True)
+        assert 'name="music"' not in metrics.text()
+
+    play(scene)
+
+
 def test_while_the_supervisor_is_away_a_table_says_so_and_is_not_touched() -> None:
     async def scene(kept: Kept) -> None:
         kept.put_table()
