@@ -12,8 +12,8 @@ from typing import Final
 from stator_core.features.access.accounts.entities import KINDS as ENTITIES
 from stator_core.features.access.manifests.manifest import KEY, KINDS, Flaw, Manifest
 from stator_core.features.access.manifests.specs import warning_of
-from stator_operator.backups.outcome import Blocked, Outcome, condition_of
-from stator_operator.kubernetes.conditions import Condition
+from stator_operator.backups.outcome import Blocked, Outcome
+from stator_operator.kubernetes.conditions import Condition, condition_of
 from stator_operator.kubernetes.kinds import Object
 
 ACCOUNT: Final = "111122223333"  # of every pool: its pods are told no other

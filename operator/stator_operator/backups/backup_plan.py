@@ -10,10 +10,9 @@ from stator_operator.backups.outcome import (
     UNDER_WAY_SECONDS,
     Blocked,
     Outcome,
-    condition_of,
     succeeded,
 )
-from stator_operator.kubernetes.conditions import Condition
+from stator_operator.kubernetes.conditions import Condition, condition_of
 from stator_operator.kubernetes.kinds import Object
 from stator_operator.resources.custom_resource import GROUP
 

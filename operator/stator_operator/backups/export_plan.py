@@ -25,9 +25,9 @@ from stator_core.features.backups.transfers.export_table import (
     PERIOD_MILLISECONDS_MIN,
 )
 from stator_core.times import time_text
-from stator_operator.backups.outcome import UNDER_WAY_SECONDS, Blocked, Outcome, condition_of
+from stator_operator.backups.outcome import UNDER_WAY_SECONDS, Blocked, Outcome
 from stator_operator.backups.schedule import Runs, not_running, overdue, running, runs
-from stator_operator.kubernetes.conditions import Condition
+from stator_operator.kubernetes.conditions import Condition, condition_of
 from stator_operator.kubernetes.kinds import Object
 
 PERIOD_SECONDS_MIN: Final = PERIOD_MILLISECONDS_MIN // 1000

@@ -6,7 +6,11 @@ from dataclasses import dataclass, field
 from datetime import datetime
 
 from stator_core.times import time_text
-from stator_operator.kubernetes.conditions import Condition, merged
+from stator_operator.kubernetes.conditions import (
+    Condition,
+    condition_of,
+    merged,
+)
 from stator_operator.kubernetes.kinds import Object
 
 UNDER_WAY_SECONDS = 1.0
@@ -59,12 +63,6 @@ def _while_waiting(body: Object, said: dict[str, Condition]) -> list[Condition]:
     if obstacle is not None and condition_of(body, "Progressing"):
         made.append(Condition("Progressing", None, "NotSeen", obstacle.message))
     return made
-
-
-def condition_of(body: Object, type_: str) -> Object:
-    """An object's condition of this type; empty where it has none."""
-    conditions = body.get("status", {}).get("conditions", ())
-    return next((each for each in conditions if each["type"] == type_), {})
 
 
 def succeeded(body: Object) -> bool | None:

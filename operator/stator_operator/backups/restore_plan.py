@@ -18,10 +18,13 @@ from stator_operator.backups.outcome import (
     UNDER_WAY_SECONDS,
     Blocked,
     Outcome,
-    condition_of,
     succeeded,
 )
-from stator_operator.kubernetes.conditions import Condition, with_cause
+from stator_operator.kubernetes.conditions import (
+    Condition,
+    is_true,
+    with_cause,
+)
 from stator_operator.kubernetes.kinds import Object
 from stator_operator.tables.object import owning_table
 
@@ -30,7 +33,7 @@ CANCELLED = Outcome((Condition("Succeeded", False, "Failed", "spec.cancel is tru
 
 
 def is_feasible(body: Object) -> bool:
-    return condition_of(body, "Feasible").get("status") == "True"
+    return is_true(body, "Feasible")
 
 
 def dry_run(body: Object, pool: Object, tables: list[Object], backup: Object | None) -> Object:

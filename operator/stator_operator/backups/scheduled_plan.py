@@ -13,9 +13,9 @@ from datetime import datetime
 from typing import Final
 
 from stator_operator.backups.backup_plan import is_gone
-from stator_operator.backups.outcome import Outcome, condition_of, succeeded
+from stator_operator.backups.outcome import Outcome, succeeded
 from stator_operator.backups.schedule import not_running, overdue, running, runs
-from stator_operator.kubernetes.conditions import Condition
+from stator_operator.kubernetes.conditions import Condition, condition_of
 from stator_operator.kubernetes.kinds import Object, is_ending
 from stator_operator.resources.custom_resource import API_VERSION, GROUP
 

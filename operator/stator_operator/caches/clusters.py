@@ -13,8 +13,8 @@ from typing import Final
 from stator_core.features.cache.clusters.objects import Change, Report
 from stator_core.features.cache.clusters.records import Node
 from stator_operator import naming
-from stator_operator.backups.outcome import condition_of
 from stator_operator.caches.object import cache_of
+from stator_operator.kubernetes.conditions import condition_of, conditions_of
 from stator_operator.kubernetes.event_reasons import EVENTS
 from stator_operator.kubernetes.kinds import Object, is_ending
 from stator_operator.resources.custom_resource import API_VERSION
@@ -86,6 +86,5 @@ def _report(body: Object) -> Report:
 
 def _problem(body: Object) -> str:
     """What a person must mend. Those who have only `aws dax` find it among its events."""
-    conditions = body.get("status", {}).get("conditions", ())
-    bad = (it for it in conditions if it["reason"] != "PodsNotReady")
+    bad = (it for it in conditions_of(body) if it["reason"] != "PodsNotReady")
     return next((it["message"] for it in bad if EVENTS.get(it["reason"]) == "Warning"), "")

@@ -11,11 +11,16 @@ from dataclasses import replace
 
 from stator_core.features.cache.rules import HTTP_PORT
 from stator_operator import naming
-from stator_operator.backups.outcome import HELD_SECONDS, Blocked, Outcome, condition_of
+from stator_operator.backups.outcome import HELD_SECONDS, Blocked, Outcome
 from stator_operator.caches.object import Cache
 from stator_operator.caches.resource import PODS_SHOWN_MAX
 from stator_operator.certificates.x509 import Unreadable, names_of
-from stator_operator.kubernetes.conditions import Condition, with_cause
+from stator_operator.kubernetes.conditions import (
+    Condition,
+    condition_of,
+    is_true,
+    with_cause,
+)
 from stator_operator.kubernetes.kinds import Object, is_ending
 from stator_operator.pools.observe import Children
 from stator_operator.pools.planning.ownership import is_foreign
@@ -166,4 +171,4 @@ def _stays(pod: Object) -> bool:
 
 
 def _serves(pod: Object) -> bool:
-    return condition_of(pod, "Ready").get("status") == "True"
+    return is_true(pod, "Ready")

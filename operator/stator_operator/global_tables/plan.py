@@ -10,8 +10,12 @@ import re
 from dataclasses import replace
 from typing import Final
 
-from stator_operator.backups.outcome import HELD_SECONDS, Blocked, Outcome, condition_of
-from stator_operator.kubernetes.conditions import Condition, lag_step
+from stator_operator.backups.outcome import HELD_SECONDS, Blocked, Outcome
+from stator_operator.kubernetes.conditions import (
+    Condition,
+    condition_of,
+    lag_step,
+)
 from stator_operator.kubernetes.kinds import Object, is_ending
 from stator_operator.resources.custom_resource import GROUP
 

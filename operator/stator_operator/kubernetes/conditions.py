@@ -1,4 +1,4 @@
-"""Merges an object's status conditions, keeping their transition times.
+"""Reads an object's status conditions, and merges them, keeping their transition times.
 
 In: the conditions that hold now, those in the present status, the time. Out: the list that is
 written. Invariant: `lastTransitionTime` moves only when the status of a condition does, so a
@@ -47,6 +47,19 @@ def merged(
     return result
 
 
+def conditions_of(body: dict[str, Any]) -> list[dict[str, Any]]:
+    return body.get("status", {}).get("conditions") or []
+
+
+def condition_of(body: dict[str, Any], type_: str) -> dict[str, Any]:
+    """An object's condition of this type; empty where it has none."""
+    return next((each for each in conditions_of(body) if each["type"] == type_), {})
+
+
+def is_true(body: dict[str, Any], type_: str) -> bool:
+    return condition_of(body, type_).get("status") == "True"
+
+
 def with_cause(message: str, awaited: dict[str, Any] | None) -> str:
     """The message of an object that waits for another, with what keeps that one from being ready.
 
@@ -54,10 +67,9 @@ def with_cause(message: str, awaited: dict[str, Any] | None) -> str:
     """
     if awaited is None:
         return message
-    conditions = {each["type"]: each for each in awaited.get("status", {}).get("conditions", ())}
     for type_ in ("Accepted", "Ready", "StandbyReady", "Succeeded"):
-        said = conditions.get(type_)
-        if said is not None and said["status"] != "True" and said["message"]:
+        said = condition_of(awaited, type_)
+        if said and said["status"] != "True" and said["message"]:
             return f"{message} ({awaited['kind']} {awaited['metadata']['name']}: {said['message']})"
     return message
 

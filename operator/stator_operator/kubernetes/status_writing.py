@@ -10,7 +10,11 @@ from dataclasses import dataclass
 
 from stator_core.times import time_text
 from stator_operator.kubernetes.api import KubernetesApi
-from stator_operator.kubernetes.conditions import Condition, merged
+from stator_operator.kubernetes.conditions import (
+    Condition,
+    conditions_of,
+    merged,
+)
 from stator_operator.kubernetes.errors import Conflict, NotFound
 from stator_operator.kubernetes.event_reasons import changes
 from stator_operator.kubernetes.events import EventPoster
@@ -52,6 +56,6 @@ class StatusWriter:
         if not (invalid := invalid_names(body)):
             return others
         said = Condition(NAMES_VALID, False, "InvalidName", "; ".join(invalid))
-        before = body.get("status", {}).get("conditions", [])
+        before = conditions_of(body)
         now = time_text(self.poster.wall())
         return [*others, *merged((said,), before, body["metadata"]["generation"], now)]

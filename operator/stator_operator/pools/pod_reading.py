@@ -11,6 +11,7 @@ from __future__ import annotations
 
 from datetime import datetime
 
+from stator_operator.kubernetes.conditions import condition_of
 from stator_operator.kubernetes.kinds import Object
 
 MESSAGE_PREFIX = "stator: "  # what the commands begin their reasons with
@@ -29,11 +30,9 @@ def lost_seconds(pod: Object, now: datetime) -> float | None:
     if deadline is not None:
         late = _seconds_since(deadline, now)
         return late if late > 0 else None
-    for condition in pod.get("status", {}).get("conditions", ()):
-        is_placed = (condition["type"], condition["status"]) != ("PodScheduled", "False")
-        if not is_placed and condition.get("reason") == "Unschedulable":
-            since: str | None = condition.get("lastTransitionTime")
-            return 0.0 if since is None else _seconds_since(since, now)
+    if (unplaced := _unplaced(pod)).get("reason") == "Unschedulable":
+        since: str | None = unplaced.get("lastTransitionTime")
+        return 0.0 if since is None else _seconds_since(since, now)
     return None
 
 
@@ -62,18 +61,18 @@ def refusal_of(pod: Object) -> str:
 
 def obstacle_of(pod: Object) -> str:
     """Why Kubernetes does not start the pod, such as a lack of room or an image that is missing."""
-    status = pod.get("status", {})
-    unplaced = [
-        each
-        for each in status.get("conditions", ())
-        if (each["type"], each["status"]) == ("PodScheduled", "False")
-    ]
-    containers = status.get("containerStatuses", ())
-    for said in (*unplaced, *(each.get("state", {}).get("waiting", {}) for each in containers)):
+    containers = pod.get("status", {}).get("containerStatuses", ())
+    for said in (_unplaced(pod), *(it.get("state", {}).get("waiting", {}) for it in containers)):
         if said.get("reason", "") not in ORDINARY_WAITS:
             text = f"{said['reason']}: {said.get('message', '')}".removesuffix(": ")
             return text[:MESSAGE_CHARACTERS_MAX]
     return ""
+
+
+def _unplaced(pod: Object) -> Object:
+    """Return the condition that says why the pod has no machine, or an empty one."""
+    scheduled = condition_of(pod, "PodScheduled")
+    return scheduled if scheduled.get("status") == "False" else {}
 
 
 def _seconds_since(time: str, now: datetime) -> float:

@@ -15,6 +15,7 @@ from typing import Any
 
 from stator_core.problems import PartProblem
 from stator_operator import naming
+from stator_operator.kubernetes.conditions import conditions_of, is_true
 from stator_operator.kubernetes.kinds import Object, is_ending
 from stator_operator.objects.gateway_autoscaler import AUTOSCALER
 from stator_operator.objects.stateful_set import DATA
@@ -126,8 +127,7 @@ def _autoscaler(pool: Pool, found: Object | None) -> ObservedAutoscaler | None:
     owner = None if found is None else controller(found)
     if found is None or owner is None or not is_same_owner(owner, pool.owner()):
         return None
-    conditions = found.get("status", {}).get("conditions", ())
-    reasons = frozenset(each.get("reason", "") for each in conditions)
+    reasons = frozenset(each.get("reason", "") for each in conditions_of(found))
     return ObservedAutoscaler(found["metadata"]["uid"], reasons)
 
 
@@ -277,13 +277,12 @@ def _observed_set(pool: Pool, zone: str, found: Object) -> ObservedSet:
 def _observed_pod(pod: Object, found: Object | None, now: datetime) -> ObservedPod:
     metadata = pod["metadata"]
     annotations = metadata.get("annotations", {})
-    conditions = pod.get("status", {}).get("conditions", ())
     revision = metadata.get("labels", {}).get(REVISION_LABEL)
     return ObservedPod(
         name=metadata["name"],
         uid=metadata["uid"],
         zone=_zone(pod),
-        is_ready=any(each["type"] == "Ready" and each["status"] == "True" for each in conditions),
+        is_ready=is_true(pod, "Ready"),
         is_updated=found is not None
         and is_current(found)
         and revision == found.get("status", {}).get("updateRevision"),

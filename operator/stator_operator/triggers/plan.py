@@ -12,8 +12,12 @@ from typing import Final
 
 from stator_core.features.triggers import progress
 from stator_core.times import time_text
-from stator_operator.backups.outcome import HELD_SECONDS, Blocked, Outcome, condition_of
-from stator_operator.kubernetes.conditions import Condition, lag_step
+from stator_operator.backups.outcome import HELD_SECONDS, Blocked, Outcome
+from stator_operator.kubernetes.conditions import (
+    Condition,
+    condition_of,
+    lag_step,
+)
 from stator_operator.kubernetes.kinds import Object
 from stator_operator.resources.trigger_resource import ERROR_CHARACTERS_MAX
 

@@ -20,8 +20,8 @@ from stator_node.memory import ManualClock, MemoryItemStore
 from stator_operator import naming
 from stator_operator.access.account_sync import ACCESS_KINDS, AccountSync
 from stator_operator.access.status import ACCOUNT
-from stator_operator.backups.outcome import condition_of
 from stator_operator.each_pool import EachPool
+from stator_operator.kubernetes.conditions import condition_of
 from stator_operator.kubernetes.events import EventPoster
 from stator_operator.kubernetes.kinds import KINDS
 from stator_operator.kubernetes.status_writing import StatusWriter

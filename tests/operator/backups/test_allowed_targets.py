@@ -6,7 +6,8 @@ from real_supervisor import NAMESPACE, POOL, play
 from resource_changes import an_object
 from sample_backups import body_of
 from stator_operator.backups.allowed_targets import check_export
-from stator_operator.backups.outcome import Blocked, condition_of
+from stator_operator.backups.outcome import Blocked
+from stator_operator.kubernetes.conditions import condition_of
 
 ALLOWING = an_object("StoragePool", {"allowedTargets": ["s3://lake/exports", "s3://whole/"]})
 

@@ -7,7 +7,8 @@ import pytest
 from sample_backups import body_of
 from stator_core.clock import stamp_at
 from stator_operator.backups.export_plan import PERIOD, plan, token
-from stator_operator.backups.outcome import Blocked, condition_of, status_of
+from stator_operator.backups.outcome import Blocked, status_of
+from stator_operator.kubernetes.conditions import condition_of
 
 MINUTE, HOUR, DAY = 60, 3_600, 86_400
 THREE = int(datetime(2026, 11, 20, 3, tzinfo=UTC).timestamp())

@@ -13,8 +13,8 @@ from stator_node.engine.storage.pool_key import PoolKey
 from stator_node.features.access.accounts.account_store import AccountStore
 from stator_node.features.access.accounts.archived_account import archived_account
 from stator_node.features.backups.archive.writing.pool_records import ControlRecords
-from stator_operator.backups.outcome import condition_of
 from stator_operator.backups.reconcile import concerned
+from stator_operator.kubernetes.conditions import condition_of
 from stator_operator.kubernetes.work_queue import Key
 from stator_operator.tables.adoption import TableAdoption
 from support.archived_pool import ArchivedPool

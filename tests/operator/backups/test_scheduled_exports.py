@@ -11,7 +11,7 @@ import pytest
 from real_supervisor import NAMESPACE, POOL, play
 from sample_backups import body_of
 from stator_core.times import time_text
-from stator_operator.backups.outcome import condition_of
+from stator_operator.kubernetes.conditions import condition_of
 from stator_operator.kubernetes.work_queue import Key
 from support.memory_store import MemoryBucket
 from support.scripted_links import LoopClock

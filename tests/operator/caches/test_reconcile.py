@@ -17,11 +17,11 @@ from stator_node.features.cache.clusters import Clusters
 from stator_node.features.cache.operator_requests import put_caches, wait_for_changes
 from stator_node.features.operator_api.http_messages import OperatorRequest
 from stator_node.memory import MemoryItemStore
-from stator_operator.backups.outcome import condition_of
 from stator_operator.caches.cluster_sync import DELETION_COST, UNKNOWN_SECONDS, ClusterSync
 from stator_operator.caches.reconcile import CacheReconcile, its_cache
 from stator_operator.certificates.access_key_propagation import AccessKeyPropagator
 from stator_operator.certificates.x509 import names_of
+from stator_operator.kubernetes.conditions import condition_of
 from stator_operator.kubernetes.work_queue import Key
 from stator_operator.pools.supervisor_client import SupervisorRefused
 from support import virtual_hosts

@@ -15,7 +15,7 @@ from stator_node.features.global_tables.links.calls import RegionUnreachable
 from stator_node.features.global_tables.membership.service import GlobalTables
 from stator_node.features.global_tables.node_requests import ReplicationRequests
 from stator_node.features.global_tables.replication.cluster import ClusterReplication
-from stator_operator.backups.outcome import condition_of
+from stator_operator.kubernetes.conditions import condition_of
 from stator_operator.tables.adoption import TableAdoption
 from support import virtual_hosts
 from support.small_cluster import SmallCluster

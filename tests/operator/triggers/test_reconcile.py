@@ -12,7 +12,7 @@ from resource_changes import an_object, pool_spec
 from sample_trigger import HEADER, QUEUE, SERVICE, trigger_spec
 from stator_core.features.triggers.outcomes import Outcome
 from stator_core.times import time_text
-from stator_operator.backups.outcome import condition_of
+from stator_operator.kubernetes.conditions import condition_of
 from support import virtual_hosts
 from support.small_cluster import SmallCluster
 from support.triggering import AWAY, Function, Triggering, poisoned
