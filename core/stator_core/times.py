@@ -1,4 +1,4 @@
-"""Writes times as text in UTC, in the form of RFC 3339 that AWS and Kubernetes use."""
+"""Writes times in UTC and reads them, in the form of RFC 3339 that AWS and Kubernetes use."""
 
 from __future__ import annotations
 
@@ -14,3 +14,8 @@ def time_text(time: datetime | float, precision: Precision = "seconds") -> str:
     if not isinstance(time, datetime):
         time = datetime.fromtimestamp(time, UTC)
     return time.astimezone(UTC).isoformat(timespec=precision).replace("+00:00", "Z")
+
+
+def epoch_seconds(text: str) -> float:
+    """Read a time that has a zone. RFC 3339 allows `t` and `z` too. Raises ValueError."""
+    return datetime.fromisoformat(text.upper()).timestamp()

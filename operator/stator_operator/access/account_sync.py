@@ -20,6 +20,7 @@ from weakref import WeakKeyDictionary
 from stator_core.features.access.manifests.declaring import Declared, declare
 from stator_core.features.access.manifests.manifest import KEY, KINDS, ROLE, Flaw, Manifest
 from stator_core.features.access.manifests.specs import Cluster
+from stator_core.times import epoch_seconds
 from stator_operator import naming
 from stator_operator.access import status
 from stator_operator.access.key_secrets import KeySecrets
@@ -218,7 +219,7 @@ async def _manifests(
         own = body["metadata"]
         secret = entries.get(own["uid"])
         since = own.get("creationTimestamp")
-        created = int(datetime.fromisoformat(since).timestamp()) if since else 0
+        created = int(epoch_seconds(since)) if since else 0
         usable = None if isinstance(secret, Flaw) else secret
         manifest = Manifest(body["kind"], own["name"], body["spec"], usable, own["uid"], created)
         manifests[manifest] = body

@@ -24,7 +24,7 @@ from stator_core.features.backups.transfers.export_table import (
     PERIOD_MILLISECONDS_MAX,
     PERIOD_MILLISECONDS_MIN,
 )
-from stator_core.times import time_text
+from stator_core.times import epoch_seconds, time_text
 from stator_operator.backups.outcome import UNDER_WAY_SECONDS, Blocked, Outcome
 from stator_operator.backups.schedule import Runs, not_running, overdue, running, runs
 from stator_operator.kubernetes.conditions import Condition, condition_of
@@ -208,4 +208,4 @@ def _is_unsure(facts: Object, seconds: int) -> bool:
 
 
 def _seconds(time: str) -> int:
-    return int(datetime.fromisoformat(time).timestamp())
+    return int(epoch_seconds(time))

@@ -7,11 +7,10 @@ earlier one would make an empty table.
 from __future__ import annotations
 
 from dataclasses import replace
-from datetime import datetime
 
 from stator_core.features.backups.requests.overrides import OVERRIDDEN
 from stator_core.features.operator_api.specs.table_objects import desired_body
-from stator_core.times import time_text
+from stator_core.times import epoch_seconds, time_text
 from stator_operator.backups.backup_plan import arn_of
 from stator_operator.backups.outcome import (
     HELD_SECONDS,
@@ -65,7 +64,7 @@ def _check_shared(spec: Object, pool: Object) -> None:
 def request_of_all(body: Object, pool: Object) -> Object:
     """The body of StatorRestoreAll. Raises Blocked."""
     spec = body["spec"]
-    asked: Object = {"RestoreDateTime": _seconds(spec["time"])} if "time" in spec else {}
+    asked: Object = {"RestoreDateTime": epoch_seconds(spec["time"])} if "time" in spec else {}
     if not is_feasible(body):
         _check_shared(spec, pool)
         return asked | {"DryRun": True} | ({"Owner": spec["owner"]} if "owner" in spec else {})
@@ -116,11 +115,7 @@ def _request(spec: Object, arn: str | None, table_id: str | None) -> Object:
         asked["SourceTableId"] = table_id
     if "time" not in source:
         return asked | {"UseLatestRestorableTime": True}
-    return asked | {"RestoreDateTime": _seconds(source["time"])}
-
-
-def _seconds(time: str) -> float:
-    return datetime.fromisoformat(time.upper()).timestamp()
+    return asked | {"RestoreDateTime": epoch_seconds(source["time"])}
 
 
 def blocked(body: Object, held: Blocked) -> Outcome:

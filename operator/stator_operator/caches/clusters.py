@@ -7,11 +7,11 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from dataclasses import asdict
-from datetime import datetime
 from typing import Final
 
 from stator_core.features.cache.clusters.objects import Change, Report
 from stator_core.features.cache.clusters.records import Node
+from stator_core.times import epoch_seconds
 from stator_operator import naming
 from stator_operator.caches.object import cache_of
 from stator_operator.kubernetes.conditions import condition_of, conditions_of
@@ -73,7 +73,7 @@ def _report(body: Object) -> Report:
     nodes = [
         Node(
             it["name"],
-            datetime.fromisoformat(it["creationTime"]).timestamp(),
+            epoch_seconds(it["creationTime"]),
             *(it["zone"], it["address"], it["ready"]),
         )
         for it in body.get("status", {}).get("pods", ())

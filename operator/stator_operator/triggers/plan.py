@@ -11,7 +11,7 @@ from datetime import datetime
 from typing import Final
 
 from stator_core.features.triggers import progress
-from stator_core.times import time_text
+from stator_core.times import epoch_seconds, time_text
 from stator_operator.backups.outcome import HELD_SECONDS, Blocked, Outcome
 from stator_operator.kubernetes.conditions import (
     Condition,
@@ -75,7 +75,7 @@ def _start(body: Object) -> Object:
     if spec["startingPosition"] == "ExistingItems":
         return {"StartingPosition": "EXISTING_ITEMS"}
     time = spec.get("startingPositionTimestamp", body["metadata"]["creationTimestamp"])
-    seconds = datetime.fromisoformat(time.upper()).timestamp()
+    seconds = epoch_seconds(time)
     return {"StartingPosition": "AT_TIMESTAMP", "StartingPositionTimestamp": seconds}
 
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
-from datetime import datetime
 from typing import Final, NamedTuple
 
 import orjson
@@ -12,6 +11,7 @@ import orjson
 from stator_core.features.migration.definition import Description
 from stator_core.features.migration.failure import NeedsDecision
 from stator_core.features.migration.shards import KEPT_SECONDS
+from stator_core.times import epoch_seconds
 
 SUMMARY: Final = "manifest-summary.json"
 FILES: Final = "manifest-files.json"
@@ -65,7 +65,7 @@ def read(summary: bytes, files: bytes) -> Export:
             members["exportArn"],
             members["tableArn"],
             members["tableId"],
-            datetime.fromisoformat(members["exportTime"]).timestamp(),
+            epoch_seconds(members["exportTime"]),
             members["outputFormat"],
             listed,
         )

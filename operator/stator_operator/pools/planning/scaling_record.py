@@ -7,10 +7,9 @@ that is killed has either decided nothing, or its successor goes on with the sam
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from datetime import datetime
 from typing import Any
 
-from stator_core.times import time_text
+from stator_core.times import epoch_seconds, time_text
 from stator_operator.kubernetes.event_reasons import EVENTS, Announcement
 from stator_operator.pools.observation import Departure, ObservedPool
 from stator_operator.resources.storage_pool import Pool
@@ -55,9 +54,11 @@ def record_of(pool: Pool, observed: ObservedPool, status: Object) -> ScalingReco
     last = said.get("lastDecision")
     return ScalingRecord(
         {zone: pods.get(zone, at_first) for zone in pool.zones},
-        {each["name"]: _seconds(each["retryAt"]) for each in zones if "retryAt" in each},
+        {each["name"]: epoch_seconds(each["retryAt"]) for each in zones if "retryAt" in each},
         last
-        and Decision(_seconds(last["time"]), last["reason"], last["message"], last["announced"]),
+        and Decision(
+            epoch_seconds(last["time"]), last["reason"], last["message"], last["announced"]
+        ),
     )
 
 
@@ -71,7 +72,3 @@ def record_status(record: ScalingRecord) -> Object:
         return {"zones": zones}
     said = {"time": time_text(last.at), "reason": last.reason, "message": last.message}
     return {"zones": zones, "lastDecision": {**said, "announced": last.is_announced}}
-
-
-def _seconds(text: str) -> float:
-    return datetime.fromisoformat(text).timestamp()
