@@ -5,7 +5,9 @@ Used by every listener. `0.0.0.0` and `::` both mean every address, and `127.0.0
 nothing.
 
 The health port and the operator API answer one request a connection, with `one_request` and
-`last_answer`. They do without aiohttp, which every pod would otherwise import at its start.
+`last_answer`. They do without aiohttp, which would cost every pod 10 MB and a fifth of a second
+at its start, and which does not limit its connections. The server of `api/http/` is built around
+an executor of signed requests, which they lack.
 """
 
 from __future__ import annotations
