@@ -28,6 +28,8 @@ __all__ = ["RELOAD_SECONDS", "AccessKey", "AccessKeys", "AccessKeysRefused", "ho
 RELOAD_SECONDS: Final = 1.0
 FILE_BYTES_MAX: Final = 16 * 1_048_576
 
+Stamp = tuple[int, int, int] | None  # changes with a file; None if that cannot be reached
+
 log = logging.getLogger(__name__)
 
 
@@ -44,11 +46,13 @@ class OtherKeys(Protocol):
 class AccessKeys:
     """The keys known now. Make one with `any_key`, `from_file`, `from_environment` or `load`."""
 
-    def __init__(self, keys: Mapping[str, AccessKey] | None, path: Path | None = None) -> None:
+    def __init__(
+        self, keys: Mapping[str, AccessKey] | None, path: Path | None = None, stamp: Stamp = None
+    ) -> None:
         self.accepts_any = keys is None
         self._keys: Mapping[str, AccessKey] = keys or {}
         self._path = path
-        self._stamp = _stamp(path) if path is not None else None
+        self._stamp = stamp
         self._reads_again = False
         self._warned = False
         self._others: OtherKeys | None = None
@@ -64,7 +68,8 @@ class AccessKeys:
     @classmethod
     def from_file(cls, path: Path) -> AccessKeys:
         """The keys of a file. Raises AccessKeysRefused."""
-        return cls(_some(_read(path), str(path)), path)
+        stamp = _stamp(path)  # Taken first, so that `reload` sees a change during the reading.
+        return cls(_some(_read(path), str(path)), path, stamp)
 
     @classmethod
     def from_environment(cls, text: str) -> AccessKeys:
@@ -178,7 +183,7 @@ def _read(path: Path) -> dict[str, AccessKey]:
     return parse_file(text, str(path))
 
 
-def _stamp(path: Path) -> tuple[int, int, int] | None:
+def _stamp(path: Path) -> Stamp:
     # Follows symbolic links: a mounted Kubernetes Secret changes by swapping one.
     try:
         status = os.stat(path)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import logging
 import os
-from pathlib import Path
+from pathlib import Path, PosixPath
 
 import pytest
 
@@ -195,3 +195,19 @@ def test_a_key_is_revoked_although_the_file_could_not_be_opened_at_first(path, c
 
     assert keys.find("AKIA1") is None
     assert caplog.text.count("access keys unchanged") == 1
+
+
+def test_a_key_is_revoked_although_the_file_changed_while_it_was_first_read(path):
+    class ChangedAfterReading(PosixPath):
+        def read_bytes(self):
+            content = super().read_bytes()
+            change(path, "AKIA2 two\n")
+            return content
+
+    path.write_text("AKIA1 one\n")
+    keys = AccessKeys.from_file(ChangedAfterReading(path))
+    assert keys.find("AKIA1") is not None
+
+    keys.reload()
+
+    assert keys.find("AKIA1") is None
