@@ -148,3 +148,28 @@ async def test_a_deletion_at_the_start_of_a_folder_that_was_put_back_makes_its_b
     assert not copy.process.catalog.tables
     (last,) = copy.archive_manager.retained_points.values()
     assert await copy.restored(last.moment) == copy.items
+
+
+@in_virtual_time
+async def test_a_base_that_reaches_the_store_after_the_deletion_leaves_the_last_backup_sound():
+    it, hanging = await archived_node.music(), {}
+    await it.put("a", "second")
+    await archived_node.hours_pass(1)
+    put = it.archive.put
+
+    async def hang_at_a_base(name, content):
+        if "/bases/" in name:
+            hanging[name] = content
+            await asyncio.Future()
+        await put(name, content)
+
+    it.archive.put = hang_at_a_base
+    await archived_node.hours_pass(24)
+    await it.process.call("DeleteTable", TableName="Music")
+    await asyncio.sleep(5)
+    assert hanging and not it.process.catalog.tables
+
+    it.archive.objects |= hanging
+
+    (last,) = it.archive_manager.retained_points.values()
+    assert await it.restored(last.moment) == it.items

@@ -117,7 +117,7 @@ async def remove_unneeded(
     needed = retention.stretches(bases, kept)
     staying = {began for began, _ in bases if retention.touched(needed, began, began)}
     await archive.delete([objects.base_name(timeline, *b) for b in bases if b[0] not in staying])
-    await _remove_slices(archive, timeline, staying, taken_from)
+    await _remove_slices(archive, timeline, needed, taken_from)
     await _remove_segments(archive, timeline, needed)
 
 
@@ -132,16 +132,26 @@ async def remove_timeline(archive: Objects, timeline: str) -> None:
 
 
 async def _remove_slices(
-    archive: Objects, timeline: str, staying: set[int], taken_from: int
+    archive: Objects, timeline: str, needed: list[retention.Stretch], taken_from: int
 ) -> None:
-    folders = {objects.slices_of(timeline, began) for began in staying}
+    """Delete the slices of the bases that began outside the needed stretches.
+
+    The others stay even if their base is not listed. Its put may still arrive, though it has timed
+    out or its process has ended, and restores would then choose that base.
+    """
+    spared = [
+        (objects.slices_of(timeline, at), objects.slices_of(timeline, min(until, taken_from)))
+        for at, until in needed
+    ]
     first, growing = objects.slices_of(timeline, 0), objects.slices_of(timeline, taken_from)
     names, after = Names(archive, objects.all_slices_of(timeline)), ""
     while after < growing and (found := (await names.after(after)).names):
         slices = [name for name in found if first <= name < growing]
-        await archive.delete([name for name in slices if name[: len(first)] not in folders])
+        folders = {name[: len(first)] for name in slices}
+        staying = {each for each in folders if any(low <= each <= high for low, high in spared)}
+        await archive.delete([name for name in slices if name[: len(first)] not in staying])
         after = found[-1]
-        if (folder := after[: len(first)]) in folders:
+        if (folder := after[: len(first)]) in staying:
             after = max(after, folder + "z")  # past the rest of that base
 
 

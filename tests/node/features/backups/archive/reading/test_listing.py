@@ -99,7 +99,8 @@ def test_pages_of_any_size_give_what_a_whole_listing_does():
 
         await remove_unneeded(store, LINE, kept, 35 * unit)
         staying |= {objects.segment_name(LINE, *s) for k in kept for s in between(segments, *k)}
-        staying |= {name for name, at in slices.items() if at in firsts or at >= 35 * unit}
+        spared = [*kept, (35 * unit, retention.FOREVER)]
+        staying |= {name for name, at in slices.items() for k in spared if k[0] <= at <= k[1]}
         assert set(store.objects) == staying
 
     for seed in range(60):
