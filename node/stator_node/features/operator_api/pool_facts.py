@@ -80,6 +80,8 @@ def pool_facts(
     unmet = [_unmet(node_id) for node_id in sorted(named.keys() - known.keys())]
     of_tables = [line for line in partitions if line["table"] != SYSTEM_NAME]
     unseen = len(_uncovered(partitions, tables))
+    # A new supervisor cannot tell which of the silent nodes hold a partition that nobody reports.
+    needed.update({each: unseen for each, state in known.items() if state not in SERVING_STATES})
 
     def count(is_so: Callable[[StatusRow], bool]) -> int:
         return sum(map(is_so, of_tables)) + unseen or int(any(map(is_so, partitions)))

@@ -139,3 +139,20 @@ def test_what_is_not_known_here_is_refused_by_name() -> None:
         )
 
     with_cluster(story)
+
+
+def test_a_new_supervisor_calls_silent_nodes_needed_if_nobody_reports_a_partition() -> None:
+    async def story(cluster: SmallCluster, _: Asked) -> None:
+        await cluster.create_table()
+        holders = [pod for pod in cluster.pods if pod.partitions]
+        for pod in holders:
+            await pod.kill()
+            cluster.view.leave(pod.node_id)  # A new process has none of their reports.
+        await cluster.begin_supervisor_anew()
+
+        nodes = (await Asked(cluster)("GET", "pool"))["nodes"]
+
+        needed = {node["node_id"] for node in nodes if node["needed"]}
+        assert len(holders) == 3 and needed == {pod.node_id for pod in holders}
+
+    with_cluster(story, nodes=6)
