@@ -82,6 +82,7 @@ class ExportFacts(TransferFacts):
 
 class ImportFacts(TransferFacts, FillFacts, total=False):
     shares: list[Json]  # a `Progress` each
+    etags: dict[str, str]  # of the shares' current objects; apart, so that releases ignore them
     progress: Json  # the only share of a release
 
 
@@ -116,7 +117,7 @@ class ExportTaskFacts(TaskFacts, TransferFacts):
 class ImportTaskFacts(TaskFacts, TransferFacts, total=False):
     object: str  # its name
     objects: list[str]  # in its place, for a large import
-    sizes: dict[str, int]  # by name, as they were listed. An older supervisor sends none.
+    etags: dict[str, str]  # by name, as they were listed. An older supervisor sends none.
 
 
 class BulkPutTaskFacts(TaskFacts, TransferFacts):

@@ -110,6 +110,7 @@ class ImportRun:
         self._bucket = context.store.bucket(self._source["S3Bucket"])
         self._requester = requester_of(job)
         self._shares = Progress.of(job)
+        self._etags: dict[str, str] = {}  # by name, as this attempt has listed them
 
     async def run(self) -> None:
         """Each attempt lists anew, and authorizes all that it will read before it reads any."""
@@ -136,16 +137,19 @@ class ImportRun:
     async def _listed(self) -> list[Listed]:
         bucket, prefix = self._source["S3Bucket"], self._source.get("S3KeyPrefix", "")
         check_allowed(self._requester.denial_of_listing(bucket, prefix))
-        listed = await self._bucket.listed(prefix)
+        listed = await self._bucket.tagged(prefix)
         found = [each for each in listed if each.size and not each.name.startswith(LOGS)]
         if len(found) > OBJECTS_MAX:
             why = f"The prefix has {len(found)} objects, and an import takes {OBJECTS_MAX}"
             raise TransferFailed("LimitExceeded", why)
-        return found
+        self._etags = {each.name: each.etag for each in found}
+        return [Listed(each.name, each.size) for each in found]
 
     def _remaining(self, found: list[Listed], share: int) -> list[Listed]:
         done, *later = self._shares[share:]
-        if done.name and Listed(done.name, done.size) not in found:
+        etag = self._job.facts.get("etags", {}).get(done.name)
+        is_replaced = etag not in (None, self._etags.get(done.name))
+        if is_replaced or (done.name and Listed(done.name, done.size) not in found):
             raise TransferFailed("S3ObjectChanged", f"{done.name} changed during the import")
         first = done.name or done.first
         return [e for e in found if first <= e.name and not (later and later[0].first <= e.name)]
@@ -185,7 +189,8 @@ class ImportRun:
 
     def _facts(self, work: str, objects: list[Listed]) -> ImportTaskFacts:
         shown, table = self._job.facts["shown"], to_json(self._table)
-        return {"work": work, "shown": shown, "table": table, "sizes": dict(objects)}
+        etags = {each.name: self._etags[each.name] for each in objects}
+        return {"work": work, "shown": shown, "table": table, "etags": etags}
 
     async def _note(
         self, share: int, rows: int, bytes_read: int, is_read: bool, wrong: list[Any]
@@ -200,6 +205,7 @@ class ImportRun:
     def _save(self) -> None:
         self._job.facts.pop("progress", None)
         self._job.facts["shares"] = [*map(asdict, self._shares)]
+        self._job.facts["etags"] = {it.name: self._etags[it.name] for it in self._shares if it.name}
         self._context.jobs.save(self._job)
 
     async def _log(self, share: int, wrong: list[Any]) -> None:

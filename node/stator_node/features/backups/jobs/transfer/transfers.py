@@ -64,17 +64,14 @@ def asking_a_clients_bucket() -> Iterator[None]:
 
 
 async def read_object(store: Store, facts: ImportTaskFacts, name: str) -> AsyncIterator[bytes]:
-    """Yield an import's object in parts. Raises TransferFailed if it has not the size listed.
+    """Yield an import's object in parts. Raises TransferFailed if it is not the one listed.
 
     A later try passes over the rows that were counted, so it would mix two versions of a file.
     """
-    size = 0
     with asking_a_clients_bucket():
-        async for chunk in store.bucket(facts["shown"]["S3BucketSource"]["S3Bucket"]).read(name):
-            size += len(chunk)
+        bucket = store.bucket(facts["shown"]["S3BucketSource"]["S3Bucket"])
+        async for chunk in bucket.read(name, facts.get("etags", {}).get(name, "")):
             yield chunk
-        if size != facts.get("sizes", {}).get(name, size):
-            raise ObjectChanged(f"{name} changed during the import")
 
 
 def check_allowed(refusal: str | None) -> None:

@@ -70,20 +70,23 @@ def test_after_a_crash_each_row_is_counted_and_logged_once(requests):
         assert [json.loads(each)["itemS3Pointer"]["line"] for each in log.splitlines()] == [2, 4103]
 
 
-def test_a_file_that_changes_halfway_leaves_no_table():
+@pytest.mark.parametrize(
+    "content", [b"name\nother", FILES["a.csv"].replace(b"1", b"x")], ids=["shorter", "as long"]
+)
+def test_a_file_that_changes_halfway_leaves_no_table(content):
     @in_a_harbour
     async def _(harbour):
         harbour.bucket.objects |= FILES
         begun = await start(harbour)
         await harbour.crash_after(4)
-        harbour.bucket.objects["a.csv"] = b"name\nother"
+        harbour.bucket.objects["a.csv"] = content
 
         assert (await harbour.ended(begun))["FailureCode"] == "S3ObjectChanged"
         assert not harbour.node.catalog.tables
 
 
 @pytest.mark.parametrize("by_files", [False, True])
-@pytest.mark.parametrize("content", [b"name\nAl", b"name\nPip\nAl"])
+@pytest.mark.parametrize("content", [b"name\nAl", b"name\nPam", b"name\nPip\nAl"])
 def test_a_file_that_changes_between_a_tasks_tries_leaves_no_table(monkeypatch, by_files, content):
     monkeypatch.setattr(ImportRun, "_sorts_needed", lambda *_: int(by_files))
 

@@ -43,7 +43,7 @@ class Importing:
         self.reader, clients = Reader(MemoryStore().archive, scratch), Clients(float)
         self.context = TaskContext(store, self.reader, None, Walker(None), clients, clients, self)
 
-    async def read(self, name):
+    async def read(self, name, _etag):
         self.opened.append(name)
         for at in range(0, len(content := self.objects[name]), 200):
             if (name, at) in self.fails_at:
