@@ -129,30 +129,24 @@ class Reader:
         began, ended = await self._base_for(moment)
         return max(each.until for each in await self._whole(moment, began, ended))
 
-    async def try_base(self, moment: Moment) -> None:
-        """Read a base's first and last objects, whose encryption keys may differ, as a check."""
-        name = objects.base_name(moment.timeline, *await self._base_for(moment))
-        await get_object(
-            self._store, objects.read_base(name, await get_object(self._store, name))[0].name
-        )
+    async def check(self, moment: Moment) -> None:
+        """Read a moment's changes and both ends of its base, whose encryption keys may differ."""
+        slices = await self._slices(moment.timeline, await self._base_for(moment))
+        await get_object(self._store, slices[0].name)
+        await self.whole_at(moment)
 
     async def base_size(self, moment: Moment) -> tuple[int, int]:
         """Return the items and bytes of a moment's base, as an estimate of the table's size."""
-        name = objects.base_name(moment.timeline, *await self._base_for(moment))
-        slices = objects.read_base(name, await get_object(self._store, name))
+        slices = await self._slices(moment.timeline, await self._base_for(moment))
         return sum(each.items for each in slices), sum(each.size for each in slices)
 
     @asynccontextmanager
     async def state(self, moment: Moment, share: int = 0, shares: int = 1) -> AsyncIterator[State]:
         """Yield the items at a moment, for one of `shares` equal parts of the table's hashes."""
         began, ended = await self._base_for(moment)
-        name, get = (
-            objects.base_name(moment.timeline, began, ended),
-            partial(get_object, self._store),
-        )
+        slices = await self._slices(moment.timeline, (began, ended))
         with self._changed_items() as done, self._changed_items() as undone:
-            of = share, shares
-            state = State(get, objects.read_base(name, await get(name)), of, done, undone)
+            state = State(partial(get_object, self._store), slices, (share, shares), done, undone)
 
             def take(changes: list[Change]) -> None:
                 own = [each for each in changes if state.start <= each.item_key < state.end]
@@ -193,6 +187,10 @@ class Reader:
         if base is None:
             raise NotRestorable(f"{objects.bases_of(moment.timeline)} has no base for that time")
         return base
+
+    async def _slices(self, timeline: str, base: retention.Base) -> list[objects.Slice]:
+        name = objects.base_name(timeline, *base)
+        return objects.read_base(name, await get_object(self._store, name))
 
     async def _whole(
         self,

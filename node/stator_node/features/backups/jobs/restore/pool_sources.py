@@ -14,7 +14,7 @@ from typing import NamedTuple, TypeVar
 from stator_core.errors import ValidationException
 from stator_core.features.backups.archive import objects, pool_objects, pool_plan
 from stator_core.features.backups.archive.pool_objects import PoolRecord
-from stator_core.features.backups.archive.pool_plan import PoolPlan, TablePlan
+from stator_core.features.backups.archive.pool_plan import PoolPlan
 from stator_core.features.backups.archive.timelines import Moment, Timeline, Window
 from stator_core.features.backups.requests import backup
 from stator_core.features.backups.requests.backup import Backup
@@ -22,6 +22,7 @@ from stator_core.features.backups.requests.members import shown_time
 from stator_core.model.formats.object_format import NotRestorable
 from stator_node.features.backups.archive.reading.walk import get_object
 from stator_node.features.backups.jobs.context import BackupContext
+from stator_node.pending import side_by_side
 
 T = TypeVar("T")
 R = TypeVar("R")
@@ -51,7 +52,8 @@ class PoolSources:
                 raise ValidationException(f"The archive has nothing of the pool {owner}{when}")
             windows = await self._windows(record, timelines, asked)
             plan = pool_plan.plan(record, windows, backups, asked)
-            await _each(self._try, [each for each in plan.tables if each.timeline])
+            moments = [Moment(each.timeline, each.stamp) for each in plan.tables if each.timeline]
+            await _each(self._reader.check, moments)
         except NotRestorable as error:
             raise ValidationException(f"The archive cannot be read: {error}.") from None
         return plan, record
@@ -124,7 +126,7 @@ class PoolSources:
             except NotRestorable:
                 if asked is None or asked < timeline.earliest:
                     raise
-                # Its end cannot be read. `_try` finds out whether that time can.
+                # Its end cannot be read. `plan` finds out whether that time can.
                 return timeline.window_until(asked)
 
         windows: dict[str, list[Window]] = {each.table_id: [] for each in record.tables}
@@ -134,10 +136,6 @@ class PoolSources:
                 windows[timeline.table.table_id].append(window)
         return windows
 
-    async def _try(self, table: TablePlan) -> None:
-        await self._reader.try_base(Moment(table.timeline, table.stamp))
-        await self._reader.whole_at(Moment(table.timeline, table.stamp))
-
 
 async def _each(work: Callable[[T], Awaitable[R]], things: Iterable[T]) -> list[R]:
     turns = asyncio.Semaphore(TABLES_AT_ONCE)
@@ -146,9 +144,4 @@ async def _each(work: Callable[[T], Awaitable[R]], things: Iterable[T]) -> list[
         async with turns:
             return await work(thing)
 
-    try:
-        async with asyncio.TaskGroup() as group:
-            tasks = [group.create_task(in_turn(each)) for each in things]
-    except ExceptionGroup as errors:
-        raise errors.exceptions[0] from None
-    return [each.result() for each in tasks]
+    return await side_by_side(map(in_turn, things))

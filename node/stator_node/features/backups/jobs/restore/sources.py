@@ -56,7 +56,7 @@ class Sources:
         """One of this cluster. Only a key refuses it: a job can wait for the store or a base."""
         try:
             async with asyncio.timeout(KEYS_SECONDS):
-                await self._read(find().moment)
+                await self._reader.check(find().moment)
         except (NotRestorable, StoreFailed, TimeoutError) as error:
             if isinstance(error.__cause__, KeyMissing):
                 _refuse_unreadable([str(error)])
@@ -167,14 +167,10 @@ class Sources:
 
     async def _checked(self, source: Source) -> Source:
         try:
-            await self._read(source.moment)
+            await self._reader.check(source.moment)
         except NotRestorable as error:
             _refuse_unreadable([str(error)])
         return source
-
-    async def _read(self, moment: Moment) -> None:
-        await self._reader.try_base(moment)
-        await self._reader.whole_at(moment)
 
 
 def _is_meant(table: Table, name: str | None, table_id: str | None) -> bool:

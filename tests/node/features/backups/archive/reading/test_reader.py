@@ -225,7 +225,7 @@ async def test_a_base_tells_its_size_and_what_cannot_be_read_is_named():
     store.objects["pins/owner/odd"] = b"odd"
     assert await Reader(store).base_size(moment) == (3, 30)
     with pytest.raises(NotRestorable, match="a is not in the store"):
-        await Reader(store).try_base(moment)
+        await Reader(store).check(moment)
     points, (error,) = await Reader(store).retained_points("owner/")
     assert points == [] and "pins/owner/odd" in error
 
