@@ -24,7 +24,7 @@ from stator_node.features.triggers.targets import invoke, protocols
 from stator_node.features.triggers.turns.control_calls import in_turns
 from stator_node.features.triggers.turns.keeper import TURNS, MemoryKeeper
 from stator_node.features.triggers.turns.taking import Turns
-from stator_node.pending import as_pending, wait
+from stator_node.pending import answer_to
 from stator_node.roles.archived_records import ArchivedRecords
 from stator_node.roles.control import ClusterData, ControlRole, LocalData
 
@@ -51,7 +51,7 @@ def control(
         return Records(role.store, kind, role.life.storage_failed)
 
     async def ask(operation: str, body: Json) -> bytes:
-        return await wait(as_pending(role.operations[operation](body, role.caller)))
+        return await answer_to(role.operations[operation](body, role.caller))
 
     def target_of(trigger: Trigger) -> Target | None:
         return kinesis() if trigger.feed.stream_label is None else bound.get(trigger.function)

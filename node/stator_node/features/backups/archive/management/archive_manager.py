@@ -41,7 +41,7 @@ from stator_node.features.backups.archive.partitions import Partitions, Progress
 from stator_node.features.backups.archive.problems import NoArchive, Problem
 from stator_node.features.backups.archive.writing.pool_watermark import PoolWatermark
 from stator_node.interfaces import Clock, ItemStore
-from stator_node.pending import Tasks, rest
+from stator_node.pending import Tasks, rest, wait_until_set
 
 logger = logging.getLogger(__name__)
 
@@ -499,5 +499,4 @@ class ArchiveManager:
             seconds = PROBE_BESIDE_CLAIMS_SECONDS if self._record.timelines else PROBE_SECONDS
             await asyncio.sleep(RETRY_SECONDS)
             if work not in problems.present:
-                with suppress(TimeoutError):
-                    await asyncio.wait_for(problems.outage.wait(), seconds - RETRY_SECONDS)
+                await wait_until_set(problems.outage, seconds - RETRY_SECONDS)

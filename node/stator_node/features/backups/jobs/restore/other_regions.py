@@ -160,25 +160,16 @@ class SharedArchive:
         }
 
     async def _of_point(self, sender: str, asked: Members) -> Members:
-        archive_manager, archive, name = (
-            self._context.archive_manager,
-            self._context.store.archive,
-            asked["pin"],
-        )
-        if asked["call"] == "keep":
-            name = self._keep(sender, asked)
-        elif asked["call"] == "release":
-            if (
-                name in archive_manager.retained_points
-                and archive_manager.retained_points[name].note.get(NOTE) == sender
-            ):
-                archive_manager.release(name)
+        manager, archive = self._context.archive_manager, self._context.store.archive
+        name = self._keep(sender, asked) if asked["call"] == "keep" else asked["pin"]
+        point = manager.retained_points.get(name)
+        if asked["call"] == "release":
+            if point is not None and point.note.get(NOTE) == sender:
+                manager.release(name)
             return {}
-        archive_manager.check_found()
-        if (
-            point := archive_manager.retained_points.get(name)
-        ) is None or archive_manager.failure_of(name):
-            raise NotRestorable(archive_manager.failure_of(name) or "the source is no longer kept")
+        manager.check_found()
+        if point is None or manager.failure_of(name):
+            raise NotRestorable(manager.failure_of(name) or "the source is no longer kept")
         self._used[name] = self._context.clock.monotonic()
         if asked["call"] == "keep":
             return {"pin": name, "is_whole": bool(point.whole_at)}

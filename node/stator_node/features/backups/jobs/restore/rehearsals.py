@@ -39,7 +39,7 @@ from stator_node.features.backups.jobs.restore.comparison import Comparison, Com
 from stator_node.features.backups.jobs.restore.restores import Restores, copied
 from stator_node.features.backups.jobs.stator_operations import OTHER_REQUEST, SHAPE, token_of
 from stator_node.interfaces import Caller
-from stator_node.pending import as_pending, wait
+from stator_node.pending import answer_to
 
 logger = logging.getLogger(__name__)
 
@@ -207,7 +207,7 @@ class Rehearsals:
 
     async def _items(self, job: RehearsalJob, table: Table) -> Items:
         body = {"TableName": table.name, "ConsistentRead": True, "Limit": PAGE_ITEMS}
-        ask = lambda: wait(as_pending(self._scan(OwnScan(body), _caller(job))))
+        ask = lambda: answer_to(self._scan(OwnScan(body), _caller(job)))
         while True:
             page = orjson.loads(await with_retries(job, ask))
             for item in page["Items"]:
