@@ -63,6 +63,13 @@ CITED_ELSEWHERE = {
     "SKILL.md",
     "opentelemetry.proto",  # a package
 }
+# Ways to ask which command runs, or whether the items are in this process.
+MODE_CHECKS = re.compile(
+    r"(?:isinstance\([^)]*|case |type\(.*\) (?:is|is not|==|!=) )"
+    r"\b(?:(?:Local|Node|Gateway|Supervisor)Settings|(?:Local|Cluster)(?:Data|View)|NoStorageNodes"
+    r"|(?:Local|Hosted)Source|(?:Group|Raft)Commit)\b"
+    r"|parsed\.command\b|(?:parsed|settings)\.zones\b|(?:has|get)attr\([\w.]*settings,"
+)
 CLOCK_CALLS = re.compile(r"\bdatetime\.(?:now|utcnow|today)\(|\bdate\.today\(")
 
 
@@ -274,6 +281,17 @@ def test_no_pattern_repeats_a_group_possessively() -> None:
     possessive = re.compile(r"\)[*+?]\+")
 
     assert [path for path in python_files(*PRODUCT) if possessive.search(text_of(path))] == []
+
+
+def test_only_processes_and_the_command_line_ask_which_command_runs() -> None:
+    """Others get a method of `Feature` for each case, or a setting that names the difference."""
+    asking = {
+        path.split("/")[2] if re.match(r"node/\w+/(cli|processes)/", path) else path
+        for path in python_files("node")
+        if MODE_CHECKS.search(text_of(path))
+    }
+
+    assert asking == {"cli", "processes"}
 
 
 def test_no_module_is_dead() -> None:

@@ -276,9 +276,7 @@ class LargePool:
         around = Surroundings(Configuration().dead_node_seconds, unanswered=lambda: pods.unanswered)
         calls = PartitionCalls(view, clock, chance.random)
         leadership = await Election(node.disk, calls, self._pool_key, around).lead()
-        settings = SupervisorSettings(
-            Path(), table_delay_seconds=0.0, operator_port=None, tables_by_operator=False, **COMMON
-        )
+        settings = SupervisorSettings(Path(), table_delay_seconds=0.0, **COMMON)
         # The pods' partitions stay as they are, though they are empty.
         parts = settings, Features(settings), leadership, view, Configuration(merges=False), clock
         control = cluster_control(*parts)

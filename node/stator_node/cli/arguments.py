@@ -19,7 +19,6 @@ from stator_node.cli.command import settings_from
 from stator_node.cli.settings import VerifySettings
 from stator_node.cli.templates import arguments as template_flags
 from stator_node.cli.usage import arguments as usage
-from stator_node.engine.object_store.settings import beside
 from stator_node.engine.storage.memory_budget import PROCESS_BYTES
 from stator_node.features.encryption import flags as key_flags
 from stator_node.roles import topics
@@ -41,14 +40,14 @@ def _add_features(parser: argparse.ArgumentParser, server: str) -> None:
     """Add the features' flags, and note their names for `settings_from`."""
     first = len(parser._actions)
     for flags in features.flags_of(server):
-        flags.add(parser, server)
+        flags.add(parser)
     parser.set_defaults(of_features=["of_features", *(it.dest for it in parser._actions[first:])])
 
 
 def _server(
     kind: type[S], parser: argparse.ArgumentParser, parsed: argparse.Namespace, **made: Any
 ) -> S:
-    own = [flags.settings_of(parser, parsed) for flags in features.flags_of(parsed.command)]
+    own = [flags.settings(parser, parsed) for flags in features.flags_of(parsed.command)]
     by_type = {type(each): each for each in own if each is not None}
     telemetry = options.telemetry_of(parser, parsed)
     read = *parsed.of_features, *options.COMBINED, *template_flags.OF_LOCAL
@@ -89,12 +88,6 @@ def add_local(parser: argparse.ArgumentParser) -> None:
         help="with --zones 3: split a partition at this many reads a second, where a write "
         "counts as three (3000)",
     )
-    group(parser, topics.CAPACITY).add_argument(
-        "--strict",
-        action="store_true",
-        help="enforce DynamoDB's rules that are otherwise relaxed: capacity, quotas, "
-        "delays, separate Regions",
-    )
     options.add_table_delay_seconds(parser)
     options.add_ttl_round_seconds(parser)
     group(parser, topics.TIMING).add_argument(
@@ -108,10 +101,8 @@ def add_local(parser: argparse.ArgumentParser) -> None:
         parser, topics.MONITORING, "--metrics-port", "HTTP port of /metrics, for Prometheus (none)"
     )
     options.add_pool_key(parser)
-    options.add_enforce_capacity(parser)
     options.add_telemetry(parser)
     options.add_tls(parser, "with --zones 3: ")
-    options.add_store(parser, "FOLDER/archive")
     _add_features(parser, "local")
 
 
@@ -143,18 +134,14 @@ def local_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) 
 
         parsed.folder, parsed.sync = in_memory.new_name(), parsed.zones > 1
     parsed.seed_files = tuple(parsed.seed_files)
-    parsed.enforce_capacity |= parsed.strict
     # By identity: a number from the command line is another object, even if it is equal.
     if parsed.table_delay_seconds is EASY.table_delay_seconds:
         if parsed.strict:
             parsed.table_delay_seconds = STRICT.table_delay_seconds
         elif parsed.zones == 1:
             parsed.table_delay_seconds = 0.0
-    store = options.store_of(parser, parsed, beside(parsed.folder))
     https, templates = options.https_of(parser, parsed), template_flags.of_local(parser, parsed)
-    return _server(
-        LocalSettings, parser, parsed, store=store, tls=tls, https=https, templates=templates
-    )
+    return _server(LocalSettings, parser, parsed, tls=tls, https=https).including(templates)
 
 
 def add_verify(parser: argparse.ArgumentParser) -> None:
@@ -212,16 +199,13 @@ def add_node(parser: argparse.ArgumentParser) -> None:
         help="fence the node: serve nothing while this file holds any word but `false`",
     )
     options.add_health_port(parser, required=False)
-    options.add_enforce_capacity(parser)
     options.add_telemetry(parser)
     options.add_tls(parser, "")
-    options.add_store(parser)
     _add_features(parser, "node")
 
 
 def node_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> NodeSettings:
-    store, tls = options.store_of(parser, parsed), options.tls_of(parser, parsed)
-    return _server(NodeSettings, parser, parsed, store=store, tls=tls)
+    return _server(NodeSettings, parser, parsed, tls=options.tls_of(parser, parsed))
 
 
 def add_gateway(parser: argparse.ArgumentParser) -> None:
@@ -243,7 +227,6 @@ def add_gateway(parser: argparse.ArgumentParser) -> None:
         help="this gateway's zone, which eventually consistent reads prefer (STATOR_ZONE)",
     )
     options.add_health_port(parser, required=False)
-    options.add_enforce_capacity(parser)
     options.add_telemetry(parser)
     options.add_tls(parser, "")
 
@@ -265,18 +248,6 @@ def add_supervisor(parser: argparse.ArgumentParser) -> None:
     )
     options.add_host(parser)
     add_port(parser, topics.CLUSTER, "--port", "port for gateways (any)", default=0)
-    add_port(
-        parser,
-        topics.CLUSTER,
-        "--operator-port",
-        "HTTP port for the Kubernetes operator",
-    )
-    group(parser, topics.CLUSTER).add_argument(
-        "--tables-by-operator",
-        action="store_true",
-        help="let Table objects define the tables: a client's change to a table waits until "
-        "the operator has written it into the object",
-    )
     group(parser, topics.CLIENTS).add_argument(
         "--region",
         default="us-east-1",
@@ -288,7 +259,6 @@ def add_supervisor(parser: argparse.ArgumentParser) -> None:
     options.add_pool_key(parser)
     options.add_table_delay_seconds(parser)
     options.add_health_port(parser, required=False)
-    options.add_enforce_capacity(parser)
     group(parser, topics.CLUSTER).add_argument(
         "--moves-per-pod",
         type=_moves,
@@ -297,18 +267,13 @@ def add_supervisor(parser: argparse.ArgumentParser) -> None:
     )
     options.add_telemetry(parser)
     options.add_tls(parser, "")
-    options.add_store(parser)
     _add_features(parser, "supervisor")
 
 
 def supervisor_settings(
     parser: argparse.ArgumentParser, parsed: argparse.Namespace
 ) -> SupervisorSettings:
-    tls = options.tls_of(parser, parsed)
-    if parsed.tables_by_operator and parsed.operator_port is None:
-        parser.error("--tables-by-operator needs --operator-port, where the operator asks")
-    store = options.store_of(parser, parsed)
-    return _server(SupervisorSettings, parser, parsed, store=store, tls=tls)
+    return _server(SupervisorSettings, parser, parsed, tls=options.tls_of(parser, parsed))
 
 
 def add_drain(parser: argparse.ArgumentParser) -> None:

@@ -5,12 +5,14 @@ from __future__ import annotations
 import argparse
 import re
 from pathlib import Path
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from stator_node.cli.backups.arguments import ENDPOINT, default_endpoint
 from stator_node.cli.command import Command, run_of
 from stator_node.roles.flag_values import endpoint_of, port_of
-from stator_node.roles.settings import ConsoleSettings
+
+if TYPE_CHECKING:
+    from stator_node.features.console.settings import ConsoleSettings
 
 PORT: Final = 8003
 
@@ -66,6 +68,8 @@ def add_port(parser: argparse.ArgumentParser) -> None:
 
 
 def settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> ConsoleSettings:
+    from stator_node.features.console.settings import ConsoleSettings
+
     if parsed.endpoint_certificate and not parsed.endpoint.startswith("https:"):
         parser.error("--endpoint-certificate needs an --endpoint that begins with https://")
     return ConsoleSettings(

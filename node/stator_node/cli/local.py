@@ -12,6 +12,7 @@ import sys
 from dataclasses import replace
 
 from stator_node.engine.storage.folder import UNFINISHED_SEEDS
+from stator_node.features.templates.settings import TemplateSettings
 from stator_node.roles.role import CannotStart
 from stator_node.roles.settings import LocalSettings
 
@@ -40,13 +41,14 @@ def run(settings: LocalSettings) -> int:
 
 def _with_steps(settings: LocalSettings, at_end: contextlib.ExitStack) -> LocalSettings:
     """Nothing is made yet, so a wrong file leaves nothing behind. Raises CannotStart."""
-    has_files = settings.templates or settings.seed_files
+    templates = settings.of(TemplateSettings)
+    has_files = templates or settings.seed_files
     if not has_files and not os.path.exists(settings.folder / UNFINISHED_SEEDS):
         return settings
     from stator_node.processes.table_seeds import Seeds
 
     seeds, create, requests = Seeds(settings.folder), None, {}
-    if settings.templates is not None:
+    if templates is not None:
         from stator_node.features.templates.start import TemplateStart
 
         start = TemplateStart(settings, at_end)

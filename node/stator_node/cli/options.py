@@ -7,15 +7,12 @@ from __future__ import annotations
 
 import argparse
 import os
-import re
-from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
 from stator_core.features.capacity.strict.rules import EASY
 from stator_node.api.certificate_files import CertificateFiles
 from stator_node.api.http.cors import origins_of
-from stator_node.engine.object_store.settings import StoreSettings, beside, place_of
 from stator_node.engine.storage.memory_budget import DEFAULT_BYTES, MIB, PROCESS_BYTES
 from stator_node.engine.transport.tls_files import TlsFiles
 from stator_node.roles import topics
@@ -31,8 +28,7 @@ from stator_node.telemetry.settings import (
 # The flags that have no field of their own: a function below makes one setting of several.
 COMBINED: Final = (
     *("https_certificate", "https_key", "otlp_endpoint", "trace_sample_ratio"),
-    *("tls_certificate", "tls_key", "tls_authority", "tls_peer_name", "archive", "archive_keys"),
-    *("store_endpoint", "store_region", "store_credentials", "store_buckets"),
+    *("tls_certificate", "tls_key", "tls_authority", "tls_peer_name"),
 )
 
 
@@ -144,67 +140,6 @@ def tls_of(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> TlsFi
     return TlsFiles(certificate, key, authority, parsed.tls_peer_name)
 
 
-def add_store(parser: argparse.ArgumentParser, default: str = "nowhere") -> None:
-    store = group(parser, topics.BACKUPS)
-    store.add_argument(
-        "--archive",
-        metavar="URL",
-        help=f"where backups go: s3://BUCKET/PREFIX, gs://…, az://… or file:///FOLDER ({default})",
-    )
-    store.add_argument(
-        "--archive-keys",
-        type=Path,
-        metavar="FILE",
-        help="encrypt the archive with this file's keys: 32 bytes each, one a line, and the "
-        "first encrypts. Nothing can be restored without them",
-    )
-    store.add_argument(
-        "--store-endpoint",
-        metavar="URL",
-        help="the endpoint of an S3 server other than the cloud's own",
-    )
-    store.add_argument("--store-region", metavar="NAME", help="the Region of S3's buckets")
-    store.add_argument(
-        "--store-credentials",
-        type=Path,
-        metavar="FOLDER",
-        help="a folder with files such as AWS_ACCESS_KEY_ID (the environment's credentials)",
-    )
-    store.add_argument(
-        "--store-buckets",
-        type=Path,
-        metavar="FOLDER",
-        help="with a file:// archive, the folder that holds the buckets of exports and imports "
-        "(FOLDER/buckets)",
-    )
-
-
-def store_of(
-    parser: argparse.ArgumentParser,
-    parsed: argparse.Namespace,
-    default: StoreSettings | None = None,
-) -> StoreSettings | None:
-    """An archive that is named needs keys that are named: made ones would be lost with the disk."""
-    keys, reach = (
-        parsed.archive_keys,
-        (parsed.store_endpoint, parsed.store_region, parsed.store_credentials),
-    )
-    if parsed.archive is None:
-        if any(reach) or parsed.store_buckets or (keys and default is None):
-            parser.error("the flags of the object store need --archive")
-        return replace(default, keys=keys, makes_keys=False) if default and keys else default
-    if keys is None:
-        parser.error("--archive needs --archive-keys: `openssl rand -base64 32 > FILE` makes one")
-    if parsed.store_endpoint and not re.fullmatch(r"https?://\S+", parsed.store_endpoint):
-        parser.error("--store-endpoint begins with https:// or http://")
-    try:
-        place_of(parsed.archive)
-    except ValueError as error:
-        parser.error(f"--archive: {error}")
-    buckets = parsed.store_buckets or beside(parsed.folder).buckets
-    return StoreSettings(parsed.archive, keys, buckets, False, *reach)
-
-
 def add_telemetry(parser: argparse.ArgumentParser) -> None:
     telemetry = group(parser, topics.MONITORING)
     telemetry.add_argument(
@@ -251,14 +186,6 @@ def add_disk_reserve(parser: argparse.ArgumentParser) -> None:
         metavar="SIZE",
         help="refuse writes that add data when the disk has less than this free, such as 2Gi; 0 "
         "never does (256Mi to 1Gi, and at most a quarter of the volume)",
-    )
-
-
-def add_enforce_capacity(parser: argparse.ArgumentParser) -> None:
-    group(parser, topics.CAPACITY).add_argument(
-        "--enforce-capacity",
-        action="store_true",
-        help="throttle requests beyond a table's capacity; otherwise they are only counted",
     )
 
 

@@ -8,9 +8,10 @@ have the flags without the rest. Features import each other only as `pyproject.t
 from __future__ import annotations
 
 from argparse import ArgumentParser, Namespace
+from collections.abc import Callable
 from importlib import import_module
 from importlib.machinery import PathFinder
-from typing import Final, Protocol
+from typing import Final, NamedTuple
 
 # By folder, the class in its `feature.py`. Each stands after those that it builds on.
 FEATURES: Final = {
@@ -27,19 +28,19 @@ FEATURES: Final = {
 }
 
 
-class Flags(Protocol):
-    """A `flags.py`. Even `stator --help` imports it, so it must import little itself."""
+class Flags(NamedTuple):
+    """A feature's flags for one command. Its `flags.py` lists them in `BY_COMMAND`.
 
-    SERVERS: tuple[str, ...]  # the commands that have these flags
+    `settings` returns what `ServerSettings.of` will give, or None. It calls `parser.error` for
+    wrong flags. Even `stator --help` imports each `flags.py`, so those must import little.
+    """
 
-    def add(self, parser: ArgumentParser, server: str, /) -> None: ...
-
-    def settings_of(self, parser: ArgumentParser, parsed: Namespace, /) -> object:
-        """What `ServerSettings.of` will give, or None. Calls `parser.error` for wrong flags."""
+    add: Callable[[ArgumentParser], None]
+    settings: Callable[[ArgumentParser, Namespace], object] = lambda _parser, _parsed: None
 
 
-def flags_of(server: str) -> list[Flags]:
+def flags_of(command: str) -> list[Flags]:
     """The flags that features add to this command."""
     names = (name for name in FEATURES if PathFinder.find_spec("flags", [f"{__path__[0]}/{name}"]))
-    modules: list[Flags] = [import_module(f"{__name__}.{name}.flags") for name in names]
-    return [each for each in modules if server in each.SERVERS]
+    listed = (import_module(f"{__name__}.{name}.flags").BY_COMMAND for name in names)
+    return [each[command] for each in listed if command in each]

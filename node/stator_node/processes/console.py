@@ -8,11 +8,11 @@ from collections.abc import Callable
 
 from stator_node.features.console import server
 from stator_node.features.console.client.trust import Trust, TrustRefused
+from stator_node.features.console.settings import ConsoleSettings
 from stator_node.listening import reachable
 from stator_node.printing import announce, host_and_port
 from stator_node.processes import process
 from stator_node.roles.role import CannotStart, cannot_listen
-from stator_node.roles.settings import ConsoleSettings
 
 
 def run(settings: ConsoleSettings) -> int:

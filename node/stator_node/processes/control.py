@@ -20,6 +20,7 @@ from stator_node.engine.transport.server import FrameServer
 from stator_node.engine.transport.tls_files import for_listening
 from stator_node.engine.transport.tls_renewal import Renewal
 from stator_node.engine.usage.delivery import PUSH_DELTAS
+from stator_node.features.operator_api.flags import OperatorSettings
 from stator_node.interfaces import Clock
 from stator_node.processes.features import Features
 from stator_node.processes.tracing import trace_partition_calls
@@ -60,7 +61,15 @@ def cluster_control(
     partition_calls = PartitionCalls(view, view.links.clock, Random().random)
     if not is_pod:
         trace_partition_calls(settings.telemetry, partition_calls)  # Its gateway uses them too.
-    data = ClusterData(view, partition_calls, supervisor, lambda: server.senders())
+    operator = settings.of(OperatorSettings)
+    data = ClusterData(
+        view,
+        partition_calls,
+        supervisor,
+        lambda: server.senders(),
+        probes_store=is_pod,
+        has_small_volume=operator is not None and operator.defines_tables,
+    )
     work = ClusterTableWork(catalog, view, supervisor, other_gateways=is_pod)
     life = table_lifecycle(settings, catalog, work, clock)
     role = ControlRole(settings, store, catalog, life, clock, view, leadership, view.problems)

@@ -9,7 +9,7 @@ from stator_node.features.access.feature import Access
 from stator_node.features.encryption.feature import EncryptionAtRest
 from stator_node.features.triggers.feature import Triggers
 from stator_node.roles.feature import Feature
-from stator_node.roles.settings import ServerSettings
+from stator_node.roles.settings import GatewaySettings, LocalSettings, ServerSettings
 
 
 class Features:
@@ -28,6 +28,8 @@ class Features:
         if settings is not None:
             for feature in self.all:
                 feature.prepare(settings)
+                if isinstance(settings, LocalSettings | GatewaySettings):
+                    feature.prepare_gateway(settings)
 
     def names(self) -> list[str]:
         """Of the operations that gateways pass on to the control role."""

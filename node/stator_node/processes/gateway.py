@@ -83,7 +83,8 @@ async def _serve(settings: GatewaySettings) -> int:
     partition_calls = trace_partition_calls(
         settings.telemetry, PartitionCalls(view, clock, chance.random)
     )
-    control, operations = ControlLink(remote.operation, remote), remote.operations(features.names())
+    control = ControlLink(remote.operation, remote, seeks_supervisor=bool(settings.supervisor))
+    operations = remote.operations(features.names())
     role = GatewayRole(settings, view, control, operations, Sources(), clock, view.problems)
     router = partial(cluster_router, features, partition_calls, view, clock)
     seeds = partial(Seeds, hello=hello, is_linked=links.is_direct, tls=lambda: links.tls)

@@ -195,7 +195,6 @@ def node_flags(settings: LocalSettings, features: Features) -> tuple[str, ...]:
     """Return the flags to pass on to the storage processes. Raises CannotStart."""
     memory = allowance(settings.memory, processes=settings.zones + 1)
     flags = ["--ttl-round-seconds", str(settings.ttl_round_seconds), "--memory", str(memory)]
-    flags += ["--enforce-capacity"] if settings.enforce_capacity else []
     if settings.disk_reserve is not None:
         flags += ["--disk-reserve", str(settings.disk_reserve)]
     flags += telemetry_flags(settings.telemetry)

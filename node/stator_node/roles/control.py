@@ -57,6 +57,12 @@ class ClusterData:
     partition_calls: PartitionCalls
     supervisor: Supervisor
     connected: Callable[[], set[str]]
+    probes_store: bool = False  # whether to test the object store even while nothing uses it
+    has_small_volume: bool = False  # whether the process's folder lacks room for scratch files
+
+    @property
+    def cluster_id(self) -> str:
+        return self.view.links.hello.cluster_id
 
 
 class StorageNodes(Protocol):
@@ -121,8 +127,7 @@ class ControlRole(Role):
             self.pool_key = PoolKey(settings.pool_key)
         except PoolKeyRefused as error:
             raise CannotStart(str(error)) from None
-        name = "stator" if isinstance(settings, LocalSettings) else "operator"
-        self.caller = Caller(name, settings.account, settings.region)  # who it acts as by itself
+        self.caller = Caller(settings.caller_name, settings.account, settings.region)
         # Those that clients get. A feature may replace one with its own.
         self.operations: dict[str, StreamOperation] = {**life.operations()}
         self.deferred = DeferredParts(self, self.operations)

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from stator_node.engine.cluster_client.partition_call import PartitionCalls
     from stator_node.roles.control import ClusterData, ControlRole, LocalData
     from stator_node.roles.gateway import GatewayRole
-    from stator_node.roles.settings import LocalSettings, ServerSettings
+    from stator_node.roles.settings import GatewaySettings, LocalSettings, ServerSettings
     from stator_node.roles.storage import StorageRole
 
 F = TypeVar("F", bound="Feature")
@@ -37,6 +37,9 @@ class Feature:
 
     def prepare(self, settings: ServerSettings) -> None:
         """Read the files that flags name, before anything is made."""
+
+    def prepare_gateway(self, settings: LocalSettings | GatewaySettings) -> None:
+        """Called after `prepare`, in a process that will play the gateway role."""
 
     def node_flags(self, settings: LocalSettings) -> list[str]:
         """What `stator local --zones 3` passes on to its storage processes."""

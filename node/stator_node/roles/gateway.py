@@ -92,6 +92,7 @@ class ControlLink:
 
     operation: Callable[[str], StreamOperation]  # by name, the internal ones too
     remote: RemoteTables | None = None
+    seeks_supervisor: bool = False  # whether `remote` has been told where to look for one
 
 
 class GatewayRole(Role):

@@ -1,14 +1,18 @@
-"""What each server process runs with. The command line makes them, and its roles read them."""
+"""What each server process runs with. The command line makes them, and its roles read them.
+
+Only `processes/` and `cli/` ask which of these classes they have. Where commands differ, the
+difference is a member with a name of its own, such as `refuses_mistakes`.
+"""
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any, ClassVar, Self, TypeVar
 
 from stator_node.api.certificate_files import CertificateFiles
 from stator_node.engine.object_store.settings import StoreSettings
-from stator_node.engine.transport.tls_files import TlsFiles
+from stator_node.engine.transport.tls_files import TlsFiles, is_loopback
 from stator_node.telemetry.settings import TelemetrySettings
 
 if TYPE_CHECKING:
@@ -27,15 +31,7 @@ class RegionSettings:
     endpoints: dict[str, str]  # HOST:PORT by Region; the own may be among them
     tls: Path | None
     listens: Address | None  # None: it only calls
-
-
-@dataclass(frozen=True, slots=True)
-class TemplateSettings:
-    """The files that tables are made from, and the values that those leave open."""
-
-    files: tuple[Path, ...]
-    parameters: tuple[tuple[str, str], ...] = field(default=(), repr=False)
-    runs_functions: bool = False
+    own_flag: str = "--own-region"  # the flag that gave `own`, for messages
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,6 +47,12 @@ class SeedFile:
 class ServerSettings:
     """What every server has. `features` holds what their own flags have made, by its type."""
 
+    # Whether a wrong price file, Region name or Region certificate ends the start. A pod only logs
+    # the mistake, because its pool needs it all the same.
+    refuses_mistakes: ClassVar[bool] = False
+
+    host: str
+    memory: int | None = None  # bytes, where items are held; None: by the container's limit
     tls: TlsFiles | None = None
     enforce_capacity: bool = False
     strict: bool = False  # Only `stator local` has the flag.
@@ -61,18 +63,37 @@ class ServerSettings:
         """A feature's settings. None: this server lacks its flags, or they leave it off."""
         return self.features.get(kind)
 
+    def including(self, of_feature: object) -> Self:
+        """Return a copy that has these settings of a feature. None adds nothing."""
+        if of_feature is None:
+            return self
+        return replace(self, features=self.features | {type(of_feature): of_feature})
+
     @property
     def regions(self) -> RegionSettings | None:
         """The flags of global tables make these, and several other features read them."""
         return self.of(RegionSettings)
+
+    @property
+    def store(self) -> StoreSettings | None:
+        """The flags of backups make these, and triggers use the same store. None: there is none."""
+        return self.of(StoreSettings)
+
+    @property
+    def has_private_links(self) -> bool:
+        """Whether no other machine can overhear what the cluster's processes tell each other."""
+        return self.tls is not None or is_loopback(self.host)
 
 
 @dataclass(frozen=True, slots=True)
 class LocalSettings(ServerSettings):
     """What `stator local` runs with."""
 
+    refuses_mistakes: ClassVar[bool] = True
+    caller_name: ClassVar[str] = "stator"  # who the control role acts as by itself
+    label: ClassVar[str] = "stator local"  # names it in a listing of the archive
+
     folder: Path
-    host: str
     port: int
     grpc_port: int
     access_keys: Path | None
@@ -85,19 +106,20 @@ class LocalSettings(ServerSettings):
     ttl_round_seconds: float
     in_memory: bool = False  # `folder` is temporary
     preload: bool = False  # Otherwise one process loads rare operations at their first request.
-    templates: TemplateSettings | None = None
     seed_files: tuple[SeedFile, ...] = ()
     https: CertificateFiles | None = None
-    memory: int | None = None  # bytes; None: by the container's limit
     disk_reserve: int | None = None  # bytes; None: by the sizes of the volume and of the data
     deduplicate_retries: bool = False
     cors_origins: tuple[str, ...] | None = None  # None: any, and the first foreign one is logged
     metrics_port: int | None = None  # None: nobody scrapes
-    store: StoreSettings | None = None
     pool_key: Path | None = None  # None: the account is not sealed
     split_operations: int | None = None  # a second; None: as many as in a pool
     console_port: int | None = None  # None: there is no console
     steps: tuple[Step, ...] = ()  # that it takes as its own client, before the ready line
+
+    @property
+    def has_private_links(self) -> bool:
+        return True  # Its `host` is for clients. The zones are on loopback.
 
 
 @dataclass(frozen=True, slots=True)
@@ -105,7 +127,6 @@ class NodeSettings(ServerSettings):
     """What `stator node` runs with."""
 
     folder: Path
-    host: str
     port: int
     cluster_id: str
     zone: str
@@ -115,18 +136,15 @@ class NodeSettings(ServerSettings):
     health_port: int | None = None  # None: nobody asks
     seeds: tuple[Seed, ...] = ()
     fence_file: Path | None = None  # None: nobody can keep it out
-    memory: int | None = None  # bytes; None: by the container's limit
     memory_request: int | None = None  # bytes that its pod requests; None: nobody has said
     move_bytes_per_second: int | None = None  # None: no limit
     disk_reserve: int | None = None  # bytes; None: by the sizes of the volume and of the data
-    store: StoreSettings | None = None  # None: there is no archive
 
 
 @dataclass(frozen=True, slots=True)
 class GatewaySettings(ServerSettings):
     """What `stator gateway` runs with."""
 
-    host: str
     port: int
     grpc_port: int
     cluster_id: str
@@ -144,33 +162,22 @@ class GatewaySettings(ServerSettings):
 
 
 @dataclass(frozen=True, slots=True)
-class ConsoleSettings:
-    """What `stator console` runs with."""
-
-    host: str
-    port: int
-    endpoint: str
-    region: str
-    allowed_hosts: tuple[str, ...] = ()
-    endpoint_certificate: Path | None = None  # None: authorities verify the endpoint
-    with_parent: bool = False
-
-
-@dataclass(frozen=True, slots=True)
 class SupervisorSettings(ServerSettings):
     """What `stator supervisor` runs with."""
 
+    caller_name: ClassVar[str] = "operator"
+
     folder: Path
-    host: str
     port: int
     cluster_id: str
     seeds: tuple[Seed, ...]
     account: str
     table_delay_seconds: float
-    operator_port: int | None  # None: there is no operator
-    tables_by_operator: bool  # `Table` objects are the truth; clients ask them
     region: str
     health_port: int | None
-    store: StoreSettings | None = None  # None: there is no archive
     pool_key: Path | None = None  # None: the account is not sealed
     moves_per_pod: int | None = None  # None: the planner's default
+
+    @property
+    def label(self) -> str:
+        return f"cluster {self.cluster_id}"

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from stator_node.cli.commands import parse
-from stator_node.roles.settings import ConsoleSettings
+from stator_node.features.console.settings import ConsoleSettings
 
 
 @pytest.fixture(autouse=True)

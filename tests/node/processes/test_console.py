@@ -6,9 +6,9 @@ from urllib.parse import urlsplit
 
 import pytest
 
+from stator_node.features.console.settings import ConsoleSettings
 from stator_node.processes.console import serve
 from stator_node.roles.role import CannotStart
-from stator_node.roles.settings import ConsoleSettings
 
 
 @pytest.fixture

@@ -8,6 +8,7 @@ import orjson
 import pytest
 
 from stator_core.engine.placement.types import Configuration
+from stator_core.services import ServiceError
 from stator_node.cli.commands import parse
 from stator_node.clock import SystemClock
 from stator_node.engine.cluster_client.view import ClusterView
@@ -22,6 +23,7 @@ from stator_node.processes.control import cluster_control
 from stator_node.processes.features import Features
 from stator_node.processes.local import local_control
 from support.blackbox import free_port
+from support.dax_clusters import NEW
 from support.table_bodies import create_body
 
 CALLER = Caller("key", "111122223333", "eu-west-1")
@@ -97,5 +99,26 @@ def test_as_a_supervisor_with_its_ports(tmp_path):
             for each in (port, operator_port):
                 with pytest.raises(ConnectionRefusedError):
                     socket.create_connection(("127.0.0.1", each))
+
+    asyncio.run(story())
+
+
+@pytest.mark.parametrize(
+    "words, said",
+    [
+        ("local --zones=3", "start Stator with --dax-port"),
+        ("supervisor --cluster-id=c --seeds=127.0.0.1:1", "This pool has no operator"),
+    ],
+)
+def test_each_command_says_how_it_gets_a_cache(words, said, tmp_path):
+    settings, clock = parse([*words.split(), f"--folder={tmp_path}"]), SystemClock()
+
+    async def story():
+        links = Links(Hello("c", "supervisor", "gateway", ""), clock, random.random)
+        parts = Leadership(MemoryItemStore()), ClusterView(links, clock, ""), Configuration()
+        role = cluster_control(settings, Features(settings), *parts, clock).role
+
+        with pytest.raises(ServiceError, match=said):
+            await call(role, "dax:CreateCluster", **NEW)
 
     asyncio.run(story())

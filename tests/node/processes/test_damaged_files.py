@@ -101,7 +101,7 @@ def test_a_node_that_ends_tells_a_peer_why(tmp_path):
     async def story():
         async with SmallCluster(nodes=1) as cluster:
             seeds = (("127.0.0.1", cluster.pods[0].port),)
-            settings = NodeSettings(tmp_path, "", 0, CLUSTER, "z1", False, 1.0, seeds=seeds)
+            settings = NodeSettings(tmp_path, 0, CLUSTER, "z1", False, 1.0, host="", seeds=seeds)
             await tell_peers(settings, Problem(Cause.FILE_DAMAGED, "FORMAT"))
             return cluster.pods[0].node.requests.report()["notes"]
 

@@ -3,6 +3,7 @@
 import pytest
 
 from stator_node.cli.commands import parse
+from stator_node.features.templates.settings import TemplateSettings
 
 
 @pytest.mark.parametrize(
@@ -18,5 +19,5 @@ def test_a_server_is_of_a_region_only_if_it_is_told_so(command):
 def test_a_templates_parameters_are_not_printed_with_the_settings():
     settings = parse(["local", "--template=tables.yaml", "--parameter=Password=hunter2"])
 
-    assert settings.templates.parameters == (("Password", "hunter2"),)
+    assert settings.of(TemplateSettings).parameters == (("Password", "hunter2"),)
     assert "tables.yaml" in repr(settings) and "hunter2" not in repr(settings)

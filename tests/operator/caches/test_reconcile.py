@@ -35,10 +35,9 @@ HOST = "shop-cache.music.svc.cluster.local"
 
 class Supervisor(FakeSupervisor):
     def start(self, store):
-        settings = SimpleNamespace(operator_port=1)
         life = SimpleNamespace(storage_failed=None)
         parts = {"store": store, "life": life, "clock": LoopClock(), "caller": CALLER}
-        self.clusters = Clusters(SimpleNamespace(settings=settings, **parts), None)
+        self.clusters = Clusters(SimpleNamespace(**parts), None, has_operator=True)
 
     async def ask(self, address, method, path, members=None, *, seconds=0.0):
         if path != "/v1/caches":

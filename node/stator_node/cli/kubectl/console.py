@@ -15,9 +15,9 @@ from typing import Final
 
 from stator_node.cli.kubectl.kubectl import Forward, Kubectl, KubectlFailed
 from stator_node.cli.kubectl.pool_view import NoSuchPod, PoolView, is_ready
+from stator_node.features.console.settings import ConsoleSettings
 from stator_node.processes import console
 from stator_node.roles.role import CannotStart
-from stator_node.roles.settings import ConsoleSettings
 
 GATEWAY: Final = "gateway"
 GATEWAY_PORT: Final = 8000

@@ -13,9 +13,9 @@ from stator_node.cli import options
 from stator_node.cli.backups.arguments import ENDPOINT, default_endpoint
 from stator_node.cli.command import Command, run_of
 from stator_node.features.global_tables.flags import endpoints_of
+from stator_node.features.templates.settings import TemplateSettings
 from stator_node.roles import topics
 from stator_node.roles.flag_values import endpoint_of
-from stator_node.roles.settings import TemplateSettings
 from stator_node.roles.topics import group
 
 OF_LOCAL: Final = ("template", "parameter", "run_functions")  # the flags that `of_local` reads

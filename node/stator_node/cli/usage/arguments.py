@@ -56,7 +56,7 @@ def add_cost(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--window", type=period, metavar="PERIOD", help="how far to look back: 1m to 14d (1d)"
     )
-    capacity_flags.add(parser, "cost")
+    capacity_flags.add_prices(parser, "the server's")
     parser.add_argument(
         "--print-prices",
         action="store_true",

@@ -12,7 +12,7 @@ from stator_node.features.access.flags import access_of
 from stator_node.interfaces import Executor
 from stator_node.roles.feature import Feature
 from stator_node.roles.role import CannotStart
-from stator_node.roles.settings import GatewaySettings, LocalSettings, ServerSettings
+from stator_node.roles.settings import GatewaySettings, LocalSettings
 
 if TYPE_CHECKING:
     from stator_core.features.access.authorization.required import Readers
@@ -34,18 +34,18 @@ class Access(Feature):
         self.directory: AccountCache | None = None  # the account as this process knows it
         self._files: LocalAccess | None = None
 
-    def prepare(self, settings: ServerSettings) -> None:
+    def prepare_gateway(self, settings: LocalSettings | GatewaySettings) -> None:
         from stator_node.api.access_keys import AccessKeys, AccessKeysRefused
-        from stator_node.features.access.manifests.local_access import LocalAccess
 
         try:
-            if isinstance(settings, LocalSettings):
-                self._files = LocalAccess(settings)
-                self.keys = self._files.keys
-            elif isinstance(settings, GatewaySettings):
-                self.keys = AccessKeys.load(settings.access_keys, os.environ)
+            self.keys = AccessKeys.load(settings.access_keys, os.environ)
         except AccessKeysRefused as error:
             raise CannotStart(str(error)) from error
+        if (path := access_of(settings).files) is not None:
+            from stator_node.features.access.manifests.local_access import LocalAccess
+
+            self._files = LocalAccess(path, settings.account, self.keys)
+            self.keys = self._files.keys
 
     def permissions(self) -> Readers:
         from stator_core.features.access.authorization.operations import READERS
@@ -120,7 +120,7 @@ def _fetched(role: GatewayRole, calls: PartitionCalls) -> AccountCache:
     from stator_node.features.access.accounts.replica_account import ReplicaAccount
 
     settings, remote = role.settings, role.control.remote
-    assert isinstance(settings, GatewaySettings) and remote is not None
+    assert remote is not None
     directory = AccountCache(role.clock, access_of(settings).patience_seconds)
     try:
         pool_key = PoolKey(settings.pool_key)
@@ -129,7 +129,7 @@ def _fetched(role: GatewayRole, calls: PartitionCalls) -> AccountCache:
     replicas = ReplicaAccount(SystemClient(calls), pool_key, settings.account)
     fetching = AccountSync(directory, remote.ask, role.clock, settings.account, replicas)
     role.operations = fetching.following(role.operations)
-    if settings.supervisor:
+    if role.control.seeks_supervisor:
         role.run(fetching.run)
         role.ready.append(fetching.first)
     else:

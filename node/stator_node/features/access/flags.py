@@ -8,12 +8,12 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
+from stator_node.features import Flags
 from stator_node.roles import topics
 from stator_node.roles.flag_values import seconds_of
 from stator_node.roles.settings import ServerSettings
 from stator_node.roles.topics import group
 
-SERVERS: Final = ("local", "gateway")
 PATIENCE_SECONDS: Final = 3_600.0
 STANDARD_OUTPUT: Final = "-"
 TABLE: Final = "table:"
@@ -43,23 +43,29 @@ def access_of(settings: ServerSettings) -> AccessSettings:
     return settings.of(AccessSettings) or AccessSettings()
 
 
-def add(parser: argparse.ArgumentParser, server: str) -> None:
-    if server == "local":
-        group(parser, topics.ACCESS).add_argument(
-            "--access",
-            type=Path,
-            metavar="PATH",
-            help="a file or folder of users, roles, keys and policies, in YAML or JSON; with it, "
-            "unknown keys are refused (none)",
-        )
-    else:
-        group(parser, topics.ACCESS).add_argument(
-            "--account-patience-seconds",
-            type=seconds_of,
-            default=PATIENCE_SECONDS,
-            help="how long users and roles are still served while neither a supervisor nor two "
-            "zones answer; after that, only administrators are served (3600)",
-        )
+def _add_to_local(parser: argparse.ArgumentParser) -> None:
+    group(parser, topics.ACCESS).add_argument(
+        "--access",
+        type=Path,
+        metavar="PATH",
+        help="a file or folder of users, roles, keys and policies, in YAML or JSON; with it, "
+        "unknown keys are refused (none)",
+    )
+    _add_audit(parser)
+
+
+def _add_to_gateway(parser: argparse.ArgumentParser) -> None:
+    group(parser, topics.ACCESS).add_argument(
+        "--account-patience-seconds",
+        type=seconds_of,
+        default=PATIENCE_SECONDS,
+        help="how long users and roles are still served while neither a supervisor nor two "
+        "zones answer; after that, only administrators are served (3600)",
+    )
+    _add_audit(parser)
+
+
+def _add_audit(parser: argparse.ArgumentParser) -> None:
     group(parser, topics.ACCESS).add_argument(
         "--audit",
         metavar="SINK",
@@ -81,11 +87,12 @@ def add(parser: argparse.ArgumentParser, server: str) -> None:
     )
 
 
-def settings_of(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> AccessSettings:
-    audit = _audit(parser, parsed)
-    if parsed.command == "local":
-        return AccessSettings(audit, files=parsed.access)
-    return AccessSettings(audit, patience_seconds=parsed.account_patience_seconds)
+def _of_local(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> AccessSettings:
+    return AccessSettings(_audit(parser, parsed), files=parsed.access)
+
+
+def _of_gateway(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> AccessSettings:
+    return AccessSettings(_audit(parser, parsed), patience_seconds=parsed.account_patience_seconds)
 
 
 def _audit(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> AuditSettings | None:
@@ -105,3 +112,9 @@ def _audit(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> Audit
 
 def _listed(text: str | None) -> frozenset[str]:
     return frozenset(() if text is None else (each.strip() for each in text.split(",")))
+
+
+BY_COMMAND: Final = {
+    "local": Flags(_add_to_local, _of_local),
+    "gateway": Flags(_add_to_gateway, _of_gateway),
+}

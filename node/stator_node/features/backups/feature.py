@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from stator_node.features.backups.jobs.operations import OPERATIONS
 from stator_node.roles.feature import Feature
 from stator_node.roles.role import CannotStart
-from stator_node.roles.settings import LocalSettings, SupervisorSettings
+from stator_node.roles.settings import LocalSettings
 
 if TYPE_CHECKING:
     from stator_core.model.tables.table import Table
@@ -60,22 +60,15 @@ class Backups(Feature):
     def _add_service(
         self,
         role: ControlRole,
-        make: Callable[[Store | None, Path], tuple[ArchiveManager, BackupService]],
+        make: Callable[[Store | None], tuple[ArchiveManager, BackupService]],
     ) -> None:
-        import tempfile
-
         from stator_node.engine.object_store.store import open_store
         from stator_node.engine.system_partition.confirmed_objects import ConfirmedStore
         from stator_node.features.backups.archive.problems import WatchedStore
-        from stator_node.features.backups.jobs.task_requests import SCRATCH
 
         settings, objects = role.settings, open_store(role.settings.store)
         objects = objects and ConfirmedStore(WatchedStore(objects, role.problems), role.leadership)
-        scratch = settings.folder / SCRATCH
-        if isinstance(settings, SupervisorSettings) and settings.tables_by_operator:
-            # A pod's volume is small, and a large restore must not fill the disk of the catalog.
-            scratch = Path(tempfile.gettempdir()) / f"{SCRATCH}-{settings.cluster_id}"
-        archive, self.service = make(objects, scratch)
+        archive, self.service = make(objects)
         self.archive = archive if objects else None
         if settings.store is not None:
             self._add_pool_records(role, archive, is_named=not settings.store.makes_keys)
@@ -98,9 +91,7 @@ class Backups(Feature):
             RecordArchiver,
         )
 
-        settings, label = role.settings, "stator local"
-        if isinstance(settings, SupervisorSettings):
-            label = f"cluster {settings.cluster_id}"
+        settings, label = role.settings, role.settings.label
         region = settings.regions.own if settings.regions else None
         records = ControlRecords(role.archived, role.pool_key, settings.account, label, region)
         self.service.restore_pools(records)
@@ -123,7 +114,7 @@ class Backups(Feature):
 
 
 def _of_one_process(
-    role: ControlRole, data: LocalData, objects: Store | None, scratch: Path
+    role: ControlRole, data: LocalData, objects: Store | None
 ) -> tuple[ArchiveManager, BackupService]:
     from stator_core.engine.scheduling import Clients
     from stator_node.engine.cluster_client.problem_notes import of_process
@@ -135,6 +126,7 @@ def _of_one_process(
     from stator_node.features.backups.archive.problems import NoArchive
     from stator_node.features.backups.jobs.item_sinks import LocalSink
     from stator_node.features.backups.jobs.service import BackupService
+    from stator_node.features.backups.jobs.task_requests import SCRATCH
 
     catalog, clock, walker, consumed = role.catalog, role.clock, data.walker, data.meters.consumed
     archive = objects.archive if objects else NoArchive()
@@ -151,13 +143,15 @@ def _of_one_process(
         file_sink = LocalFileSink(data.executor, *files, room_bytes, catalog.tables.get)
     parts = role.store, catalog, role.life, sink, manager, objects, clock, lambda it, _: scan(it)
     return manager, BackupService(
-        *parts, scratch, consumed=consumed, walker=walker, file_sink=file_sink
+        *parts, data.folder / SCRATCH, consumed=consumed, walker=walker, file_sink=file_sink
     )
 
 
 def _of_cluster(
-    role: ControlRole, data: ClusterData, objects: Store | None, scratch: Path
+    role: ControlRole, data: ClusterData, objects: Store | None
 ) -> tuple[ArchiveManager, BackupService]:
+    import tempfile
+
     from stator_node.engine.ingestion.file_sinks import ClusterFileSink
     from stator_node.engine.routing.router import ClusterRouter
     from stator_node.engine.supervisor.pool_problems import pool_problems
@@ -166,15 +160,19 @@ def _of_cluster(
     from stator_node.features.backups.archive.problems import NoArchive
     from stator_node.features.backups.jobs.item_sinks import ClusterSink
     from stator_node.features.backups.jobs.service import BackupService
+    from stator_node.features.backups.jobs.task_requests import SCRATCH
     from stator_node.features.backups.jobs.workers import NodeWorkers
 
     catalog, clock, view, calls = role.catalog, role.clock, data.view, data.partition_calls
     archive = objects.archive if objects else NoArchive()
     partitions = ClusterPartitions(view, data.supervisor.descriptions.describe, clock)
-    probes = objects is not None and isinstance(role.settings, SupervisorSettings)
+    probes = objects is not None and data.probes_store
     manager = ArchiveManager(role.store, catalog, partitions, archive, clock, probes=probes)
     manager.pool_problems = partial(pool_problems, view)
     scan = partial(ClusterRouter(view, calls, {}).execute, "Scan")
     parts = role.store, catalog, role.life, ClusterSink(calls), manager, objects, clock, scan
+    scratch = role.settings.folder / SCRATCH
+    if data.has_small_volume:  # A large restore must not fill the disk of the catalog.
+        scratch = Path(tempfile.gettempdir()) / f"{SCRATCH}-{data.cluster_id}"
     workers, file_sink = partial(NodeWorkers, view), ClusterFileSink(calls)
     return manager, BackupService(*parts, scratch, make_workers=workers, file_sink=file_sink)

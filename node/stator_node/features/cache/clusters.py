@@ -35,7 +35,6 @@ from stator_node.interfaces import Caller, StorageFailed
 from stator_node.pending import wait_until_set
 from stator_node.roles.archived_records import ArchivedRecords, ByName
 from stator_node.roles.control import ControlRole
-from stator_node.roles.settings import LocalSettings
 
 logger = logging.getLogger(__name__)
 
@@ -64,20 +63,14 @@ class LocalCache(Protocol):
 
 
 class Clusters:
-    def __init__(self, role: ControlRole, local: LocalCache | None) -> None:
+    def __init__(self, role: ControlRole, local: LocalCache | None, *, has_operator: bool) -> None:
         """Raises StorageFailed."""
         self._records = Records(role.store, KIND, role.life.storage_failed)
         self._clock, self._local = role.clock, local
         self._rules = None if local is None else local.rules
         self._changed = asyncio.Event()  # since the operator's last report
         self._offered: ByName | None = None
-        self._site = Site(role.caller.region, role.caller.account)
-        if isinstance(role.settings, LocalSettings):
-            self._site = replace(self._site, refusal=NO_PORT if local is None else "")
-        elif role.settings.operator_port is None:
-            self._site = replace(self._site, refusal=NO_OPERATOR)
-        else:
-            self._site = replace(self._site, has_operator=True)
+        self._site = Site(role.caller.region, role.caller.account, has_operator=has_operator)
         self._configure(self._draft())
 
     def answer(self, operation: str, body: Json, _: Caller) -> bytes:
@@ -113,7 +106,7 @@ class Clusters:
         await wait_until_set(self._changed, seconds)
 
     def refuse(self, why: str) -> None:
-        """The operator can make no `Cache` object, until it reports again."""
+        """Refuse new clusters with this reason, until an operator next reports."""
         self._site = replace(self._site, refusal=why)
 
     def resources(self, name: str) -> Iterator[Resource]:
@@ -159,9 +152,9 @@ class Clusters:
             self._local.configure(rules)
 
 
-def attach(role: ControlRole, local: LocalCache | None) -> Clusters:
+def attach(role: ControlRole, local: LocalCache | None, *, has_operator: bool) -> Clusters:
     """`local` may be configured at once."""
-    clusters = Clusters(role, local)
+    clusters = Clusters(role, local, has_operator=has_operator)
     role.operations |= {f"{DAX}:{name}": partial(clusters.answer, name) for name in _OPERATIONS}
     role.finders[CACHE] = clusters.resources
     role.archived[KIND] = ArchivedRecords(clusters.offer, clusters.restore, archived.counts)

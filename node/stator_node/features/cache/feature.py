@@ -10,13 +10,9 @@ from stator_core.features.cache.clusters.members import OPERATIONS
 from stator_node.features.access.feature import Access
 from stator_node.features.cache.flags import CacheSettings
 from stator_node.features.operator_api.feature import OperatorApi
+from stator_node.features.operator_api.flags import OperatorSettings
 from stator_node.roles.feature import Feature
-from stator_node.roles.settings import (
-    GatewaySettings,
-    LocalSettings,
-    ServerSettings,
-    SupervisorSettings,
-)
+from stator_node.roles.settings import GatewaySettings, LocalSettings
 
 if TYPE_CHECKING:
     from stator_core.features.access.authorization.required import Readers
@@ -34,10 +30,11 @@ class Cache(Feature):
 
     def __init__(self) -> None:
         self.node: GatewayCache | None = None  # where flags ask for one
+        self._has_gateway = False
 
-    def prepare(self, settings: ServerSettings) -> None:
-        own = settings.of(CacheSettings)
-        if own is not None and isinstance(settings, LocalSettings | GatewaySettings):
+    def prepare_gateway(self, settings: LocalSettings | GatewaySettings) -> None:
+        self._has_gateway = True
+        if (own := settings.of(CacheSettings)) is not None:
             from stator_node.features.cache.node import GatewayCache
 
             is_tls = settings.https is not None
@@ -62,8 +59,11 @@ class Cache(Feature):
         attribute_lists.attach(role)
         own = role.settings.of(CacheSettings)
         has_port = own is not None and own.dax_port is not None
-        kept = clusters.attach(role, self.node if has_port else None)
-        if isinstance(role.settings, SupervisorSettings):
+        has_operator = role.settings.of(OperatorSettings) is not None
+        kept = clusters.attach(role, self.node if has_port else None, has_operator=has_operator)
+        if not (has_port or has_operator):
+            kept.refuse(clusters.NO_PORT if self._has_gateway else clusters.NO_OPERATOR)
+        if has_operator:
             from stator_node.features.cache.operator_requests import put_caches, wait_for_changes
 
             handlers = self.find(OperatorApi).handlers

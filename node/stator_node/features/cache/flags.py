@@ -14,12 +14,12 @@ from stator_core.features.cache.rules import (
     CacheRules,
     is_cache_name,
 )
+from stator_node.features import Flags
 from stator_node.roles import topics
 from stator_node.roles.flag_values import seeds_of, size_of
 from stator_node.roles.settings import Seed
 from stator_node.roles.topics import add_port, group
 
-SERVERS: Final = ("local", "gateway")
 # The flags that set a rule, and its name.
 _RULES: Final = {
     "cache_name": "name",
@@ -41,7 +41,7 @@ class CacheSettings:
     dax_address: Seed | None = None  # that DAX's clients are told; port 0: `dax_port`
 
 
-def add(parser: argparse.ArgumentParser, _server: str) -> None:
+def add(parser: argparse.ArgumentParser) -> None:
     cache = group(parser, topics.CACHE)
     purpose = f"port for DAX's clients, usually {DAX_PORT} (none)"
     add_port(parser, topics.CACHE, "--dax-port", purpose)
@@ -124,3 +124,6 @@ def _ttl(text: str) -> float:
     if not 0 <= seconds < float("inf"):
         raise argparse.ArgumentTypeError(f"{text} is no time to live: 0 at least")
     return seconds
+
+
+BY_COMMAND: Final = dict.fromkeys(("local", "gateway"), Flags(add, settings_of))

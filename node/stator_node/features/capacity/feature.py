@@ -20,7 +20,7 @@ from stator_node.roles.settings import LocalSettings, ServerSettings
 if TYPE_CHECKING:
     from stator_core.model.tables.table import Table
     from stator_node.engine.commit.group_commit import GroupCommit
-    from stator_node.features.capacity.scaling.objects import ObjectScaling
+    from stator_node.features.capacity.scaling.target_store import TargetStore
     from stator_node.roles.control import ClusterData, ControlRole, LocalData
     from stator_node.roles.gateway import GatewayRole
     from stator_node.roles.storage import StorageRole
@@ -39,18 +39,21 @@ AUTO_SCALING: Final = (
 
 class Capacity(Feature):
     operations = (*AUTO_SCALING, "StatorEstimateCost")
-    object_scaling: ObjectScaling  # of a supervisor's present control role
+    targets: TargetStore  # of the present control role
     _clock: Clock  # of its tables, which tests may move
 
     def prepare(self, settings: ServerSettings) -> None:
         """A supervisor with a bad price file runs all the same, and logs it."""
-        if isinstance(settings, LocalSettings) and (prices := prices_of(settings)) is not None:
+        if settings.refuses_mistakes and (prices := prices_of(settings)) is not None:
             from stator_node.features.capacity.cost import price_file
 
             try:
                 price_file.read(prices)
             except price_file.PricesRefused as error:
                 raise CannotStart(str(error)) from None
+
+    def node_flags(self, settings: LocalSettings) -> list[str]:
+        return ["--enforce-capacity"] if settings.enforce_capacity else []
 
     def must_preload(self, settings: LocalSettings, tables: Iterable[Table]) -> bool:
         return settings.strict  # It asks auto scaling for its policies, and cannot wait.
@@ -94,12 +97,8 @@ class Capacity(Feature):
         from stator_node.features.capacity.scaling.scaler import Scaler
         from stator_node.features.capacity.scaling.target_store import TargetStore
 
-        targets = TargetStore(role.store, role.catalog, role.life, role.clock)
+        self.targets = targets = TargetStore(role.store, role.catalog, role.life, role.clock)
         scaler = Scaler(targets, self.find(Monitoring).collector.history, lambda: role.operations)
-        if not isinstance(role.settings, LocalSettings):
-            from stator_node.features.capacity.scaling.objects import ObjectScaling
-
-            self.object_scaling = ObjectScaling(targets)
         self.find(Monitoring).alarms.derive(scaler.alarms)
         role.operations |= operations(targets)
         role.finders[TARGET] = targets.resources

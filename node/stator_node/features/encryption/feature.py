@@ -9,20 +9,14 @@ from typing import TYPE_CHECKING, Any, Final
 
 from stator_core.services import KMS
 from stator_node.engine.storage.folder import DataFolder
-from stator_node.engine.transport.tls_files import is_loopback
-from stator_node.features.encryption import status
 from stator_node.features.encryption.flags import keys_of
 from stator_node.features.encryption.opening import Encryption, key_source, of_local
 from stator_node.roles.feature import Feature
-from stator_node.roles.settings import (
-    LocalSettings,
-    NodeSettings,
-    ServerSettings,
-    SupervisorSettings,
-)
+from stator_node.roles.settings import LocalSettings, ServerSettings
 
 if TYPE_CHECKING:
     from stator_node.features.encryption.key_manager import KeyManager
+    from stator_node.interfaces import Caller
     from stator_node.roles.control import ClusterData, ControlRole
     from stator_node.roles.storage import StorageRole
 
@@ -39,10 +33,7 @@ class EncryptionAtRest(Feature):
 
     def prepare(self, settings: ServerSettings) -> None:
         # Whoever overhears a table's secret can read every disk of that table, for good.
-        if isinstance(settings, NodeSettings | SupervisorSettings):
-            self._shares_secrets = settings.tls is not None or is_loopback(settings.host)
-        elif isinstance(settings, LocalSettings):
-            self._shares_secrets = True  # Its `host` is for clients. The zones are on loopback.
+        self._shares_secrets = settings.has_private_links
 
     def open(self, folder: DataFolder, settings: ServerSettings) -> Encryption:
         """The keys of the process's folder. Raises FolderRefused, StorageFailed."""
@@ -65,9 +56,7 @@ class EncryptionAtRest(Feature):
         return [f"--{name.replace('_', '-')}={path}" for name, path in named if path is not None]
 
     def control(self, role: ControlRole) -> None:
-        from stator_node.features.encryption.describing import describe_key
-
-        role.operations[DESCRIBE_KEY] = partial(describe_key, role.life)
+        role.operations[DESCRIBE_KEY] = partial(_describe_key, role)
         if (keys := self._keys) is not None:
             self._add_table_keys(role, keys)
 
@@ -80,6 +69,7 @@ class EncryptionAtRest(Feature):
 
     def _add_table_keys(self, role: ControlRole, keys: KeyManager) -> None:
         from stator_node.engine.storage.records import Records
+        from stator_node.features.encryption import status
         from stator_node.features.encryption.table_keys import AWAY, TableKeys
 
         def nodes() -> dict[str, status.EncryptionStatus | None]:
@@ -99,9 +89,17 @@ class EncryptionAtRest(Feature):
         """Replicas wait while their keys are unavailable, and the node reports that."""
         host = role.node.host
         if (keys := self._keys) is not None:
+            from stator_node.features.encryption import status
+
             host.keys, keys.on_changed = keys, host.keys_changed
             keys.shares_secrets = self._shares_secrets
             role.node.requests.reported[status.REPORTED] = partial(
                 status.encryption_status_of, keys
             )
             role.add_metrics(lambda: status.families(status.encryption_status_of(keys)))
+
+
+def _describe_key(role: ControlRole, body: dict[str, Any], caller: Caller) -> bytes:
+    from stator_node.features.encryption.describing import describe_key
+
+    return describe_key(role.life, body, caller)

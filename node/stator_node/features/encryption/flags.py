@@ -7,11 +7,10 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
+from stator_node.features import Flags
 from stator_node.roles import topics
 from stator_node.roles.settings import ServerSettings
 from stator_node.roles.topics import group
-
-SERVERS: Final = ("local", "node", "supervisor", "verify")
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,7 +26,7 @@ def keys_of(settings: ServerSettings) -> KeySettings:
     return settings.of(KeySettings) or KeySettings()
 
 
-def add(parser: argparse.ArgumentParser, _server: str) -> None:
+def add(parser: argparse.ArgumentParser) -> None:
     group(parser, topics.ENCRYPTION).add_argument(
         "--encryption-key",
         type=Path,
@@ -52,10 +51,19 @@ def add(parser: argparse.ArgumentParser, _server: str) -> None:
 def settings_of(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> KeySettings:
     if parsed.old_kms_socket and not parsed.kms_socket:
         parser.error("--old-kms-socket needs --kms-socket, the plugin that wraps from now on")
-    is_local = parsed.command == "local"
-    if is_local and parsed.kms_socket and not (parsed.encryption_key or parsed.archive_keys):
+    return KeySettings(parsed.encryption_key, parsed.kms_socket, parsed.old_kms_socket)
+
+
+def _of_local(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> KeySettings:
+    if parsed.kms_socket and not (parsed.encryption_key or parsed.archive_keys):
         parser.error(
             "--kms-socket needs --archive-keys, a file outside the folder: move FOLDER/archive-keys"
             " there if it exists, or make one with `openssl rand -base64 32`"
         )
-    return KeySettings(parsed.encryption_key, parsed.kms_socket, parsed.old_kms_socket)
+    return settings_of(parser, parsed)
+
+
+BY_COMMAND: Final = {
+    "local": Flags(add, _of_local),
+    **dict.fromkeys(("node", "supervisor", "verify"), Flags(add, settings_of)),
+}

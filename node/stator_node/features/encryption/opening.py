@@ -5,7 +5,6 @@ Without a key nothing of `encryption/` is imported, and the store is handed on a
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from stator_node.engine.storage.folder import DataFolder, FolderRefused
@@ -52,7 +51,7 @@ def of_local(folder: DataFolder, settings: LocalSettings) -> tuple[Encryption, L
     if key is not None and keys.kms_socket is None:
         provide_key(settings.folder, key)
     encryption = Encryption(folder, source)  # Nothing moves beside a key that is refused.
-    return encryption, replace(settings, store=archive_apart(settings.folder, key, settings.store))
+    return encryption, settings.including(archive_apart(settings.folder, key, settings.store))
 
 
 class Encryption:

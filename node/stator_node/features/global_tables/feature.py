@@ -78,7 +78,7 @@ class GlobalTables(Feature):
     def _add_control(self, role: ControlRole, items: MakeItems) -> None:
         regions, tasks = role.settings.regions, Tasks()
         why_not = _wrong_name(role)
-        if why_not and isinstance(role.settings, LocalSettings):
+        if why_not and role.settings.refuses_mistakes:
             raise CannotStart(why_not)
         if why_not:  # A supervisor runs all the same: the pool needs its repairs.
             logger.error("global tables are not kept: %s", why_not)
@@ -174,14 +174,14 @@ class GlobalTables(Feature):
         health = region_health.RegionHealth(role.known, faults, items, calls.ask, role.clock)
         role.endpoints[region_health.PATH] = health.answer
         role.at_stop(health.stop)
-        is_local, is_strict = isinstance(settings, LocalSettings), settings.strict
+        waits, is_strict = not settings.refuses_mistakes, settings.strict
         forwarding = Forwarding(
             inner, regions.own, settings.account, regions.endpoints, calls, is_strict=is_strict
         )
         # What other Regions forward is audited and authorized like any request.
         forwarding.arrive = lambda *request: role.front.execute(*request)
         port = RegionServer(regions.own, items.arrivals.take, receive, forwarding.serve)
-        role.at_start(partial(listening.listen, role, port, regions, waits_for_files=not is_local))
+        role.at_start(partial(listening.listen, role, port, regions, waits_for_files=waits))
         return forwarding
 
     def storage(self, role: StorageRole) -> None:
@@ -203,7 +203,6 @@ def _calls(role: Role, regions: RegionSettings) -> RegionCalls:
 def _wrong_name(role: ControlRole) -> str | None:
     """Why the flags cannot be right: a table here is the replica of another Region."""
     regions = role.settings.regions
-    flag = "--region" if isinstance(role.settings, LocalSettings) else "--own-region"
     for table in role.catalog.tables.values():
         if table.replication is None or not table.replication.peers:
             continue
@@ -212,5 +211,5 @@ def _wrong_name(role: ControlRole) -> str | None:
         if regions is None:
             logger.warning("%s; without Regions its changes wait here, and none arrive", said)
         elif own != regions.own:
-            return f"{said}, not {regions.own}: start with {flag} {own}"
+            return f"{said}, not {regions.own}: start with {regions.own_flag} {own}"
     return None

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import argparse
 import re
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from stator_node.engine.transport.tls_files import is_loopback
+from stator_node.features import Flags
 from stator_node.roles import topics
 from stator_node.roles.settings import RegionSettings
 from stator_node.roles.topics import add_port, group
@@ -15,38 +17,49 @@ from stator_node.roles.topics import add_port, group
 if TYPE_CHECKING:
     from stator_node.engine.transport.links import Address
 
-SERVERS = ("local", "node", "gateway", "supervisor")
 FLAGS = ("own_region", "regions", "region_port", "region_tls")
 PORT = 8002
 
 
-def add(parser: argparse.ArgumentParser, server: str) -> None:
-    flags = group(parser, topics.GLOBAL_TABLES)
-    if server != "local":
-        flags.add_argument("--own-region", metavar="NAME", help="the name of this cluster's Region")
-    if server != "node":
-        flags.add_argument(
-            "--regions",
-            type=endpoints_of,
-            metavar="NAME=HOST:PORT,...",
-            help="where each Region listens for the others"
-            + ("" if server != "local" else "; --region says which of them this is"),
-        )
-    flags.add_argument(
+def _add_to_local(parser: argparse.ArgumentParser) -> None:
+    _add_regions(parser, "; --region says which of them this is")
+    _add_tls(parser)
+
+
+def _add_to_node(parser: argparse.ArgumentParser) -> None:
+    group(parser, topics.GLOBAL_TABLES).add_argument(
+        "--own-region", metavar="NAME", help="the name of this cluster's Region"
+    )
+    _add_tls(parser)
+
+
+def _add_to_supervisor(parser: argparse.ArgumentParser) -> None:
+    _add_to_node(parser)
+    _add_regions(parser)
+
+
+def _add_to_gateway(parser: argparse.ArgumentParser) -> None:
+    _add_to_supervisor(parser)
+    add_port(parser, topics.GLOBAL_TABLES, "--region-port", f"port for other Regions ({PORT})")
+
+
+def _add_regions(parser: argparse.ArgumentParser, more_help: str = "") -> None:
+    group(parser, topics.GLOBAL_TABLES).add_argument(
+        "--regions",
+        type=endpoints_of,
+        metavar="NAME=HOST:PORT,...",
+        help=f"where each Region listens for the others{more_help}",
+    )
+
+
+def _add_tls(parser: argparse.ArgumentParser) -> None:
+    group(parser, topics.GLOBAL_TABLES).add_argument(
         "--region-tls",
         type=Path,
         metavar="FOLDER",
         help="a folder with tls.crt (for the DNS name NAME.region.stator), tls.key and ca.crt; "
         "required for links beyond loopback. Replaced files are reloaded",
     )
-    if server == "gateway":
-        add_port(parser, topics.GLOBAL_TABLES, "--region-port", f"port for other Regions ({PORT})")
-
-
-def settings_of(
-    parser: argparse.ArgumentParser, parsed: argparse.Namespace
-) -> RegionSettings | None:
-    return (_of_local if parsed.command == "local" else _of_pod)(parser, parsed)
 
 
 def _of_local(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> RegionSettings | None:
@@ -56,7 +69,8 @@ def _of_local(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> Re
         return None
     if parsed.region not in parsed.regions:
         parser.error(f"--region must be one of --regions: {', '.join(parsed.regions)}")
-    return _settings(parser, parsed, parsed.region, _address(parsed.regions[parsed.region]))
+    listens = _address(parsed.regions[parsed.region])
+    return replace(_settings(parser, parsed, parsed.region, listens), own_flag="--region")
 
 
 def _of_pod(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> RegionSettings | None:
@@ -108,3 +122,11 @@ def _address(endpoint: str) -> Address:
     from stator_node.features.global_tables.links.protocol import address_of
 
     return address_of(endpoint)
+
+
+BY_COMMAND = {
+    "local": Flags(_add_to_local, _of_local),
+    "node": Flags(_add_to_node, _of_pod),
+    "supervisor": Flags(_add_to_supervisor, _of_pod),
+    "gateway": Flags(_add_to_gateway, _of_pod),
+}

@@ -10,11 +10,11 @@ from stator_node.features.backups.feature import Backups
 from stator_node.features.capacity.feature import Capacity
 from stator_node.features.encryption.feature import EncryptionAtRest
 from stator_node.features.global_tables.feature import GlobalTables
+from stator_node.features.operator_api.flags import OperatorSettings
 from stator_node.features.triggers.feature import Triggers
 from stator_node.printing import host_and_port
 from stator_node.roles.feature import Feature
 from stator_node.roles.role import CannotStart
-from stator_node.roles.settings import SupervisorSettings
 
 if TYPE_CHECKING:
     from stator_node.features.operator_api.backups import OperatorBackups
@@ -42,7 +42,7 @@ class OperatorApi(Feature):
     def cluster_control(self, role: ControlRole, data: ClusterData) -> None:
         self.control(role)
         settings, owners = role.settings, self._owners
-        if not isinstance(settings, SupervisorSettings) or settings.operator_port is None:
+        if (own := settings.of(OperatorSettings)) is None:
             return
         from stator_node.engine.routing.router import ClusterRouter
         from stator_node.engine.transport.tls_files import for_listening
@@ -53,10 +53,10 @@ class OperatorApi(Feature):
         from stator_node.features.operator_api.server import OperatorServer
         from stator_node.features.operator_api.triggers import OperatorTriggers
 
-        address, regions = (settings.host, settings.operator_port), self.find(GlobalTables).service
+        address, regions = (settings.host, own.port), self.find(GlobalTables).service
         operations = self.find(Backups).service.operations()
         backups = OperatorBackups(operations, self.find(Backups).archive, role.caller)
-        tables = self._tables(role, data, backups, owners) if settings.tables_by_operator else None
+        tables = self._tables(role, data, backups, owners) if own.defines_tables else None
         if regions is not None:
             owners.has_global_table = regions.has_object
         router = partial(ClusterRouter, data.view, data.partition_calls, role.operations)
@@ -64,7 +64,7 @@ class OperatorApi(Feature):
         exports = OperatorExports(backups, jobs, role.catalog, router, role.clock)
         role.at_stop(exports.stop)
         requests = OperatorRequests(
-            *(settings.cluster_id, data.view, data.supervisor, role.clock, tables, data.connected),
+            *(data.cluster_id, data.view, data.supervisor, role.clock, tables, data.connected),
             *(backups, regions.want if regions else None, self.find(Access).account),
             OperatorTriggers(self.find(Triggers).kept, role.catalog, role.clock),
             exports,
@@ -88,6 +88,7 @@ class OperatorApi(Feature):
         self, role: ControlRole, data: ClusterData, backups: OperatorBackups, owners: Owners
     ) -> OperatorTables:
         """`Table` objects are the truth, so clients' changes of tables go through them."""
+        from stator_node.features.capacity.scaling.objects import ObjectScaling
         from stator_node.features.operator_api.change_requests import ChangeRequests
         from stator_node.features.operator_api.table_specs import TableSpecs
         from stator_node.features.operator_api.tables import OperatorTables
@@ -95,7 +96,7 @@ class OperatorApi(Feature):
         changes = ChangeRequests(role.life, role.store)
         parts = role.store, role.catalog, role.life, role.clock, role.caller
         specs = TableSpecs(*parts, changes, backups.operations)
-        specs.scale_by(self.find(Capacity).object_scaling)
+        specs.scale_by(ObjectScaling(self.find(Capacity).targets))
         owners.desired = specs.desired
         role.run(specs.run)
         role.operations |= changes.operations()

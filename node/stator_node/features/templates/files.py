@@ -11,7 +11,7 @@ from stator_core.features.templates import kinds
 from stator_core.features.templates.template import FileMissing, Given, Template
 from stator_core.located import FileRefused, Place
 from stator_node.documents import documents
-from stator_node.roles.settings import TemplateSettings
+from stator_node.features.templates.settings import TemplateSettings
 
 FILE_BYTES_MAX: Final = 4 << 20  # CloudFormation takes 1 MB; a model has its items besides.
 _CODE_ENDINGS: Final = (".js", ".cjs", ".mjs", ".ts", ".py")

@@ -12,10 +12,10 @@ from stator_core.features.templates.template import Template, WantedFunction
 from stator_core.located import FileRefused
 from stator_node.features.templates import files
 from stator_node.features.templates.applying import Applier
+from stator_node.features.templates.settings import TemplateSettings
 from stator_node.features.triggers.flags import (
     HANDLER_PROCESSES,
     FunctionSettings,
-    TargetSettings,
     targets_of,
 )
 from stator_node.printing import printable
@@ -33,18 +33,19 @@ class TemplateStart:
     """
 
     def __init__(self, settings: LocalSettings, at_end: ExitStack) -> None:
-        assert settings.templates is not None
+        templates = settings.of(TemplateSettings)
+        assert templates is not None
         targets = targets_of(settings)
         bound = [each.name for each in targets.functions]
         try:
             self.template: Template = files.template_of(
-                settings.templates, settings.region, settings.account, bound
+                templates, settings.region, settings.account, bound
             )
             functions = [_bound(each, at_end) for each in self.template.functions]
         except FileRefused as refused:
             raise CannotStart(printable(str(refused))) from None
         targets = replace(targets, functions=(*targets.functions, *functions))
-        self.settings = replace(settings, features=settings.features | {TargetSettings: targets})
+        self.settings = settings.including(targets)
         for note in self.template.notes:
             _say(note)
 

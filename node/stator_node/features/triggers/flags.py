@@ -7,6 +7,7 @@ import math
 import os
 import re
 from dataclasses import dataclass, field
+from functools import partial
 from pathlib import Path
 from typing import Final
 from urllib.parse import urlsplit
@@ -17,12 +18,12 @@ from stator_core.features.triggers.trigger import (
     TIMEOUT_SECONDS,
     TIMEOUT_SECONDS_MAX,
 )
+from stator_node.features import Flags
 from stator_node.roles import topics
 from stator_node.roles.flag_values import endpoint_of
 from stator_node.roles.settings import ServerSettings
 from stator_node.roles.topics import group
 
-SERVERS: Final = ("local", "supervisor")
 HANDLER_PROCESSES: Final = 4  # that run a Python handler, unless a flag says otherwise
 _URL: Final = "http[s]://HOST[:PORT][/PATH]"
 _HANDLER: Final = re.compile(r"(?:[\w-]+\.)+[^\W\d]\w*")
@@ -57,18 +58,19 @@ def targets_of(settings: ServerSettings) -> TargetSettings:
     return settings.of(TargetSettings) or TargetSettings()
 
 
-def add(parser: argparse.ArgumentParser, server: str) -> None:
-    is_local = server == "local"  # Only it runs handlers.
-    local = (
-        ", a Python [FOLDER:]MODULE.HANDLER, or runtime:PORT for Lambda's Runtime API" * is_local
-    )
-    processes = f", or the processes of a Python handler ({HANDLER_PROCESSES})" * is_local
+def _add_with_handlers(parser: argparse.ArgumentParser) -> None:
+    targets = ", a Python [FOLDER:]MODULE.HANDLER, or runtime:PORT for Lambda's Runtime API"
+    _add(parser, targets, f", or the processes of a Python handler ({HANDLER_PROCESSES})")
+
+
+def _add(parser: argparse.ArgumentParser, targets: str = "", processes: str = "") -> None:
+    """`targets` and `processes` extend the help of `--function` and `--function-concurrency`."""
     flags = group(parser, topics.TRIGGERS)
     flags.add_argument(
         "--function",
         action="append",
         metavar="NAME=TARGET",
-        help=f"a function that triggers may call: a URL that answers Lambda's Invoke{local}; "
+        help=f"a function that triggers may call: a URL that answers Lambda's Invoke{targets}; "
         "or the URL of a search index, a bucket, a queue or a topic. Repeatable",
     )
     flags.add_argument(
@@ -103,15 +105,17 @@ def add(parser: argparse.ArgumentParser, server: str) -> None:
     )
 
 
-def settings_of(parser: argparse.ArgumentParser, parsed: argparse.Namespace) -> TargetSettings:
+def _settings(
+    parser: argparse.ArgumentParser, parsed: argparse.Namespace, *, runs_handlers: bool
+) -> TargetSettings:
     endpoint, credentials = parsed.kinesis_endpoint, parsed.kinesis_credentials
     if credentials and not endpoint:
         parser.error("--kinesis-credentials needs --kinesis-endpoint")
-    return TargetSettings(_functions(parser, parsed), endpoint, credentials)
+    return TargetSettings(_functions(parser, parsed, runs_handlers), endpoint, credentials)
 
 
 def _functions(
-    parser: argparse.ArgumentParser, parsed: argparse.Namespace
+    parser: argparse.ArgumentParser, parsed: argparse.Namespace, runs_handlers: bool
 ) -> tuple[FunctionSettings, ...]:
     if not parsed.function and (parsed.function_timeout or parsed.function_concurrency):
         parser.error("--function-timeout and --function-concurrency need --function")
@@ -127,20 +131,22 @@ def _functions(
         if name in found:
             parser.error(f"--function names {name} twice")
         try:
-            found[name] = _function(name, target, parsed)
+            found[name] = _function(name, target, parsed, runs_handlers)
         except ValueError as error:
             parser.error(f"--function {name}: {error}")
     return tuple(found.values())
 
 
-def _function(name: str, target: str, parsed: argparse.Namespace) -> FunctionSettings:
+def _function(
+    name: str, target: str, parsed: argparse.Namespace, runs_handlers: bool
+) -> FunctionSettings:
     """Raises ValueError, whose text does not show the target: it may have a password."""
     timeout, concurrency = parsed.function_timeout or TIMEOUT_SECONDS, parsed.function_concurrency
     if limit := parsed.function_maximum_concurrency:
         concurrency = min(concurrency or limit, limit)
     if _is_url(target) or _has_other_scheme(target, parsed.kinesis_credentials):
         return FunctionSettings(name, timeout, concurrency or CONCURRENCY, url=target, limit=limit)
-    if parsed.command != "local":
+    if not runs_handlers:
         raise ValueError(f"give {_URL}: only `stator local` runs handlers and runtimes")
     if found := re.fullmatch(r"runtime:([0-9]{1,5})", target):
         if not 0 < int(found[1]) <= 65535:
@@ -200,3 +206,9 @@ def _concurrency(text: str) -> int:
     if not re.fullmatch(r"[0-9]{1,4}", text) or not 1 <= int(text) <= CONCURRENCY_MAX:
         raise argparse.ArgumentTypeError(f"{text} is no number from 1 to {CONCURRENCY_MAX}")
     return int(text)
+
+
+BY_COMMAND: Final = {
+    "local": Flags(_add_with_handlers, partial(_settings, runs_handlers=True)),
+    "supervisor": Flags(_add, partial(_settings, runs_handlers=False)),
+}

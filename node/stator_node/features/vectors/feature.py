@@ -18,7 +18,7 @@ from stator_node.engine.storage.memory_budget import (
     container_limits,
 )
 from stator_node.roles.feature import Feature
-from stator_node.roles.settings import LocalSettings, NodeSettings, ServerSettings
+from stator_node.roles.settings import LocalSettings, ServerSettings
 
 if TYPE_CHECKING:
     from stator_core.features.access.authorization.required import Readers
@@ -41,8 +41,7 @@ class Vectors(Feature):
         self._memory: int | None = None  # `--memory`
 
     def prepare(self, settings: ServerSettings) -> None:
-        if isinstance(settings, LocalSettings | NodeSettings):
-            self._memory = settings.memory
+        self._memory = settings.memory
 
     def must_preload(self, settings: LocalSettings, tables: Iterable[Table]) -> bool:
         has_graphs = os.path.exists(settings.folder / VECTOR_GRAPHS)  # Some may be left to remove.

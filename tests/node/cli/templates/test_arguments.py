@@ -7,15 +7,15 @@ from pathlib import Path
 import pytest
 
 from stator_node.cli import commands
-from stator_node.roles.settings import TemplateSettings
+from stator_node.features.templates.settings import TemplateSettings
 
 
 def test_templates_and_parameters_are_repeated():
     words = "local --template a --template b --parameter A=b=c --parameter E= --run-functions"
 
     wanted = TemplateSettings((Path("a"), Path("b")), (("A", "b=c"), ("E", "")), True)
-    assert commands.parse(words.split()).templates == wanted
-    assert commands.parse(["local"]).templates is None
+    assert commands.parse(words.split()).of(TemplateSettings) == wanted
+    assert commands.parse(["local"]).of(TemplateSettings) is None
 
 
 @pytest.mark.parametrize(

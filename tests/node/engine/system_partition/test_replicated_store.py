@@ -290,8 +290,8 @@ def test_a_copy_is_refused_among_nodes_that_hold_nothing(monkeypatch):
 def test_a_cache_cluster_that_was_answered_survives_the_zone_of_its_supervisor():
     def clusters(nodes, leadership):
         role = SimpleNamespace(store=leadership.store, clock=nodes.clock, caller=CALLER)
-        role.settings = role.life = SimpleNamespace(operator_port=1, storage_failed=None)
-        return Clusters(role, None)
+        role.life = SimpleNamespace(storage_failed=None)
+        return Clusters(role, None, has_operator=True)
 
     async def tell(nodes):
         first = await nodes.lead()

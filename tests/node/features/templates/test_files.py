@@ -6,7 +6,7 @@ import pytest
 
 from stator_core.located import FileRefused
 from stator_node.features.templates import files
-from stator_node.roles.settings import TemplateSettings
+from stator_node.features.templates.settings import TemplateSettings
 from support.templates import EVERY_KIND, EXAMPLES, table
 
 

@@ -9,7 +9,7 @@ import yaml
 
 from stator_core.features.templates import objects
 from stator_node.features.templates import files, manifests
-from stator_node.roles.settings import TemplateSettings
+from stator_node.features.templates.settings import TemplateSettings
 from support.templates import EVERY_KIND, EXAMPLES, read, table
 
 TYPES = {"object": dict, "array": list, "string": str, "integer": int, "boolean": bool}

@@ -1,18 +1,14 @@
-"""Reads the keys and the `--access` files of `stator local`, before anything is started."""
+"""Reads the `--access` files of `stator local`, before anything is started."""
 
 from __future__ import annotations
 
-import os
-from typing import TYPE_CHECKING
+from pathlib import Path
 
+from stator_core.located import FileRefused
 from stator_node.api.access_keys import AccessKeys, holds_keys
 from stator_node.features.access.accounts.account_store import AccountStore
-from stator_node.features.access.flags import access_of
+from stator_node.features.access.manifests.file_watcher import AccessFiles
 from stator_node.roles.role import CannotStart, Role
-from stator_node.roles.settings import LocalSettings
-
-if TYPE_CHECKING:
-    from stator_node.features.access.manifests.file_watcher import AccessFiles
 
 _KEY_FILE = ". This looks like a file of access keys: give it to --access-keys, not to --access"
 
@@ -20,17 +16,11 @@ _KEY_FILE = ". This looks like a file of access keys: give it to --access-keys, 
 class LocalAccess:
     """The administrators' keys and the declared account, read before anything is started."""
 
-    def __init__(self, settings: LocalSettings) -> None:
-        """Raises CannotStart and AccessKeysRefused."""
-        self.keys = AccessKeys.load(settings.access_keys, os.environ)
-        self._files: AccessFiles | None = None
-        if (path := access_of(settings).files) is None:
-            return
-        from stator_core.located import FileRefused
-        from stator_node.features.access.manifests import file_watcher
-
+    def __init__(self, path: Path, account: str, keys: AccessKeys) -> None:
+        """Raises CannotStart."""
+        self.keys = keys
         try:
-            self._files = file_watcher.AccessFiles(path, settings.account)
+            self._files = AccessFiles(path, account)
         except FileRefused as refused:
             hint = _KEY_FILE if holds_keys(path) else ""
             raise CannotStart(f"{refused}{hint}") from None
@@ -39,9 +29,8 @@ class LocalAccess:
 
     def follow(self, role: Role, book: AccountStore) -> None:
         """Hand it the declared account, now and after each change of the files."""
-        if self._files is not None:
-            self._files.hand_to(book, self._is_administrators)
-            role.run(self._files.run)
+        self._files.hand_to(book, self._is_administrators)
+        role.run(self._files.run)
 
     def _is_administrators(self, access_key_id: str) -> bool:
         key = self.keys.find(access_key_id)

@@ -9,7 +9,7 @@ import pytest
 from botocore.exceptions import ClientError
 
 from stator_node.cli import commands
-from stator_node.features.access.manifests.local_access import LocalAccess
+from stator_node.features.access.feature import Access
 from stator_node.roles.role import CannotStart
 from support.blackbox import ROOT, STATOR, Stator, boto3_client, wait_for
 
@@ -71,7 +71,7 @@ def test_a_key_file_is_refused_with_the_flag_that_takes_it(tmp_path, text, is_of
     (tmp_path / "file").write_text(text)
 
     with pytest.raises(CannotStart) as refused:
-        LocalAccess(commands.parse(["local", "--access", str(tmp_path / "file")]))
+        Access().prepare_gateway(commands.parse(["local", "--access", str(tmp_path / "file")]))
 
     assert ("--access-keys" in str(refused.value)) == is_of_keys
     assert "hush" not in str(refused.value)
