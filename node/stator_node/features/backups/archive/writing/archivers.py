@@ -1,6 +1,14 @@
 """Runs the archivers of one process in rounds, each of which writes one bundle if there is work.
 
 It also limits the backlog that their feeds may hold.
+
+An archiver shares the `Source` and the reader of `feeds/consumer.py`, but it is no `Consumer`:
+
+- A consumer's position runs ahead of its stored cursor. An archiver must wait for the stored
+  cursor, because that names the next segment, for its successor too.
+- A consumer reads when a write wakes it, and retries at its own pace. Archivers all read just
+  before the bundle is written. One that read earlier would leave its newest changes to the next
+  bundle, and each try costs a checkpoint in the log.
 """
 
 from __future__ import annotations
