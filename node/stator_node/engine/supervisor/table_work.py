@@ -68,10 +68,7 @@ class ClusterTableWork:
             return
         await _until(lambda: indexes <= self._supervisor.gone)
         deleted = table_status.table_deleted(table)
-        while True:
-            if await self._supervisor.descriptions.describe(deleted):
-                break
-            await asyncio.sleep(LOOK_SECONDS)
+        await self._tell_leaders(deleted)
         self._catalog.save_deleted(deleted)
         self._supervisor.descriptions.saved(deleted)
 
@@ -131,16 +128,19 @@ class ClusterTableWork:
 
         Followers answer eventual reads, so they are awaited too, but briefly: one may be away.
         """
-        while True:
-            if await self._supervisor.descriptions.describe(table):
-                break
-            await asyncio.sleep(LOOK_SECONDS)
+        await self._tell_leaders(table)
         await _until(lambda: self._view.tables.get(table.name) == table)
         if self._other_gateways:
             # A client that sees ACTIVE may write through any gateway, so let each poll the pods.
             await asyncio.sleep(POLL_SECONDS)
         for _ in range(CONSUMER_LOOKS_MAX):
             if self._supervisor.descriptions.is_described_by_all(table):
+                return
+            await asyncio.sleep(LOOK_SECONDS)
+
+    async def _tell_leaders(self, table: Table) -> None:
+        while True:
+            if await self._supervisor.descriptions.describe(table):
                 return
             await asyncio.sleep(LOOK_SECONDS)
 
