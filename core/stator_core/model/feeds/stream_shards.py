@@ -45,6 +45,11 @@ class Shard:
     def is_open(self) -> bool:
         return self.end is None
 
+    @property
+    def until(self) -> int:
+        """The bound below which its records' stamps lie, also while it is open."""
+        return 2**64 if self.end is None else self.end
+
 
 def shard_id(partition_id: int, start: int) -> str:
     """A shard's name, in the form of DynamoDB's; `partition_of` finds the way back."""

@@ -61,7 +61,7 @@ class FeedMaintenance:
         if term == hosted.raft.term and hosted.log.applied < index:
             return  # The state does not show yet what has been proposed.
         now = int(self._clock.now() * 1000)
-        if feed_retention.is_roll_due(state, now):
+        if feed_retention.is_roll_due(state.shards, now):
             self._propose(hosted, EntryKind.ROLL, b"{}")
         until = feed_retention.trimmable_until(state, now)
         oldest = partial(self._oldest, hosted)

@@ -136,12 +136,7 @@ def read_changes(
         if disk.is_checking:
             disk.need(walks=[records_walk(shard, start, asked["limit"])])
         entries, more = read_feed(
-            store,
-            partition_id,
-            start,
-            2**64 if end is None else end,
-            asked["limit"],
-            GET_RECORDS_BYTES_MAX,
+            store, partition_id, start, shard.until, asked["limit"], GET_RECORDS_BYTES_MAX
         )
         position = ReadPosition(shard.label, stamp_of(entries[-1][0]) + 1 if entries else start)
     flags = more * _MORE | (end is not None) * _CLOSED
@@ -160,7 +155,7 @@ def _last_of(store: ItemStore, partition_id: int, shard: Shard, disk: DiskReads)
     The node's newest stamp would not do. It may be in no entry of this partition's log, so a
     successor with a slower clock could stamp writes below it, and LATEST would skip them.
     """
-    after, until = shard.start - 1, 2**64 if shard.end is None else shard.end
+    after, until = shard.start - 1, shard.until
     if disk.is_checking:
         disk.need(walks=[Walk("changes", *feed_bounds(partition_id, after, until), True, 1)])
     # The first shard of a table that was created with a stream starts at 0.

@@ -26,7 +26,6 @@ from typing import Any
 
 import orjson
 
-from stator_core.clock import stamp_at
 from stator_core.engine.partitions import feed_retention
 from stator_core.engine.partitions.archive_spans import Span, Spans
 from stator_core.engine.partitions.state import (
@@ -79,6 +78,11 @@ class Feed:
         if self._is_archive(name):
             return FeedCursor(name, self.archived)
         return next((each for each in self.cursors if each.name == name), None)
+
+    def all_cursors(self) -> Iterator[FeedCursor]:
+        yield from self.cursors
+        if (timeline := self.table.archive_line) is not None:
+            yield FeedCursor(archive_consumer(timeline), self.archived)
 
     def with_cursor(self, cursor: FeedCursor) -> Feed:
         """Return a copy with this consumer's new cursor."""
@@ -245,10 +249,9 @@ class LocalStreams:
 
     def _page(self, shard: Shard, position: int, limit: int) -> FeedPage:
         partition_id = stream_shards.partition_of(shard.shard_id)
-        end = stream.STAMPS if shard.end is None else shard.end
         try:
             entries, more = read_feed(
-                self._store, partition_id, position, end, limit, GET_RECORDS_BYTES_MAX
+                self._store, partition_id, position, shard.until, limit, GET_RECORDS_BYTES_MAX
             )
             changes = [change_format.decode(key, value) for key, value in entries]
         except ChangeDamaged as error:
@@ -296,14 +299,10 @@ class LocalStreams:
                 self._keep_one(feed, now)
 
     def _keep_one(self, feed: Feed, now: int) -> None:
-        if stream_shards.is_due(feed.shards, stamp_at(now)):
+        if feed_retention.is_roll_due(feed.shards, now):
             feed = self._roll(feed)
-        needed = [each.delivered + 1 for each in feed.cursors]
-        if feed.table.archive_line is not None:
-            needed.append(feed.archived + 1)
-        if feed.shards or not feed.table.records_all:
-            needed.append(stream.horizon_at(now))
-        horizon, oldest = min(needed), partial(self._oldest_change, feed)
+        horizon = feed_retention.first_needed(feed.shards, feed.all_cursors(), now)
+        oldest = partial(first_stamp, self._store, feed.table.identifier, feed.trimmed - 1)
         if not (feed.shards or feed.table.records_all):  # Nothing feeds it any more.
             if not feed.table.strong:  # A strong table's cross-Region log needs the feed.
                 self._trim(feed, horizon)
@@ -319,10 +318,6 @@ class LocalStreams:
         self._store.write(self._stored(rolled), sync=True)
         self._keep(rolled)
         return rolled
-
-    def _oldest_change(self, feed: Feed) -> int | None:
-        """The stamp of the first record that is left of a feed."""
-        return first_stamp(self._store, feed.table.identifier, feed.trimmed - 1)
 
     def _trim(self, feed: Feed, horizon: int) -> None:
         """Store the new horizon, then delete the records below it, and a finished feed itself."""
@@ -423,7 +418,5 @@ def _key(feed: Feed) -> bytes:
 def _holds(group: Group, shard: Shard) -> bool:
     """Whether a group writes records of a shard."""
     partition_id = stream_shards.partition_of(shard.shard_id)
-    start, end = change_format.feed_bounds(
-        partition_id, shard.start - 1, stream.STAMPS if shard.end is None else shard.end
-    )
+    start, end = change_format.feed_bounds(partition_id, shard.start - 1, shard.until)
     return any(family == "changes" and start <= key < end for family, key, _ in group.operations)

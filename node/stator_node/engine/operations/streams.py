@@ -69,8 +69,7 @@ class StreamSource(Protocol):
 
 def records_walk(shard: Shard, position: int, limit: int) -> Walk:
     """Return the range that a GetRecords is likely to read. A record may have two images."""
-    end = stream.STAMPS if shard.end is None else shard.end
-    bounds = feed_bounds(partition_of(shard.shard_id), position - 1, end)
+    bounds = feed_bounds(partition_of(shard.shard_id), position - 1, shard.until)
     return Walk("changes", *bounds, False, min(GET_RECORDS_BYTES_MAX, 2 * USUAL_ITEM_BYTES * limit))
 
 

@@ -39,10 +39,10 @@ def test_a_shard_is_rolled_four_hours_after_it_began(start: int) -> None:
     """The first shard of a new partition begins at 0, in the millisecond of its label."""
     shards = opened(start)
     began = NOW + (125 if start == 0 else 0)
-    assert not is_roll_due(state(shards=shards), began + 4 * HOUR - 1)
-    assert is_roll_due(state(shards=shards), began + 4 * HOUR)
-    assert not is_roll_due(state(shards=stream_shards.closed(shards, start + 1)), began + 9 * HOUR)
-    assert not is_roll_due(state(), began)
+    assert not is_roll_due(shards, began + 4 * HOUR - 1)
+    assert is_roll_due(shards, began + 4 * HOUR)
+    assert not is_roll_due(stream_shards.closed(shards, start + 1), began + 9 * HOUR)
+    assert not is_roll_due((), began)
 
 
 def test_a_stream_keeps_a_day_and_an_index_what_it_has_not_stored() -> None:
@@ -62,6 +62,7 @@ def test_without_a_stream_the_indexes_alone_are_waited_for() -> None:
     # What follows from the items by another way does not read the feed.
     assert trimmable_until(state(FeedCursor(EXPIRIES, 1)), NOW) == stamp_at(NOW)
     assert trimmable_until(state(), NOW) == stamp_at(NOW)
+    assert trimmable_until(state(one), NOW) == stamp_at(NOW)
 
 
 def test_trimming_is_due_for_a_whole_shard_or_for_a_minute_of_records() -> None:
