@@ -47,7 +47,7 @@ class Progress(NamedTuple):
 
     @classmethod
     def of_lost(cls, timeline: str) -> Progress:
-        """Return a report, for no hashes, that a copy of the data has continued this timeline."""
+        """Return a report, for no hashes, that damage or a copy of the data ends this timeline."""
         return cls(timeline, 0, -1, 0, 0, 0, 0, 0, 0.0, gives_up=True, trouble=None)
 
 

@@ -173,3 +173,21 @@ async def test_a_base_that_reaches_the_store_after_the_deletion_leaves_the_last_
 
     (last,) = it.archive_manager.retained_points.values()
     assert await it.restored(last.moment) == it.items
+
+
+@in_virtual_time
+async def test_a_deletion_makes_its_backup_although_the_feed_is_damaged():
+    it = await archived_node.music()
+    await asyncio.sleep(5)
+    await it.put("a", "second")
+    await asyncio.sleep(5)
+    # The change is in a bundle. The segment that the backup needs reads it from the feed again.
+    ((key, change),) = it.process.store.cursor("changes", b"", b"\xff")
+    it.process.store.write([("changes", key, change.replace(b"second", b"rotten"))], sync=True)
+
+    await it.process.call("DeleteTable", TableName="Music")
+    await asyncio.sleep(30)
+
+    assert not it.process.catalog.tables
+    (last,) = it.archive_manager.retained_points.values()
+    assert await it.restored(last.moment) == it.items

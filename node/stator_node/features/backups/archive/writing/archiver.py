@@ -79,7 +79,7 @@ class Archiver:
         self._bundled = self._bundled_bytes = 0  # last stamp bundled; bytes since the last segment
         self._latest = self._moved = self._segments = self._size = 0
         self._caught_up_at = clock.monotonic()
-        self._is_lost = False
+        self.is_lost = False  # Its changes can never be archived on this timeline.
 
     def has_work(self) -> bool:
         try:
@@ -100,7 +100,7 @@ class Archiver:
             except (ChangeDamaged, StorageDamaged) as error:
                 attempt.was_idle = True
                 logger.error("%s: %s", self.work, error)
-                self._is_lost = not self.feed.source.repair()
+                self.is_lost = not self.feed.source.repair()
 
     def progress(self, request: CheckpointRequest, *, is_too_large: bool) -> Progress:
         """Note the archive manager's request, and report how far we are. Raises StorageFailed."""
@@ -116,7 +116,7 @@ class Archiver:
             self._moved = feed.now()
         latest = max(self._latest, watermark or feed.cursor())
         waited = self._clock.monotonic() - self._caught_up_at if problem and oldest else 0
-        gives_up = self._is_lost or is_too_large or waited > WAITING_SECONDS_MAX
+        gives_up = self.is_lost or is_too_large or waited > WAITING_SECONDS_MAX
         written, self._segments, self._size = (self._segments, self._size), 0, 0
         start, end, _ = feed.held()
         stamps, lag = (watermark, latest, self._moved), self._age_seconds(oldest)
@@ -129,7 +129,7 @@ class Archiver:
         segment of this term and range. Raises NotLeading, StorageFailed, and the errors of a write.
         """
         checkpoint = await self.feed.checkpoint(above)
-        if not (checkpoint.watermark and self._watermark_now()) or self._is_lost:
+        if not (checkpoint.watermark and self._watermark_now()) or self.is_lost:
             return None
         start, end, _ = self.feed.held()
         return Cover(start, end, self._last_change(checkpoint.stamp), *checkpoint)
@@ -242,7 +242,7 @@ class Archiver:
                 try:
                     is_whole = await self._write_segment(checkpoint)
                 except (NotRestorable, ObjectDamaged):
-                    self._is_lost = True
+                    self.is_lost = True
                     raise
             if is_whole and checkpoint.watermark:
                 self._watermark, self._watermark_for = checkpoint.watermark, held

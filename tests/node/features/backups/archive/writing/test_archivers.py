@@ -163,6 +163,8 @@ async def test_an_archiver_gets_one_turn_at_a_time_and_none_without_work():
 class Led:
     """A partition that is its own source, feed and archiver. It stores `parts` in its turns."""
 
+    is_lost = False
+
     def __init__(self, partition_id, timeline=LINE):
         self.partition_id, self.work, self.feed = partition_id, f"work {partition_id}", self
         self.timeline = self.archive_line = timeline
