@@ -1,13 +1,14 @@
 """`make bench-against COMMIT=…`: what a request costs in this tree, over what it cost in a commit.
 
     python benchmarks/against.py COMMIT [--of COMMIT] [--case NAME ...] [--request NAME ...]
-                                 [--seconds 12] [--python PROGRAM]
+                                 [--seconds 12] [--starts 1] [--python PROGRAM]
 
 The cost is the processor time of all of a server's processes. The two servers take turns of a few
 hundred requests, on the same core, so that whatever else the machine does falls on both. The ratio
 is the median over the pairs of turns, with its 95 % interval. A median hides work that is rare, or
 that is done after the answer, so the last column compares all the time that the servers used.
-Two starts of the same code differ too: `against.py HEAD` shows by how much.
+Two starts of the same code differ by up to 5 %, which that interval does not show. To see smaller
+differences, pool the pairs of several `--starts`. The column "by start" has each one's ratio.
 """
 
 from __future__ import annotations
@@ -22,7 +23,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing, suppress
 from dataclasses import replace
 from functools import partial
-from itertools import product
+from itertools import chain, product
 from pathlib import Path
 
 import access
@@ -64,7 +65,8 @@ REQUESTS: dict[str, Callable[[Signer], list[bytes]]] = {
     "eventual-get": partial(requests_of, get_item),
     "put": partial(changing_puts, TABLE),
 }
-COLUMNS = ("case", "request", "ratio", "95 %", "pairs", "µs", "before", "ratio of all time")
+COLUMNS = ("ratio", "95 %", "by start", "pairs", "µs", "before", "ratio of all time")
+Compared = tuple[list[tuple[float, float]], float]
 
 
 def main() -> None:
@@ -73,18 +75,26 @@ def main() -> None:
     parser.add_argument("--of", metavar="COMMIT", help="measure this one, not the working tree")
     parser.add_argument("--case", action="append", choices=CASES, help="may be repeated")
     parser.add_argument("--request", action="append", choices=REQUESTS, help="may be repeated")
-    parser.add_argument("--seconds", type=float, default=12.0, help="for each row (12)")
+    parser.add_argument("--seconds", type=float, default=12.0, help="for each row and start (12)")
+    parser.add_argument("--starts", type=int, default=1, help="of each server (1)")
     parser.add_argument("--python", default=sys.executable, help="of the measured side")
     options = parser.parse_args()
     trees = (tree_of(options.of), options.python), (tree_of(options.commit), sys.executable)
-    print(row(*COLUMNS), flush=True)
+    print(row("case", "request", *COLUMNS), flush=True)
     for case in options.case or CASES:
-        run = Run(CLIENTS, rounds=0, seconds=0, items=ITEMS, tree=None, folder=None)
-        with run.stack:
-            started = [start(run, tree, python, *CASES[case]) for tree, python in trees]
-            for name in options.request or REQUESTS:
-                sides = [Side(server, REQUESTS[name](signer)) for server, signer in started]
-                print(row(case, name, *cells(*compare(sides, options.seconds))), flush=True)
+        results: dict[str, list[Compared]] = {name: [] for name in options.request or REQUESTS}
+        for number in range(options.starts):
+            run = Run(CLIENTS, rounds=0, seconds=0, items=ITEMS, tree=None, folder=None)
+            step = -1 if number % 2 else 1  # Each side is the older process as often as the other.
+            with run.stack:
+                started = [
+                    start(run, tree, python, *CASES[case]) for tree, python in trees[::step]
+                ]
+                for name, by_start in results.items():
+                    sides = [Side(server, REQUESTS[name](signer)) for server, signer in started]
+                    by_start.append(compare(sides[::step], options.seconds))
+        for name, by_start in results.items():
+            print(row(case, name, *cells(by_start)), flush=True)
 
 
 def put_beside_release(run: Run) -> Iterator[Line]:
@@ -146,7 +156,7 @@ class Side:
         return (self.used() - before) / len(sent) / 1000
 
 
-def compare(sides: Sequence[Side], seconds: float) -> tuple[list[tuple[float, float]], float]:
+def compare(sides: Sequence[Side], seconds: float) -> Compared:
     """The costs in each pair of turns, and the ratio of all time."""
     own, other = sides
     pairs = []
@@ -159,11 +169,19 @@ def compare(sides: Sequence[Side], seconds: float) -> tuple[list[tuple[float, fl
     return pairs, (own.used() - before[0]) / (other.used() - before[1])
 
 
-def cells(pairs: list[tuple[float, float]], in_all: float) -> list[str]:
+def cells(by_start: list[Compared]) -> list[str]:
     """Those of a row, from the ratio on."""
-    low, middle, high = median_with_interval([after / earlier for after, earlier in pairs])
-    costs = (f"{statistics.median(each):.0f}" for each in zip(*pairs, strict=True))
-    return [f"{middle:.3f}", f"{low:.3f} to {high:.3f}", str(len(pairs)), *costs, f"{in_all:.3f}"]
+    ratios = [[after / earlier for after, earlier in pairs] for pairs, _ in by_start]
+    low, middle, high = median_with_interval(list(chain(*ratios)))
+    pooled = [pair for pairs, _ in by_start for pair in pairs]
+    return [
+        f"{middle:.3f}",
+        f"{low:.3f} to {high:.3f}",
+        " ".join(f"{statistics.median(each):.2f}" for each in ratios),
+        str(len(pooled)),
+        *(f"{statistics.median(each):.0f}" for each in zip(*pooled, strict=True)),
+        f"{statistics.mean(in_all for _, in_all in by_start):.3f}",
+    ]
 
 
 def median_with_interval(values: list[float]) -> tuple[float, float, float]:
