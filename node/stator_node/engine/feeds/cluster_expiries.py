@@ -180,7 +180,7 @@ class FillPass:
         )
         if hosted.state is None or hosted.state.table.time_to_live != self._setting:
             return True
-        if hosted.is_taking_over or hosted.state.descriptor.range.end > descriptor.range.end:
+        if hosted.has_proposed_merge or hosted.state.descriptor.range.end > descriptor.range.end:
             # A merge leaves its items to the unfinished fill, so that must not end at the old
             # border. The next round goes on from the stored cursor.
             return True

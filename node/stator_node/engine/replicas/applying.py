@@ -56,9 +56,9 @@ class AppliedTo(Protocol):
 
 
 class WriteBarrier(Protocol):
-    """Holds writes back until the entry at `wall` is applied (`proposing.py`)."""
+    """Holds writes back until the entry at `barrier` is applied (`proposing.py`)."""
 
-    wall: int
+    barrier: int
     term_start: int
 
     def pass_barrier(self) -> None: ...
@@ -225,7 +225,7 @@ class Applying(Generic[Hosted]):
         for group in batch.groups:
             hosted.commit.applied(group)
         hosted.commit.applied_up_to(last, batch.term)
-        if 0 < self._proposing.wall <= last:
+        if 0 < self._proposing.barrier <= last:
             self._proposing.pass_barrier()
         for child in batch.children:
             self._context.lifecycle.child_stored(child)

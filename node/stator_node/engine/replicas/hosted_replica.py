@@ -137,12 +137,12 @@ class HostedReplica:
     @property
     def is_closed(self) -> bool:
         """Whether it is splitting, freezing or frozen, and so refuses other changes."""
-        return self._proposing.wall > 0 or (
+        return self._proposing.barrier > 0 or (
             self.state is not None and self.state.frozen_for is not None
         )
 
     @property
-    def is_taking_over(self) -> bool:
+    def has_proposed_merge(self) -> bool:
         """Whether this leader has proposed a merge that it has not applied yet."""
         return self._proposing.last_merge > self.log.applied
 
@@ -209,7 +209,7 @@ class HostedReplica:
     def _has_lease(self, now: int) -> bool:
         # The lease proves only that this group has no other leader. Once a split or a freeze is
         # proposed, another partition may come to serve these keys before this replica applies it.
-        return self.raft.lease_valid(now) and not self._proposing.wall
+        return self.raft.lease_valid(now) and not self._proposing.barrier
 
     def propose_change(self, kind: EntryKind, body: bytes) -> int:
         """Propose an entry of any kind but writes. Raises raft.refusals.Refusal."""

@@ -58,7 +58,7 @@ class Proposing(Generic[Hosted]):
         self._hosted = hosted
         self._context = replica_context
         self.term_start = 0  # index of the leader's first entry of its own term, or 0
-        self.wall = 0  # index of a split or a freeze that this leader has proposed and not applied
+        self.barrier = 0  # index of a split or freeze that this leader has proposed, until applied
         self.last_merge = 0  # index of the last MERGE that this leader has proposed
         self._state_all_known: PartitionState | None = None  # Raft knows all of its replicas
 
@@ -68,11 +68,11 @@ class Proposing(Generic[Hosted]):
 
     def lead_no_more(self) -> None:
         """Note that the replica no longer leads. Its proposals are left to the next leader."""
-        self.term_start = self.wall = self.last_merge = 0
+        self.term_start = self.barrier = self.last_merge = 0
 
     def pass_barrier(self) -> None:
         """Refuse the waiting writes, which were checked before the split or freeze applied."""
-        self.wall = 0
+        self.barrier = 0
         self._hosted.commit.refuse_all()
 
     def propose_change(self, kind: EntryKind, body: bytes) -> int:
@@ -88,7 +88,7 @@ class Proposing(Generic[Hosted]):
             self._context.now(), encode_change(kind, self._timestamp(), body)
         )
         if kind in WRITE_BARRIERS:
-            self.wall = index
+            self.barrier = index
         elif kind is EntryKind.MERGE:
             self.last_merge = index
         return index
@@ -100,7 +100,7 @@ class Proposing(Generic[Hosted]):
         """
         hosted, context = self._hosted, self._context
         commit = hosted.commit
-        while commit.has_more() and not self.wall:
+        while commit.has_more() and not self.barrier:
             if hosted.writing >= PROPOSED_MAX and not all_of_it:
                 return
             if not hosted.may_write:
