@@ -296,7 +296,12 @@ class _InboundOwner:
                     "a Raft message for partition %d could not be handled", partition_id
                 )
         elif sender is not None and kind == REQUEST:
-            self._hand_on_request(sender, Request(connection, payload))
+            request = Request(connection, payload)
+            try:
+                self._server.inbound.request_received(sender, request)
+            except Exception:
+                logger.exception("a request for partition %d failed", request.partition_id)
+                request.answer(Status.UNKNOWN, b"")
         elif self._relay is not None:
             self._relay.from_asker(kind, payload)
         elif kind == Kind.REFUSED:
@@ -315,13 +320,6 @@ class _InboundOwner:
         if self._relay is not None:
             self._relay.asker_left()
         self._server.closed(connection, reason)
-
-    def _hand_on_request(self, sender: Hello, request: Request) -> None:
-        try:
-            self._server.inbound.request_received(sender, request)
-        except Exception:
-            logger.exception("a request for partition %d failed", request.partition_id)
-            request.answer(Status.UNKNOWN, b"")
 
     def _greet(self, connection: FrameConnection, kind: int, payload: bytes) -> None:
         if kind != Kind.HELLO:

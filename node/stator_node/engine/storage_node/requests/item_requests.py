@@ -31,12 +31,15 @@ from stator_node.engine.operations.key_guard import KeyGuard
 from stator_node.engine.operations.plain import PlainOperations
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.replica_host import ReplicaHost
-from stator_node.engine.storage_node.requests.partition_requests import OfBytes, RequestKinds
+from stator_node.engine.storage_node.requests.partition_requests import (
+    OF_PAGES,
+    OfBytes,
+    RequestKinds,
+)
 from stator_node.interfaces import StorageFailed
 
 logger = logging.getLogger(__name__)
 
-OF_INDEX = (OperationCode.QUERY, OperationCode.SCAN)  # what clients ask of a global index
 READS = frozenset(
     (
         OperationCode.GET_ITEM,
@@ -73,7 +76,7 @@ class ItemRequests:
         if hosted.state.is_of_index:
             usual = ItemOperations(_serving(hosted), executor, guard).by_name()
             operations: dict[int, OfBytes] = {
-                code: _of_json(usual[NAMES[code]]) for code in OF_INDEX
+                code: _of_json(usual[NAMES[code]]) for code in OF_PAGES
             }
             table, disk_reads = hosted.state.table, executor.disk_reads
             on_entries = partial(note_entries, hosted, host.clock)

@@ -385,15 +385,11 @@ class PartitionRequests:
             hosted.partition_id,
             host.meters,
         )
-        guard = KeyGuard(_range_of(hosted), self._noter(hosted.partition_id))
+        guard = KeyGuard(_range_of(hosted), partial(self._loads.note, hosted.partition_id))
         operations: dict[int, OfBytes] = {}
         for kinds in self._registered:
             operations.update(kinds.of(hosted, executor, guard))
         return hosted, operations, guard, executor
-
-    def _noter(self, partition_id: int) -> Callable[[int], None]:
-        """Return a callback that counts each key's hash as traffic, for the planner."""
-        return partial(self._loads.note, partition_id)
 
 
 def _range_of(hosted: HostedReplica) -> Callable[[], tuple[int, int]]:
