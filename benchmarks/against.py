@@ -87,9 +87,7 @@ def main() -> None:
             run = Run(CLIENTS, rounds=0, seconds=0, items=ITEMS, tree=None, folder=None)
             step = -1 if number % 2 else 1  # Each side is the older process as often as the other.
             with run.stack:
-                started = [
-                    start(run, tree, python, *CASES[case]) for tree, python in trees[::step]
-                ]
+                started = [start(run, tree, python, *CASES[case]) for tree, python in trees[::step]]
                 for name, by_start in results.items():
                     sides = [Side(server, REQUESTS[name](signer)) for server, signer in started]
                     by_start.append(compare(sides[::step], options.seconds))
