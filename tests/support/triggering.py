@@ -29,7 +29,12 @@ from support.small_cluster import SmallCluster
 STREAM = {"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"}
 AWAY = object()
 SETTINGS = SimpleNamespace(
-    pool_key=None, account="111122223333", region="us-east-1", strict=False, of={}.get
+    caller_name="stator",
+    pool_key=None,
+    account="111122223333",
+    region="us-east-1",
+    strict=False,
+    of={}.get,
 )
 DAY = 86_400
 
