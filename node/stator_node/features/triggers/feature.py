@@ -20,6 +20,7 @@ if TYPE_CHECKING:
     from stator_node.features.triggers.delivery.context import Call
     from stator_node.features.triggers.local_functions.serving import LocalFunctions
     from stator_node.features.triggers.wiring import Control, MakeDelivery
+    from stator_node.interfaces import Clock
     from stator_node.roles.control import ClusterData, ControlRole, LocalData
     from stator_node.roles.role import Role
     from stator_node.roles.storage import StorageRole
@@ -71,7 +72,7 @@ class Triggers(Feature):
             wiring,
         )
 
-        call = self._call(role, open_store(role.settings.store))
+        call = self._call(role, open_store(role.settings.store), role.clock)
         self.kept = wiring.control(role, delivery, call, self._kinesis)
         api.serve(role, self.kept)
         of_kinesis = destinations.attach(role, self.kept, self._kinesis)
@@ -85,13 +86,14 @@ class Triggers(Feature):
     def storage(self, role: StorageRole) -> None:
         from stator_node.features.triggers.node_requests import TriggerRequests
 
-        role.add_metrics(TriggerRequests(role.node, self._call(role, role.objects)).families)
+        call = self._call(role, role.objects, role.node.host.clock)
+        role.add_metrics(TriggerRequests(role.node, call).families)
 
-    def _call(self, role: Role, objects: Store | None) -> Call:
+    def _call(self, role: Role, objects: Store | None, clock: Clock) -> Call:
         from stator_node.features.triggers.targets.calls import TargetCalls
 
         if self.call is not None:
             return self.call
-        calls = TargetCalls(objects)
+        calls = TargetCalls(objects, clock.now)
         role.at_stop(calls.close)
         return calls.call

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import time
 import traceback
 from collections.abc import Awaitable, Callable, Mapping
 from functools import partial
@@ -35,8 +36,10 @@ PROTOCOLS: Final[dict[str, Callable[[Post, Target, Settings, Event], Awaitable[O
 class TargetCalls:
     """`call` is a `Call`, and `post` a `Post`."""
 
-    def __init__(self, objects: Store | None = None) -> None:
+    def __init__(self, objects: Store | None = None, now: Callable[[], float] = time.time) -> None:
+        """`now` dates a bucket's objects, so in a cluster it must give the agreed time."""
         self._objects = objects
+        self._now = now
         self._connections: Connections | None = None
         self._modules: dict[str, protocols.ProtocolModule] = {}
         self._is_closed = False
@@ -51,7 +54,7 @@ class TargetCalls:
             if target.protocol == "s3":  # It makes no request of its own, but asks the store.
                 from stator_node.features.triggers.targets import s3
 
-                return await s3.upload(self._objects, target, event, confirm)
+                return await s3.upload(self._objects, target, event, confirm, self._now())
             outcome = await self._send(post, definition, target, event)
         except NoAnswer as error:
             outcome = error.failure()

@@ -6,7 +6,6 @@ So the endpoint and the credentials are the store's, and the archive's prefix is
 from __future__ import annotations
 
 import asyncio
-import time
 from collections.abc import Mapping
 from typing import Final
 
@@ -30,7 +29,7 @@ def target_of(url: str, secrets: Mapping[str, str]) -> Target:
 
 
 async def upload(
-    store: Store | None, target: Target, event: Event, confirm: Confirm | None
+    store: Store | None, target: Target, event: Event, confirm: Confirm | None, now: float
 ) -> Outcome:
     """No failure is a record's fault, so each is waited out. Raises what `confirm` raises."""
     if store is None:
@@ -38,7 +37,7 @@ async def upload(
     if event.is_bare:  # An alarm's event would be no line that the prefix's readers know.
         return outcomes.failed("A bucket takes only a table's records")
     to = s3.destination_of(target.url)
-    name, content = await asyncio.to_thread(s3.object_of, to.prefix, event.records, time.time())
+    name, content = await asyncio.to_thread(s3.object_of, to.prefix, event.records, now)
     try:
         bucket = await asyncio.to_thread(store.bucket, to.bucket)  # The first imports obstore.
         if confirm is not None:

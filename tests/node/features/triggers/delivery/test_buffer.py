@@ -2,6 +2,7 @@
 
 import asyncio
 import gzip
+import time
 
 import orjson
 import pytest
@@ -24,7 +25,7 @@ PAD = "x" * 100_000
 def bind(music, query=""):
     """Returns the bucket."""
     store = MemoryStore(lake.BUCKET)
-    music.function.instead = TargetCalls(store).call
+    music.function.instead = TargetCalls(store, music.process.clock.now).call
     url = f"s3://{lake.BUCKET}/{lake.PREFIX}?{query}"
     music.kept.functions.of_flags["f"] = binding.target_of(url, {})
     return store.bucket(lake.BUCKET)
@@ -121,6 +122,18 @@ async def test_existing_items_fill_whole_objects_at_once(music):
 
     assert [*map(len, numbers(bucket))] == [10, 3]
     assert sorted(it for each in numbers(bucket) for it in each) == [*range(13)]
+
+
+@in_one_process
+async def test_existing_items_are_filed_by_the_pools_time_and_not_by_the_machines(music):
+    bucket = bind(music)
+    start_an_hour(music)
+    await music.put(1)
+    await music.add(has_items=True)
+    await asyncio.sleep(2)
+
+    (name,) = bucket.objects
+    assert time.strftime("/%Y/%m/%d/%H/", time.gmtime(music.process.clock.now())) in name
 
 
 @in_one_process
