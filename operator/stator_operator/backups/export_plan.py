@@ -26,13 +26,20 @@ from stator_core.features.backups.transfers.export_table import (
 )
 from stator_core.times import epoch_seconds, time_text
 from stator_operator.backups.outcome import UNDER_WAY_SECONDS, Blocked, Outcome
-from stator_operator.backups.schedule import Runs, not_running, overdue, running, runs
+from stator_operator.backups.schedule import (
+    CLOCK_DIFFERENCE_SECONDS_MAX,
+    Runs,
+    check_not_in_future,
+    not_running,
+    overdue,
+    running,
+    runs,
+)
 from stator_operator.kubernetes.conditions import Condition, condition_of
 from stator_operator.kubernetes.kinds import Object
 
 PERIOD_SECONDS_MIN: Final = PERIOD_MILLISECONDS_MIN // 1000
 PERIOD_SECONDS_MAX: Final = PERIOD_MILLISECONDS_MAX // 1000
-CLOCK_DIFFERENCE_SECONDS_MAX: Final = 60
 PAUSE_SECONDS_MIN: Final = 60  # before a failed export is repeated; it doubles
 PAUSE_SECONDS_MAX: Final = 3_600
 # A full export has the writes of its own millisecond, and so has a period that begins there. An
@@ -65,7 +72,8 @@ def plan(body: Object, facts: Object, now: datetime) -> ExportPlan:
     """`facts`: the answer to GET /v1/exports/TABLE with `token`. Raises Blocked."""
     times = runs(body, now)
     run = times.due or body.get("status", {}).get("lastScheduleTime")
-    _check_clocks(facts["now"], now.timestamp(), run)
+    _check_clocks(facts["now"], now.timestamp())
+    check_not_in_future(run, now)
     if facts["export"] is None:
         made = _next_export(body, facts, run, times)
     else:
@@ -74,14 +82,11 @@ def plan(body: Object, facts: Object, now: datetime) -> ExportPlan:
     return replace(made, outcome=replace(made.outcome, fields=fields))
 
 
-def _check_clocks(of_pool: float, own: float, run: str | None) -> None:
+def _check_clocks(of_pool: float, own: float) -> None:
     """A run from the future must not get into the status: none would be due until then."""
     if abs(of_pool - own) > CLOCK_DIFFERENCE_SECONDS_MAX:
         text = "the clocks of the operator and of the pool's supervisor differ by over a minute"
         raise Blocked("ClockWrong", f"{text}: set the wrong one right")
-    if run is not None and _seconds(run) > own + CLOCK_DIFFERENCE_SECONDS_MAX:
-        text = f"the newest run, of {run}, is in the future"
-        raise Blocked("ClockWrong", f"{text}: set the clocks right, or make this object anew")
 
 
 def _next_export(body: Object, facts: Object, run: str | None, times: Runs) -> ExportPlan:

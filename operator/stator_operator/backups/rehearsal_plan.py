@@ -11,7 +11,13 @@ from datetime import datetime
 
 from stator_core.times import time_text
 from stator_operator.backups.outcome import UNDER_WAY_SECONDS, Outcome
-from stator_operator.backups.schedule import not_running, overdue, running, runs
+from stator_operator.backups.schedule import (
+    check_not_in_future,
+    not_running,
+    overdue,
+    running,
+    runs,
+)
 from stator_operator.kubernetes.conditions import Condition
 from stator_operator.kubernetes.kinds import Object
 
@@ -28,6 +34,7 @@ def request(body: Object) -> Object | None:
 def outcome(body: Object, answer: Object | None, now: datetime) -> Outcome:
     """`answer`: to `request`, where there was one. Raises Blocked."""
     times = runs(body, now)
+    check_not_in_future(body.get("status", {}).get("lastScheduleTime"), now)
     fields: Object = {"nextScheduleTime": times.following}
     if answer is None:
         if times.due is None:

@@ -11,12 +11,13 @@ from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
 from cronsim import CronSim, CronSimError
 
-from stator_core.times import time_text
+from stator_core.times import epoch_seconds, time_text
 from stator_operator.backups.outcome import Blocked
 from stator_operator.kubernetes.conditions import Condition
 from stator_operator.kubernetes.kinds import Object
 
 CRON_FIELDS = 5
+CLOCK_DIFFERENCE_SECONDS_MAX = 60
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,6 +43,13 @@ def runs(body: Object, now: datetime) -> Runs:
     elif spec["immediate"] and last is None:
         due = created
     return Runs(due, time_text(following), following.timestamp() - now.timestamp())
+
+
+def check_not_in_future(run: str | None, now: datetime) -> None:
+    """Raise Blocked if the newest run is in the future, because no other is due until then."""
+    if run is not None and epoch_seconds(run) > now.timestamp() + CLOCK_DIFFERENCE_SECONDS_MAX:
+        text = f"the newest run, of {run}, is in the future"
+        raise Blocked("ClockWrong", f"{text}: set the clocks right, or make this object anew")
 
 
 def running(cause: str) -> Condition:

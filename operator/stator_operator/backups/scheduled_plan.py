@@ -14,7 +14,13 @@ from typing import Final
 
 from stator_operator.backups.backup_plan import is_gone
 from stator_operator.backups.outcome import Outcome, succeeded
-from stator_operator.backups.schedule import not_running, overdue, running, runs
+from stator_operator.backups.schedule import (
+    check_not_in_future,
+    not_running,
+    overdue,
+    running,
+    runs,
+)
 from stator_operator.kubernetes.conditions import Condition, condition_of
 from stator_operator.kubernetes.kinds import Object, is_ending
 from stator_operator.resources.custom_resource import API_VERSION, GROUP
@@ -33,6 +39,7 @@ class ScheduledPlan:
 def plan(body: Object, labelled: list[Object], now: datetime) -> ScheduledPlan:
     """`labelled`: the Backups with its label. Raises Blocked."""
     spec, times = body["spec"], runs(body, now)
+    check_not_in_future(body.get("status", {}).get("lastScheduleTime"), now)
     own = [
         each
         for each in sorted(labelled, key=_name)

@@ -5,6 +5,7 @@ from datetime import datetime, timedelta
 import pytest
 
 from sample_backups import body_of
+from stator_operator.backups import rehearsal_plan, scheduled_plan
 from stator_operator.backups.outcome import Blocked
 from stator_operator.backups.schedule import Runs, runs
 
@@ -57,3 +58,21 @@ def test_a_mistake_is_named_with_its_field(field, value):
         runs_at("2026-01-02T00:00:00Z", **{field: value})
 
     assert held.value.message.startswith(f"spec.{field}: {value!r}")
+
+
+@pytest.mark.parametrize(
+    "kind, outcome",
+    [
+        ("ScheduledBackup", lambda body, now: scheduled_plan.plan(body, [], now).outcome),
+        ("Rehearsal", lambda body, now: rehearsal_plan.outcome(body, None, now)),
+    ],
+)
+def test_a_schedule_does_not_fall_silent_after_a_clock_that_was_ahead(kind, outcome):
+    body, now = body_of(kind), datetime.fromisoformat("2026-01-09T03:00:00Z")
+    ahead = now + timedelta(days=365)
+    body["status"] = {"lastScheduleTime": outcome(body, ahead).fields["lastScheduleTime"]}
+
+    with pytest.raises(Blocked, match="2027-01-09T03:00:00Z, is in the future") as held:
+        outcome(body, now)
+    assert held.value.reason == "ClockWrong"
+    assert outcome(body, ahead - timedelta(seconds=60)).conditions[0].reason == "NotDue"
