@@ -21,7 +21,7 @@ from stator_operator.kubernetes.work_queue import Key
 from stator_operator.objects.gateway_autoscaler import AUTOSCALER
 from stator_operator.pools.apply import Writer, role_lacks_rule
 from stator_operator.pools.health import HEALTHY
-from stator_operator.pools.observation import ObservedPool
+from stator_operator.pools.observation import ObservedPod, ObservedPool
 from stator_operator.pools.observe import Observer, PoolObservation
 from stator_operator.pools.planning.actions import Apply, Draft, Plan, Reason, Waiting
 from stator_operator.pools.planning.auto_scaling import Memory, Scaled, scale
@@ -60,6 +60,8 @@ class PoolReconcile:
     _whole_since: dict[str, float] = field(default_factory=dict)
     # Likewise, the load of each pool that sizes itself.
     _memories: dict[Key, Memory] = field(default_factory=dict)
+    # Likewise, since when each pool's pods have been lost, by their uids.
+    _lost_since: dict[Key, dict[str, float]] = field(default_factory=dict)
 
     def sizes_itself(self, key: Key) -> bool:
         """Whether the pool's load is to be sampled, though nothing happens."""
@@ -75,6 +77,7 @@ class PoolReconcile:
         if found is None:
             self.writer.applied.forget(key)
             self._memories.pop(key, None)
+            self._lost_since.pop(key, None)
             self._forget_metrics(key)
             return None
         if is_ending(found.body):
@@ -97,6 +100,7 @@ class PoolReconcile:
             self.wall(),
             None if found.supervisor is None else found.supervisor.pod,
         )
+        observed = self._with_losses_as_seen(key, observed)
         before, scaled = found.body.get("status", {}), None
         if pool.auto_scaling is None:
             self._memories.pop(key, None)
@@ -181,6 +185,26 @@ class PoolReconcile:
             self._whole_since.pop(pool.uid, None)
             return 0.0
         return self.clock() - self._whole_since.setdefault(pool.uid, self.clock())
+
+    def _with_losses_as_seen(self, key: Key, observed: ObservedPool) -> ObservedPool:
+        """Count no pod as lost for longer than this process has seen it so.
+
+        `lost_seconds` compares two machines' wall clocks. If ours were ahead, a pod that only
+        restarts would seem long lost, and its volume would be deleted.
+        """
+        before, now = self._lost_since.get(key, {}), self.clock()
+        since = self._lost_since[key] = {}
+
+        def as_seen(pod: ObservedPod) -> ObservedPod:
+            if pod.lost_seconds is None:
+                return pod
+            since[pod.uid] = before.get(pod.uid, now)
+            return replace(pod, lost_seconds=min(pod.lost_seconds, now - since[pod.uid]))
+
+        supervisors = observed.supervisors
+        if supervisors.pod_with_volume is not None:
+            supervisors = replace(supervisors, pod_with_volume=as_seen(supervisors.pod_with_volume))
+        return replace(observed, pods=tuple(map(as_seen, observed.pods)), supervisors=supervisors)
 
     async def _carry_out(
         self, key: Key, wanted: Plan, secrets: SecretsPlan, found: PoolObservation

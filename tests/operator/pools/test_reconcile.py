@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import asyncio
 import copy
+from datetime import timedelta
 
 import pytest
 from aiohttp import web
 
 from fake_api import Asked, FakeApi, Object, refusal
-from fake_cluster import MovingSupervisor, Operators, pool_body, settle
+from fake_cluster import NOON, MovingSupervisor, Operators, pool_body, settle
 from pool_scenes import change, condition, events, play, pool_of
 from sample_pool import BODY
 from stator_operator.kubernetes.errors import RoleLacksRule
@@ -535,3 +536,23 @@ def test_an_operator_that_is_killed_at_any_write_arrives(after: bool) -> None:
 
     # Thirteen children, three claims, three sets and three pods at the least, statuses, Events.
     assert virtual_hosts.run(every_write()) > 30
+
+
+def test_an_operator_whose_clock_is_ahead_deletes_no_volume_of_a_pod_that_has_just_ended() -> None:
+    async def scene(operators: Operators, server: FakeApi) -> None:
+        def has_deleted_claim() -> bool:
+            return any(it.method == "DELETE" and "claims" in it.plural for it in server.asked)
+
+        await operators.until_rest()
+        operators.reconcile.wall = lambda: NOON + timedelta(hours=1)
+        pod = server.objects["pods", "music", "default-zone-2-0"]
+        pod["metadata"]["deletionTimestamp"] = "2026-11-20T12:00:30Z"
+        for _ in range(2):
+            await operators.once()
+        assert not has_deleted_claim()
+
+        operators.now += BODY["spec"]["replaceAfterSeconds"]
+        await operators.once()
+        assert has_deleted_claim()
+
+    play(scene)
