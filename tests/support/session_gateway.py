@@ -22,8 +22,8 @@ ADMINISTRATOR = AccessKey("AKIAADMINISTRATOR", "its-secret")
 
 
 class Gateway:
-    def __init__(self, access_keys=None, **declaration):
-        self.clock, self._versions = ManualClock(), itertools.count()
+    def __init__(self, access_keys=None, clock=None, **declaration):
+        self.clock, self._versions = clock or ManualClock(), itertools.count()
         self.access_keys = access_keys or AccessKeys({ADMINISTRATOR.access_key_id: ADMINISTRATOR})
         self.directory = AccountCache(self.clock, 100_000)
         self.access_keys.join(self.directory)

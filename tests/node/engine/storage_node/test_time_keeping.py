@@ -12,6 +12,7 @@ from stator_core.clock import milliseconds_of
 from stator_core.problems import Cause
 from stator_node.engine.cluster_client.agreed_clock import AgreedClock
 from stator_node.engine.feeds import tombstone_sweep
+from stator_node.engine.feeds.feed_maintenance import oldest_change
 from stator_node.engine.storage_node.time_keeping import keep_time
 from stator_node.engine.transactions import memo_sweep
 from support import small_cluster
@@ -187,6 +188,21 @@ def test_a_tombstone_outlasts_its_leaders_step_and_not_a_step_of_all(machines, m
             assert tombstones() == 1
             await step(machines, *cluster.pods)
             assert tombstones() == 0
+
+    run(story())
+
+
+def test_a_streams_record_outlasts_its_leaders_step_and_not_a_step_of_all(machines):
+    async def story():
+        async with SmallCluster() as cluster:
+            stream = {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}
+            await cluster.create_table(StreamSpecification=stream)
+            await cluster.execute("PutItem", TableName="Music", Item=KEY)
+            hurt = cluster.leader()
+            await step(machines, hurt)
+            assert oldest_change(hurt.partitions[1]) is not None
+            await step(machines, *cluster.pods)
+            assert oldest_change(hurt.partitions[1]) is None
 
     run(story())
 

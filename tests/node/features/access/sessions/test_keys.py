@@ -11,7 +11,9 @@ from stator_core.errors import (
     UnrecognizedClientException,
 )
 from stator_node.api.access_keys import AccessKeys
+from stator_node.engine.cluster_client.agreed_clock import AgreedClock
 from stator_node.features.access.sessions.keys import KNOWN_MAX
+from stator_node.memory import ManualClock
 from support.session_gateway import ADMINISTRATOR, Gateway
 from support.web_identity import role
 
@@ -77,6 +79,20 @@ def test_it_ends_on_time_and_a_clock_that_goes_back_does_not_revive_it():
         gateway.clock.set_now(now)
         with pytest.raises(ExpiredTokenException):
             gateway.caller(key)
+
+
+@pytest.mark.parametrize("step", [86_400, -86_400])
+def test_in_a_cluster_a_step_of_the_gateways_clock_neither_ends_nor_prolongs_it(step):
+    machine = ManualClock()
+    gateway = Gateway(clock=AgreedClock(machine), roles=ROLES)
+    key = gateway.assume("r", DurationSeconds=900)
+
+    machine.set_now(machine.now() + step)
+    machine.advance(3)
+    assert gateway.may(key, "dynamodb:GetItem")
+    machine.advance(901)
+    with pytest.raises(ExpiredTokenException):
+        gateway.caller(key)
 
 
 def test_a_gateway_whose_clock_is_ahead_issues_nothing_that_others_take():
