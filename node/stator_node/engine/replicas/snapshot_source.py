@@ -163,6 +163,8 @@ class SnapshotSource:
         hosted = await self._whole(partition_id, wanted.since)
         if wanted.since < hosted.log.first_index() - 1:
             raise TransferFailed(LOG_IS_GONE)
+        if self._host.sync.times.is_overdue:  # The peer would wait minutes for a file.
+            raise TransferFailed("a sync of its disk is overdue")
         key = partition_id, wanted.replica_id
         if (before := self._readers.get(key)) is not None and before.wanted != wanted:
             self.forget(*key)

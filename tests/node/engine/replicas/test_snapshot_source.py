@@ -1,6 +1,7 @@
 """What a pod keeps for a peer that fetches a snapshot from it."""
 
 import asyncio
+from dataclasses import replace
 
 import pytest
 
@@ -14,6 +15,7 @@ from stator_node.engine.storage.worker.range_walks import Walker
 from stator_node.engine.transport.frame_format import Status
 from stator_node.memory import MemoryItemStore
 from support.rebuilding import CHUNK, FILE, VALUE, run
+from support.slow_syncs import SlowSyncs
 
 
 def staged(pod):
@@ -110,5 +112,23 @@ def test_a_table_file_is_taken_only_if_it_is_sealed_alike(monkeypatch, caplog, i
             await story.cluster.until(lambda: story.ingested or "not sealed as" in caplog.text)
             assert bool(story.ingested) == is_alike
         await story.end()
+
+    run(told)
+
+
+def test_a_source_whose_disk_hangs_leaves_it_to_another_at_once():
+    async def told(story):
+        source = story.third.node
+        link = story.receiver.node.links.route(story.third.node_id)
+        link.peer = replace(link.peer, zone=story.receiver.zone)  # So it is asked first.
+        SlowSyncs(story.third)
+        source.walker.read = lambda *_: source.host.sync.durable()  # as a worker's new view does
+        source.host.sync.probe(lambda: None)
+        await story.cluster.until(lambda: source.host.sync.times.is_overdue)
+
+        async with asyncio.timeout(5):
+            await story.begin()
+            await story.end()
+        assert story.asked[0] == (story.third.node_id, FILE)
 
     run(told)
