@@ -257,6 +257,8 @@ class _Assignment(_OwnAssignment):
             for node in view.fresh()
             if needs in node.report and view.links.is_up(node.node_id) and not node.report["ending"]
         ]
+        # A task that waits for a hanging disk says nothing of it, so it never counts as stuck.
+        able = [each for each in able if not view.nodes[each].has_hanging_disk] or able
         is_stuck = self._now() - self._unhindered_at > STUCK_SECONDS
         if self._node_id in able and not is_stuck:
             return None

@@ -16,13 +16,14 @@ from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.object_store.bucket import KeyMissing, StoreFailed
 from stator_node.engine.replicas import applying
 from stator_node.features.backups.jobs import tasks, workers
-from stator_node.features.backups.jobs.item_sinks import PASSES_KMS_KEYS, TASKS
+from stator_node.features.backups.jobs.item_sinks import PASSES_KMS_KEYS, TASKS, ClusterSink
 from stator_node.features.backups.jobs.transfer import export_task
 from stator_node.features.backups.jobs.transfer.import_run import LOGS
 from support import small_cluster, virtual_hosts
 from support.memory_store import MemoryBucket, MemoryStore
 from support.one_node import table_body
 from support.restoring import ITEMS, LATEST, Restoring, in_small_steps
+from support.slow_syncs import SlowSyncs
 from support.small_cluster import SmallCluster
 
 pytestmark = pytest.mark.long
@@ -330,3 +331,24 @@ async def test_an_import_counts_each_row_once_after_a_node_and_the_supervisor_di
     log = b"".join(text for name, text in pool.bucket.objects.items() if LOGS in name)
     keys = sorted(json.loads(line)["itemS3Pointer"]["key"] for line in log.splitlines())
     assert keys == [f"{file}.csv" for file in range(8)]
+
+
+@in_a_pool
+async def test_a_node_whose_disk_hangs_loses_its_tasks(pool):
+    hurt, write = [], ClusterSink.write
+    pods = {pod.node.partition_calls: pod for pod in pool.cluster.pods}
+
+    async def write_after_a_sync(sink, *arguments):
+        """The first task to come here syncs a file, as a large import does, and that hangs."""
+        pod = pods[sink._partition_calls]
+        hurt[:] = hurt or [SlowSyncs(pod)]
+        await pod.node.host.sync.durable()
+        await write(sink, *arguments)
+
+    pool.patch.setattr(ClusterSink, "write", write_after_a_sync)
+    await pool.begin()
+
+    await pool.until(lambda: not pool.cluster.backups.jobs.running())
+    hurt[0].seconds = 0
+    await asyncio.sleep(1)
+    await pool.check_copy()
