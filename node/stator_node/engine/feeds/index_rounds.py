@@ -17,7 +17,7 @@ from contextlib import closing
 from functools import partial
 from typing import Final, NamedTuple
 
-from stator_core.engine.full_disk import Space
+from stator_core.engine.full_disk import SPARED_MEBIBYTES, Space
 from stator_core.engine.ingestion import index_files, sorted_runs
 from stator_core.engine.ingestion.index_files import Origin
 from stator_core.engine.ingestion.sorted_runs import Run
@@ -130,6 +130,8 @@ class IndexRounds:
             with closing(spilled):
                 until = self._now() + READ_SECONDS_MAX
                 while following and spilled.size < ROUND_BYTES and self._now() < until:
+                    if self._resources.room_bytes() < SPARED_MEBIBYTES << 20:
+                        raise GivenUp("this node's disk has too little room for a scratch file")
                     portion = partial(read, (following, end), PORTION_BYTES)
                     how = since, ALWAYS_WORTH_A_WORKER, WorkClass.FEEDS, self._resources.clients
                     found = await walker.read(portion, *how)

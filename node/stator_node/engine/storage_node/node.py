@@ -226,6 +226,7 @@ def build(
     taking = host, items, requests, folder, lambda: node.room_bytes(), background
     feeder.file_sink = ClusterFileSink(looking, _take_table_files(*taking))
     node: Node = Node(*parts, catching_up, background, ended, *disks, feeder.file_sink, led)
+    host.snapshot_resources.room_bytes = node.room_bytes
     return node
 
 

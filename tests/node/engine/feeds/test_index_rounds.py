@@ -306,3 +306,17 @@ async def test_an_index_is_not_active_while_it_is_far_behind_a_filled_partition(
     await asyncio.sleep(index_feeder.LAG_SECONDS_MAX + 5)
 
     assert not supervisor.descriptions.has_filled(table, *table.global_indexes)
+
+
+@filling
+async def test_a_round_is_given_up_before_its_scratch_file_reaches_the_reserve(fill):
+    async def fill_the_disks():
+        for pod in fill.cluster.pods:
+            pod.node.free_bytes, pod.node.reserve_bytes = lambda: 1_100 << 20, lambda: 1 << 30
+
+    fill.patch.setattr(index_reading, "STEP_ITEMS", 1)
+    fill.patch.setattr(index_rounds, "PORTION_BYTES", 1)
+    fill.after(SpilledItems, "spill_if_due", fill_the_disks, at=2)
+    await fill.add()
+    await fill.check()
+    assert fill.count["spill_if_due"] == 2
