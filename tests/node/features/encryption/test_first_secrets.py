@@ -18,6 +18,7 @@ from support import virtual_hosts
 from support.encrypted_stores import Encryption
 from support.rebuilding import SETTINGS
 from support.sealed_pods import SealedPods
+from support.slow_syncs import SlowSyncs
 from support.small_cluster import SmallCluster
 from support.table_bodies import create_body, created
 from support.virtual_time import run
@@ -101,6 +102,28 @@ def test_the_first_replicas_and_a_later_one_have_one_secret(files_from_bytes):
             leader.partitions[1].propose_change(EntryKind.CONFIGURE, learner_body(later.node_id))
             await cluster.until(lambda: later.store.cursor("items", b"", b"\xff").take(1))
 
+            assert len({it.store.key_sets.open[identifier].secret for it in cluster.pods}) == 1
+
+    virtual_hosts.run(story())
+
+
+def test_no_key_file_is_written_to_a_disk_that_hangs_because_the_loop_would_wait_for_it():
+    async def story():
+        SealedPods(cluster := SmallCluster())
+        async with cluster:
+            cluster.supervisor.actions.first_secret = FirstSecrets().of
+            syncs = SlowSyncs(hurt := cluster.pods[0])
+            hurt.node.host.sync.probe(lambda: None)
+            await cluster.until(lambda: cluster.view.nodes[hurt.node_id].has_hanging_disk)
+
+            async with asyncio.timeout(5):
+                await cluster.create_table()
+                await cluster.execute("PutItem", TableName="Music", Item={"pk": {"S": "a"}})
+            identifier = cluster.catalog.tables["Music"].identifier
+            assert identifier not in hurt.store.key_sets.key_records
+
+            syncs.seconds = 0
+            await cluster.until(lambda: hurt.store.cursor("items", b"", b"\xff").take(1))
             assert len({it.store.key_sets.open[identifier].secret for it in cluster.pods}) == 1
 
     virtual_hosts.run(story())

@@ -51,7 +51,9 @@ def handlers(host: ReplicaHost) -> dict[int, Handler]:
 
 def _create_partition(host: ReplicaHost, request: Request) -> None:
     state = partition_state.from_json(request.body)
-    host.adopt_secret(state, orjson.loads(request.body).get("secret", ""))
+    if secret := orjson.loads(request.body).get("secret", ""):
+        _refuse_if_overdue(host)  # The event loop waits for the sync of the key file.
+        host.adopt_secret(state, secret)
     host.lifecycle.create(state, lambda: request.answer(Status.RESULT, OK))
 
 
