@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Callable, Coroutine, Iterable
+from concurrent.futures import ThreadPoolExecutor
 from typing import TYPE_CHECKING, Any, Final
 
 from stator_core.exposition import Family, taken
@@ -33,6 +34,8 @@ class Metrics:
         self.of_others: Fetch | None = None
         self._settings = settings or TelemetrySettings()
         self._writing: asyncio.Task[str] | None = None
+        # The loop's own threads may all wait for the disk or store whose problem the page names.
+        self._thread = ThreadPoolExecutor(1, "metrics")
         self._pushing: asyncio.Task[None] | None = None
         self._ended = asyncio.Event()
         self._last: list[Family] = []
@@ -67,7 +70,8 @@ class Metrics:
 
     async def _write(self) -> str:
         others = await self.of_others() if self.of_others else ()
-        return await asyncio.to_thread(_page, self._take(others))
+        loop = asyncio.get_running_loop()
+        return await loop.run_in_executor(self._thread, _page, self._take(others))
 
     async def _push(self, collector: Collector) -> None:
         loop = asyncio.get_running_loop()

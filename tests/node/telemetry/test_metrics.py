@@ -6,6 +6,7 @@ import asyncio
 import subprocess
 import sys
 import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -48,3 +49,17 @@ def test_no_server_loads_the_sdk_to_start():
     )
 
     assert subprocess.check_output([sys.executable, "-c", program], text=True) == "[]\n"
+
+
+def test_a_page_is_written_while_all_shared_threads_wait_for_a_disk_or_a_store():
+    async def run():
+        loop, metrics, answers = asyncio.get_running_loop(), Metrics(), threading.Event()
+        loop.set_default_executor(ThreadPoolExecutor(1))
+        loop.run_in_executor(None, answers.wait)
+        metrics.tell(lambda: [Family("hangs", "gauge", "whether", one(1))])
+        try:
+            return await asyncio.wait_for(metrics.page(), 20)
+        finally:
+            answers.set()
+
+    assert MetricsPage(asyncio.run(run())).of("hangs") == 1
