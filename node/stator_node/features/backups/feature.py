@@ -142,8 +142,9 @@ def _of_one_process(
         files = walker.staging, FileMaker(walker, Clients(consumed))
         file_sink = LocalFileSink(data.executor, *files, room_bytes, catalog.tables.get)
     parts = role.store, catalog, role.life, sink, manager, objects, clock, lambda it, _: scan(it)
+    scratch = data.folder / SCRATCH, data.volume.reserve_bytes
     return manager, BackupService(
-        *parts, data.folder / SCRATCH, consumed=consumed, walker=walker, file_sink=file_sink
+        *parts, *scratch, consumed=consumed, walker=walker, file_sink=file_sink
     )
 
 

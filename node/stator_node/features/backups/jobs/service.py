@@ -65,6 +65,7 @@ class BackupService:
         clock: Clock,
         scan: StreamOperation,
         scratch: Path | None = None,
+        reserve_bytes: Callable[[], int] = int,
         *,
         make_workers: Callable[[TaskRunner], Workers] = Workers,
         consumed: Callable[[], float] = float,
@@ -88,7 +89,7 @@ class BackupService:
             name: partial(_without_archive, catalog, name) for name in OPERATIONS
         }
         if archive_manager is not None and store is not None:
-            reader = reader_of(store, scratch, records)
+            reader = reader_of(store, scratch, records, reserve_bytes)
             clients, walker = Clients(consumed), walker or Walker(records)
             context = TaskContext(store, reader, sink, walker, clients, clients, file_sink)
             workers = make_workers(TaskRunner(context, self._works))

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import logging
 import shutil
+from collections.abc import Callable
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -50,16 +51,19 @@ def works() -> dict[str, Work]:
     }
 
 
-def reader_of(store: Store, scratch: Path | None, beside: ItemStore) -> Reader:
+def reader_of(
+    store: Store, scratch: Path | None, beside: ItemStore, reserve_bytes: Callable[[], int]
+) -> Reader:
     """Its scratch files are encrypted if the store `beside` them is."""
     if scratch is not None:
         shutil.rmtree(scratch, ignore_errors=True)  # what a killed process has left
     cipher = getattr(beside, "scratch_cipher", None)
-    return Reader(store.archive, scratch, cipher)
+    return Reader(store.archive, scratch, cipher, reserve_bytes)
 
 
 def register(node: Node, store: Store, folder: Path | None) -> None:
-    reader = reader_of(store, folder and folder / SCRATCH, node.host.store)
+    scratch = folder and folder / SCRATCH
+    reader = reader_of(store, scratch, node.host.store, lambda: node.reserve_bytes())
     clients = Clients(node.host.served), Clients(node.host.meters.consumed)
     sink = ClusterSink(node.partition_calls)
     context = TaskContext(store, reader, sink, node.walker, *clients, node.file_sink)

@@ -1,10 +1,16 @@
 """A node answers for a task that it cannot do, and clears what a killed process has left."""
 
+import shutil
+from types import SimpleNamespace
+
 import orjson
 
+from stator_core.model.formats.change_format import Change
 from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.features.backups.archive.reading import changed_items
 from stator_node.features.backups.jobs import task_requests
 from stator_node.features.backups.jobs.item_sinks import TASKS
+from stator_node.features.backups.jobs.tasks import Step
 from stator_node.pending import wait
 from support.lone_pod import on_lone_pod
 from support.memory_store import MemoryStore
@@ -30,3 +36,22 @@ async def test_a_start_removes_the_scratch_files_and_nothing_else(pod, tmp_path)
     task_requests.register(pod.node, MemoryStore(), tmp_path)
 
     assert [*tmp_path.glob("*/file")] == [tmp_path / "rocksdb" / "file"]
+
+
+@on_lone_pod
+async def test_a_task_sorts_no_changes_in_the_reserve_of_the_disk(pod, tmp_path, monkeypatch):
+    async def sort(context, _task, _progress):
+        with context.reader._changed_items() as changed:
+            changed.note([Change(1, 0, b"key", b"old", b"new")])
+        yield Step({"is_done": True})
+
+    monkeypatch.setattr(task_requests, "works", lambda: {"sort": sort})
+    monkeypatch.setattr(changed_items, "LOOK_BYTES", 1)
+    monkeypatch.setattr(shutil, "disk_usage", lambda _: SimpleNamespace(free=900 << 20))
+    task_requests.register(pod.node, MemoryStore(), tmp_path)
+    pod.node.reserve_bytes = lambda: 1 << 30
+    asked = {"id": ["job", "one", 0], "facts": {"work": "sort"}, "progress": {}}
+
+    answer = orjson.loads((await wait(pod.ask(OperationCode.TASK, asked))).body)
+
+    assert "too little room" in answer["waits_for"]

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import shutil
 import sqlite3
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 from typing import NamedTuple
@@ -62,9 +62,10 @@ class Changed(NamedTuple):
 
 
 class ChangedItems:
-    def __init__(self, file: Path | None) -> None:
+    def __init__(self, file: Path | None, reserve_bytes: Callable[[], int] = int) -> None:
         """Keep the changes in `file`, or in memory if that is None."""
         self._file, self._unchecked = file, 0
+        self._reserve_bytes = reserve_bytes
         with _as_os_error():
             # The garbage collector may close it, in any thread.
             self._database = sqlite3.connect(file or ":memory:", check_same_thread=False)
@@ -88,7 +89,7 @@ class ChangedItems:
             self._unchecked += len(change.item_key) + len(change.before) + len(change.after)
             if self._file is not None and self._unchecked > LOOK_BYTES:
                 self._unchecked, folder = 0, self._file.parent
-                if shutil.disk_usage(folder).free < SPARED_MEBIBYTES << 20:
+                if shutil.disk_usage(folder).free - self._reserve_bytes() < SPARED_MEBIBYTES << 20:
                     raise OSError(f"{folder.parent} has too little room to sort the changes")
             yield change
 
@@ -96,9 +97,12 @@ class ChangedItems:
 class EncryptedChangedItems(ChangedItems):
     """`ChangedItems` in an encrypted file, which shows only hashes and stamps."""
 
-    def __init__(self, file: Path, scratch_cipher: ScratchCipher) -> None:
+    def __init__(
+        self, file: Path, scratch_cipher: ScratchCipher, reserve_bytes: Callable[[], int] = int
+    ) -> None:
         self._cipher = scratch_cipher
         self._file, self._unchecked = file, 0
+        self._reserve_bytes = reserve_bytes
         with _as_os_error():
             self._database = sqlite3.connect(file, check_same_thread=False)
             self._database.create_collation("opened", self._compare)

@@ -54,6 +54,7 @@ class Reader:
         store: ReadableObjects,
         scratch: Path | None = None,
         scratch_cipher: ScratchCipher | None = None,
+        reserve_bytes: Callable[[], int] = int,
         *,
         by_watermarks: bool = True,
     ) -> None:
@@ -62,10 +63,13 @@ class Reader:
         self._store = RetriedObjects(store)
         self._known = Known(self._store)
         self._scratch = scratch
+        self._reserve_bytes = reserve_bytes  # of the scratch folder's disk
 
     def of(self, store: ReadableObjects) -> Reader:
         """Return such a reader for another Region's store, which shows only one timeline."""
-        return Reader(store, self._scratch, self.scratch_cipher, by_watermarks=False)
+        return Reader(
+            store, self._scratch, self.scratch_cipher, self._reserve_bytes, by_watermarks=False
+        )
 
     async def timelines(self, prefix: str = "") -> tuple[list[Timeline], list[str]]:
         """Return the timelines with this prefix, and the errors of those that are unreadable."""
@@ -230,9 +234,9 @@ class Reader:
                 folder = stack.enter_context(tempfile.TemporaryDirectory(dir=self._scratch))
                 file = Path(folder, "changes")
             items = (
-                EncryptedChangedItems(file, self.scratch_cipher)
+                EncryptedChangedItems(file, self.scratch_cipher, self._reserve_bytes)
                 if file and self.scratch_cipher
-                else ChangedItems(file)
+                else ChangedItems(file, self._reserve_bytes)
             )
             yield stack.enter_context(closing(items))
 
