@@ -6,7 +6,8 @@ nothing.
 
 The health port and the operator API answer one request a connection, with `one_request` and
 `last_answer`. They do without aiohttp, which would cost every pod 10 MB and a fifth of a second
-at its start, and which does not limit its connections. The server of `api/http/` is built around
+at its start, and which bounds neither connections nor a client's time: adding that takes more code
+than these two servers have, and its private methods. The server of `api/http/` is built around
 an executor of signed requests, which they lack.
 """
 
