@@ -135,6 +135,7 @@ def _refusal(status: int, members: Json) -> Outcome:
     # What it says of a wrong signature repeats the request, with the session's token.
     message = message.partition("\n")[0]
     is_away = code in AWAY or status == 429 or status >= 500
+    is_away |= outcomes.blames_clock(status, code, message)
     return outcomes.failed(f"Kinesis answers {code}: {message}".rstrip(": "), is_away=is_away)
 
 

@@ -208,7 +208,7 @@ def _failure(status: int, error: Any) -> Outcome:
     """Only a 500 may be a document's fault, and uses a retry.
 
     The others are waited out: 429, a full disk (429, formerly 403), a shard that is not available
-    (503), a closed index, a wrong password.
+    (503), a closed index, a wrong password, a wrong clock (403).
     """
     kind, reason = _said(error)
     cause = f"The index answers {status}" + (kind and f": {kind}")

@@ -24,6 +24,9 @@ EMULATORS_TIMEOUT: Final = b"Task timed out after "
 _ERROR_MEMBERS: Final = frozenset(
     ("errortype", "errormessage", "stacktrace", "trace", "stack", "requestid", "cause", "causes")
 )
+_CLOCK_CODES: Final = ("RequestExpired", "RequestInTheFuture", "RequestTimeTooSkewed")
+# These come with InvalidSignatureException or SignatureDoesNotMatch, which a wrong key gets too.
+_CLOCK_TEXTS: Final = ("Signature expired: ", "Signature not yet current: ")
 
 
 class Outcome(NamedTuple):
@@ -57,6 +60,11 @@ class Outcome(NamedTuple):
 
 def failed(problem: str, done: int = 0, *, is_away: bool = False, cause: str = "") -> Outcome:
     return Outcome(done, one_line(problem), is_away, cause=cause)
+
+
+def blames_clock(status: int, code: str, message: str) -> bool:
+    """Whether AWS refuses a signature for its time. No record is at fault, so it is waited out."""
+    return status in (400, 403) and (code in _CLOCK_CODES or message.startswith(_CLOCK_TEXTS))
 
 
 def one_line(text: str) -> str:

@@ -83,6 +83,7 @@ class Fault(NamedTuple):
         cause = f"{service.upper()} answers {code}"
         text = "" if self.status in (401, 403) else self.text.partition("\n")[0]
         is_away = self.status == 429 or self.status >= 500 or "Throttl" in self.code
+        is_away |= outcomes.blames_clock(self.status, self.code, self.text)
         return outcomes.failed(f"{cause}: {text}" if text else cause, is_away=is_away, cause=cause)
 
 

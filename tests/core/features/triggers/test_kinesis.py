@@ -6,6 +6,7 @@ import pytest
 from stator_core.features.triggers import kinesis
 from stator_core.features.triggers.records import Record
 
+EARLY = "Signature not yet current: 20270115T090000Z is still later than 20270115T080500Z"
 TAKEN = {"SequenceNumber": "1", "ShardId": "shardId-000000000000"}
 
 
@@ -36,6 +37,7 @@ def test_a_request_has_500_records_and_5_mib_and_none_over_1_mib():
         (200, "a web page", 0, False, "not that of Kinesis"),
         (400, {"__type": "a#ThrottlingException"}, 0, True, "answers ThrottlingException"),
         (400, {"__type": "InvalidSignature", "message": "No.\ntoken"}, 0, False, "Signature: No."),
+        (400, {"__type": "InvalidSignatureException", "message": EARLY}, 0, True, EARLY),
         (503, None, 0, True, "answers 503"),
     ],
 )

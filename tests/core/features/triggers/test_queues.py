@@ -12,6 +12,8 @@ from stator_core.features.triggers.queues import Address, Sends, messages_of
 from stator_core.features.triggers.trigger import Settings
 from support.queueing import change
 
+MISMATCH = "SignatureDoesNotMatch"
+LATE = "Signature expired: 20270115T070000Z is now earlier than 20270115T074500Z"
 QUEUE = Address("sqs", "https://h", "eu-west-1", "111122223333", "q")
 FIFO, TOPIC = QUEUE._replace(name="q.fifo"), QUEUE._replace(service="sns")
 SHORTER = "One or more parameters are invalid. Reason: Message must be shorter than 1024 bytes."
@@ -129,6 +131,10 @@ def test_what_is_over_a_queues_own_limit_is_refused_and_its_neighbours_go_on(how
         (TOPIC, 400, of_sns("KMSThrottling"), "SNS answers KMSThrottling", True),
         (TOPIC, 400, of_sns("InvalidParameter", "TopicArn"), "SNS answers InvalidParameter", False),
         (TOPIC, 200, b"<html/>", "SNS answers 200: no result for a message", False),
+        (QUEUE, 400, {"__type": "a#RequestExpired"}, "SQS answers RequestExpired", True),
+        (QUEUE, 403, {"message": LATE}, "SQS answers 403", True),
+        (TOPIC, 403, of_sns(MISMATCH, LATE), f"SNS answers {MISMATCH}", True),
+        (TOPIC, 403, of_sns(MISMATCH, "Check your key"), f"SNS answers {MISMATCH}", False),
         (TOPIC, 429, b"", "SNS answers 429: the answer is not that of PublishBatch", True),
     ],
 )

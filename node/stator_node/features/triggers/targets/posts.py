@@ -14,6 +14,7 @@ ANSWER_BYTES_MAX: Final = 6_291_556  # Lambda's
 AWAY_STATUSES: Final = (429, 503)
 DENIED_STATUSES: Final = (401, 403)
 ERROR_HEADER: Final = "X-Amz-Function-Error"
+ERROR_TYPE_HEADER: Final = "X-Amzn-ErrorType"  # the code of an error of Lambda itself
 ARN_HEADER: Final = "X-Stator-Function-Arn"  # in a request: the ARN by which it is called
 LOCAL_HEADER: Final = "X-Stator-Local-Function"  # in each answer of a function of `stator local`
 
@@ -40,7 +41,13 @@ class Answer(NamedTuple):
         elif self.status not in DENIED_STATUSES and (said := _message(self.body)):
             # With such a status, a local function's listener speaks, and no handler.
             problem, cause = f"{problem}: {said}", "" if LOCAL_HEADER in self.headers else problem
-        return outcomes.failed(problem, done, is_away=self.status in AWAY_STATUSES, cause=cause)
+        is_away = self.status in AWAY_STATUSES or self._blames_clock()
+        return outcomes.failed(problem, done, is_away=is_away, cause=cause)
+
+    def _blames_clock(self) -> bool:
+        name, message = error_of(outcomes.members_of(self.body))
+        code = self.headers.get(ERROR_TYPE_HEADER, name).partition(":")[0]
+        return outcomes.blames_clock(self.status, code, message)
 
 
 class NoAnswer(Exception):

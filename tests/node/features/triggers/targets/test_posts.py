@@ -34,3 +34,18 @@ def test_what_a_local_functions_listener_says_is_not_kept_from_the_log():
 )
 def test_only_a_local_function_is_believed_to_mark_all_its_errors(names, is_error):
     assert Answer(200, dict.fromkeys(names, "1"), b"{}").is_error is is_error
+
+
+@pytest.mark.parametrize(
+    "status, headers, body, is_away",
+    [
+        (403, {}, b'{"message":"Signature expired: 20270115T070000Z is now earlier"}', True),
+        (403, {}, b'{"Message":"Signature not yet current: 20270115T090000Z is still"}', True),
+        (400, {"X-Amzn-ErrorType": "RequestExpired:namespace"}, b"", True),
+        (403, {}, b'{"__type":"RequestTimeTooSkewed"}', True),
+        (403, {"X-Amzn-ErrorType": "InvalidSignatureException"}, b'{"message":"No key"}', False),
+        (500, {}, b'{"message":"Signature expired: in a call that the function made"}', False),
+    ],
+)
+def test_a_refusal_for_a_wrong_clock_uses_no_retry(status, headers, body, is_away):
+    assert Answer(status, headers, body).failure().is_away is is_away
