@@ -7,7 +7,8 @@ atomically. All of this blocks, and runs in the thread that builds graphs.
 from __future__ import annotations
 
 import logging
-from collections.abc import Sequence
+import sys
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
@@ -34,11 +35,16 @@ class Hashes(NamedTuple):
         return is_same and self.start <= other.start and other.end <= self.end
 
 
+def unlimited_room() -> int:
+    return sys.maxsize
+
+
 class GraphFiles:
     """Without a `folder` nothing is saved. A disk's refusal is logged, and costs only a build."""
 
-    def __init__(self, folder: Path | None) -> None:
+    def __init__(self, folder: Path | None, room_bytes: Callable[[], int] = unlimited_room) -> None:
         self._folder = None if folder is None else folder / VECTOR_GRAPHS
+        self._room_bytes = room_bytes  # what the disk has left beside its reserve
 
     def exist(self) -> bool:
         return self._folder is not None and self._folder.exists()
@@ -53,9 +59,13 @@ class GraphFiles:
             return None
 
     def write(self, hashes: Hashes, content: bytes) -> None:
+        if self._folder is None:
+            return
         try:
-            if self._folder is not None:
-                write_atomically(self._folder / hashes.file_name, content, replace=True, mode=0o600)
+            # An older file of the graph gives no room, because it stays until this one is whole.
+            if len(content) > self._room_bytes():
+                raise OSError("the disk has too little room beside its reserve")
+            write_atomically(self._folder / hashes.file_name, content, replace=True, mode=0o600)
         except OSError as error:
             logger.warning("a graph is not saved, so a restart builds it anew: %s", error)
 

@@ -46,7 +46,7 @@ class HostedIndexes:
     def __init__(self, role: StorageRole, bytes_max: int) -> None:
         node = role.node
         self._host = node.host
-        self._memory = VectorMemory(bytes_max, role.folder, node.host.clock)
+        self._memory = VectorMemory(bytes_max, role.folder, node.host.clock, node.room_bytes)
         self._held: dict[int, Held] = {}  # by partition
         self._tasks = Tasks()
         # Whose saved graphs were left at the last look. None: there may be any.

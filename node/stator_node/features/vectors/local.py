@@ -30,7 +30,7 @@ class LocalIndexes:
         self._catalog = role.catalog
         self._commit = data.commit
         self._reopenings = data.commit.reopenings
-        self._memory = VectorMemory(bytes_max, data.folder, SystemClock())
+        self._memory = VectorMemory(bytes_max, data.folder, SystemClock(), data.volume.room_bytes)
         self._held: dict[int, HeldIndex] = {}  # by identifier
         role.run(self._follow_catalog)
         role.at_stop(self._close)

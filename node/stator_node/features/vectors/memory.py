@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from pathlib import Path
 from typing import Final, Protocol
 
 from stator_core.exposition import Family, one
-from stator_node.features.vectors.graph_files import GraphFiles, Hashes
+from stator_node.features.vectors.graph_files import GraphFiles, Hashes, unlimited_room
 from stator_node.features.vectors.threads import Threads
 from stator_node.interfaces import Clock
 
@@ -30,11 +30,17 @@ class Loaded(Protocol):
 
 
 class VectorMemory:
-    def __init__(self, bytes_max: int, folder: Path | None, clock: Clock) -> None:
+    def __init__(
+        self,
+        bytes_max: int,
+        folder: Path | None,
+        clock: Clock,
+        room_bytes: Callable[[], int] = unlimited_room,
+    ) -> None:
         self.bytes_max = bytes_max
         self.clock = clock
         self.threads = Threads()
-        self.files = GraphFiles(folder)
+        self.files = GraphFiles(folder, room_bytes)
         self.refusals = 0
         self._sizes: dict[Loaded, int] = {}  # the one that was searched last is last
         self._bytes = 0

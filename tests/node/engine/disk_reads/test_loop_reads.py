@@ -18,6 +18,7 @@ from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.disk_reads.waiting import ALL_IN_MEMORY, ThreadedReads
 from stator_node.engine.feeds import tombstone_sweep
 from stator_node.engine.feeds.sources import HostedSource
+from stator_node.engine.storage.volume import Volume
 from stator_node.engine.transactions import memo_sweep
 from stator_node.features.encryption.key_manager import KeyManager
 from stator_node.features.encryption.misses import EncryptedMisses
@@ -328,7 +329,8 @@ async def test_vectors_are_loaded_and_searched(server):
         role = SimpleNamespace(
             catalog=process.catalog, run=ignore, at_stop=ignore, add_metrics=ignore
         )
-        find = LocalIndexes(role, SimpleNamespace(commit=process.commit, folder=None), 1 << 30).find
+        data = SimpleNamespace(commit=process.commit, folder=None, volume=Volume(None))
+        find = LocalIndexes(role, data, 1 << 30).find
     for _ in range(2):
         found = await wait(
             Searches(process.catalog.serving, find)(search(1, 2, 3, **MUSIC), CALLER)

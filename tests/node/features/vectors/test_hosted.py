@@ -14,7 +14,7 @@ from stator_core.model.keys.key_format import HASH_SPACE
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.feeds.consumer import NotTaken
 from stator_node.engine.feeds.index_feeder import IndexConsumer
-from stator_node.features.vectors import feature, loaded_range, threads
+from stator_node.features.vectors import feature, loaded_range, memory, threads
 from stator_node.features.vectors.arrays import parts
 from stator_node.features.vectors.graph_files import GraphFiles
 from stator_node.features.vectors.searches import CONDITIONS, Searches, in_partitions
@@ -350,3 +350,20 @@ def test_a_wider_condition_is_sent_to_both_halves_once_all_nodes_know_it():
             assert found == nearest_by_hand("EUCLIDEAN", others, QUERY, 30)
 
     virtual_hosts.run(main())
+
+
+@pytest.mark.parametrize("room", [10, 1 << 20])
+def test_no_graph_is_saved_in_the_reserve_of_the_disk(room, tmp_path, monkeypatch, caplog):
+    monkeypatch.setattr(memory, "GraphFiles", lambda _, *more: GraphFiles(tmp_path, *more))
+
+    async def main():
+        async with Things() as cluster:
+            for pod in cluster.pods:
+                pod.node.reserve_bytes = lambda node=pod.node: node.free_bytes() - room
+            await cluster.begin()
+            await cluster.check()
+
+    virtual_hosts.run(main())
+
+    assert any(tmp_path.glob("vectors/*")) == (room > 10)
+    assert ("a graph is not saved" in caplog.text) == (room == 10)

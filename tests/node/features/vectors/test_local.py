@@ -11,9 +11,11 @@ import pytest
 
 from stator_core.errors import InternalServerError, ValidationException
 from stator_node.engine.commit.group_commit import REOPEN_SECONDS
+from stator_node.engine.storage.volume import Volume
 from stator_node.features.vectors.local import LocalIndexes
 from stator_node.features.vectors.searches import Searches
 from stator_node.pending import wait
+from support import virtual_hosts
 from support.archived_pool import in_virtual_time
 from support.one_node import CALLER, Node
 from support.table_bodies import create_body
@@ -24,13 +26,14 @@ INDEX = vector_index(dimensions=4, distance="EUCLIDEAN")
 
 
 class Things(Node):
-    async def begin(self, count=30, **members):
+    async def begin(self, count=30, folder=None, reserve=0, **members):
         self.vectors = {}
         await self.create(create_body(TableName="Things", **members))
         await self.write(random_vectors(count, 4, seed=1))
         ignore = lambda _: None
         role = SimpleNamespace(catalog=self.catalog, run=ignore, at_stop=ignore, add_metrics=ignore)
-        indexes = LocalIndexes(role, SimpleNamespace(commit=self.commit, folder=None), 1 << 30)
+        data = SimpleNamespace(commit=self.commit, folder=folder, volume=Volume(folder, reserve))
+        indexes = LocalIndexes(role, data, 1 << 30)
         self._search = Searches(self.catalog.serving, indexes.find)
         return self
 
@@ -133,3 +136,17 @@ async def test_an_index_that_is_being_filled_is_not_searched_and_takes_in_what_i
     node.store.offer = offer
     await node.rest()
     await node.check()
+
+
+@pytest.mark.usefixtures("early_graphs")
+@pytest.mark.parametrize("reserve", [0, 1 << 60])
+def test_no_graph_is_saved_in_the_reserve_of_the_disk(reserve, tmp_path):
+    async def story():
+        node = await Things().begin(110, tmp_path, reserve, VectorIndexes=[INDEX])
+        await node.check()
+        await asyncio.sleep(3)
+        await node.check()
+
+    virtual_hosts.run(story())
+
+    assert (tmp_path / "vectors").exists() == (reserve == 0)
