@@ -178,11 +178,17 @@ def nobody_resigns(patch):
     return partial(gray.leader_is_hurt, hurt=gray.full_disk), "leads in vain"
 
 
+def nobody_resigns_for_lack_of_gateways(patch):
+    _, harm = nobody_resigns(patch)
+    return partial(gray.leader_is_hurt, hurt=gray.no_gateway), harm
+
+
 MISTAKES = (
     any_replica_gives_the_account,
     any_replica_confirms_a_policy,
     without_a_leader_any_report_counts,
     nobody_resigns,
+    nobody_resigns_for_lack_of_gateways,
 )
 
 

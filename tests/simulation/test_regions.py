@@ -103,6 +103,11 @@ def test_a_repair_round_that_could_not_be_saved_is_begun_later():
 
 
 @pytest.mark.long
+def test_seed_37_holds_however_few_seeds_are_asked_for(clean_run):
+    assert clean_run(region_run, 37).operations["PutItem"]
+
+
+@pytest.mark.long
 def test_a_seed_repeats_exactly(clean_run):
     assert region_run.run(1) == clean_run(region_run, 1)
 

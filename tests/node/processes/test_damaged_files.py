@@ -11,6 +11,7 @@ from stator_node.engine.storage.folder import DataFolder, FolderRefused
 from stator_node.engine.storage.rocksdb import RocksItemStore
 from stator_node.interfaces import StorageDamaged, StorageFailed, StorageLocked
 from stator_node.problems import Problems
+from stator_node.processes import damaged_files, storage
 from stator_node.processes.damaged_files import (
     QUIET_SECONDS,
     DamageWatch,
@@ -87,6 +88,29 @@ def test_a_read_names_the_file_until_the_replica_is_rebuilt(tmp_path):
         assert not list(problems)
 
     run(story())
+
+
+def last_words_of_a_node(folder):
+    settings = NodeSettings(folder, 0, CLUSTER, "z1", False, 1.0, host="127.0.0.1")
+    with pytest.raises(CannotStart) as ended:
+        asyncio.run(storage._serve(settings, lambda _: None))
+    return str(ended.value)
+
+
+@pytest.mark.long
+def test_a_start_names_a_damaged_table_file_only_because_damage_is_told_apart(
+    tmp_path, monkeypatch
+):
+    """The simulator has no files, so this mend is taken out here."""
+    DataFolder(tmp_path, create=True, now=0.0).close()
+    file = tmp_path / "rocksdb" / damaged_table_file(tmp_path)
+    flip(file, -1)  # RocksDB reads a file's end when it opens it.
+    named = f"FileDamaged: the file {file} is damaged. {damaged_files.OF_ENDED_NODE}"
+    assert last_words_of_a_node(tmp_path).startswith(named)
+
+    monkeypatch.setattr(damaged_files, "damage_in", lambda _: None)
+    said = last_words_of_a_node(tmp_path)
+    assert "Corruption" in said and "FileDamaged" not in said
 
 
 def test_a_node_that_ends_tells_a_peer_why(tmp_path):
