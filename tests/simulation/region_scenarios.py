@@ -97,10 +97,21 @@ def clocks(run):
     jump(run, run.regions[-1].nodes, chance.choice((-200, 3, 200)))
     run.pass_time(1.0)
     run.ask(chance.choice(run.regions), "UpdateTable", TableName=TABLE, **new_index("by-v", "v"))
+    jump_in_a_storm(run, 5, 5.0, lambda node, seconds: jump(run, [node], seconds))
+
+
+def jump_in_a_storm(run, count, reach, move):
+    chance, errors = run.world.random, {}
     with stormy(run):
-        for _ in range(5):
-            jump(run, [chance.choice(chance.choice(run.regions).nodes)], chance.uniform(-5, 5))
+        for _ in range(count):
+            node = chance.choice(chance.choice(run.regions).nodes)
+            move(node, seconds := chance.uniform(-reach, reach))
+            errors[node] = errors.get(node, 0.0) + seconds
             run.pass_time(0.5)
+    # One zone stays wrong. If no two agreed, a cluster that has restarted would refuse writes.
+    for region in run.regions:
+        for node in [each for each in region.stores if each in errors][1:]:
+            move(node, -errors[node])
 
 
 def joining(run):

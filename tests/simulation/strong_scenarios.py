@@ -7,7 +7,7 @@ from functools import partial
 
 from simulation.cluster_world import CONSOLE
 from simulation.region_clients import TABLE
-from simulation.region_scenarios import cut, stormy
+from simulation.region_scenarios import cut, jump_in_a_storm, stormy
 from simulation.region_world import Region
 from stator_core.model.keys.key_format import HASH_SPACE
 from support.table_bodies import attributes, index
@@ -89,10 +89,7 @@ def clocks(run):
     for node in chance.choice(run.regions).nodes:
         node.clock.jump(skew)
     run.pass_time(1.0)
-    with stormy(run):
-        for _ in range(6):
-            chance.choice(chance.choice(run.regions).nodes).clock.jump(chance.uniform(-30, 30))
-            run.pass_time(0.5)
+    jump_in_a_storm(run, 6, 30.0, lambda node, seconds: node.clock.jump(seconds))
 
 
 def outages(run):
