@@ -116,7 +116,8 @@ def test_the_backup_objects_succeed_and_the_server_takes_their_statuses(
 
     async def scene(kept):
         for each in (table | {"spec": table["spec"] | recovery}, *objects):
-            kept.server.put(each | {"metadata": each["metadata"] | {"namespace": NAMESPACE}})
+            here = {"namespace": NAMESPACE, "creationTimestamp": time_text(kept.now)}
+            kept.server.put(each | {"metadata": each["metadata"] | here})
         await kept.until_rest("customers")
         await kept.look("ScheduledBackup", "nightly")
         kept.cluster.object_store.buckets["my-exports"] = MemoryBucket()
