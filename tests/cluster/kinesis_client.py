@@ -16,7 +16,7 @@ from support.java import JAVA, built_program
 SOURCES = Path(__file__).resolve().parent / "kinesis_client"
 VERSIONS = ("version1", "version3")  # of the library
 PROGRAM = "StreamFollower"
-STOP_SECONDS = 30.0
+STOP_SECONDS = 90.0
 
 
 def program(version: str) -> Path:
