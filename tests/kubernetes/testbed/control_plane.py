@@ -16,6 +16,7 @@ import socket
 from collections.abc import Sequence
 from pathlib import Path
 
+from support import blackbox
 from testbed.api import Api, Refused
 from testbed.certificates import Certificates
 from testbed.kubectl import Kubectl
@@ -178,6 +179,8 @@ class ControlPlane:
 
 
 def free_port(address: str = "127.0.0.1") -> int:
+    if address == "127.0.0.1":  # A port of the kernel's choice may go to a connection meanwhile.
+        return blackbox.free_port()
     with socket.socket() as probe:
         probe.bind((address, 0))
         port: int = probe.getsockname()[1]
