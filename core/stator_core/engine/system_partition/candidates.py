@@ -114,14 +114,16 @@ class Resigning:
     def look(
         self, own: Candidate, others: Iterable[Candidate], pool: Pool, now: float
     ) -> str | None:
-        """Return why to resign, once another has ranked higher at PATIENCE_LOOKS looks in a row.
+        """Return why to resign, once another has ranked higher at PATIENCE_LOOKS looks.
 
         It does not resign for the same name again within RETRY_SECONDS. A supervisor takes a new
         name after it has led, so one that still has its name did not take the lease.
         """
         tried = self._offered[0] if now < self._offered[1] else []
         better = [each for each in pool.better(own, others) if each.name not in tried]
-        self._looks = self._looks + 1 if better else 0
+        # A new leader of the system partition has heard no standby and no gateway at first. If such
+        # a look began the count anew, each election there would cost the whole patience again.
+        self._looks = self._looks + 1 if better else max(0, self._looks - 1)
         if self._looks < PATIENCE_LOOKS:
             return None
         self._looks = 0

@@ -49,12 +49,19 @@ def test_its_own_earlier_look_and_nodes_that_were_given_up_do_not_count():
     assert not any(reasons(WELL, [Candidate("other", nodes=WELL.nodes | {"given up"})]))
 
 
-def test_one_good_look_begins_the_patience_anew():
+@pytest.mark.parametrize(("missed", "needed"), [(1, 2), (3, 4), (50, PATIENCE_LOOKS)])
+def test_a_look_without_a_better_one_takes_back_one_look(missed, needed):
     resigning = Resigning()
     reasons(FULL, [WELL], resigning, looks=PATIENCE_LOOKS - 1)
-    reasons(FULL, [], resigning, looks=1)
+    reasons(FULL, [], resigning, looks=missed)
 
-    assert not any(reasons(FULL, [WELL], resigning, looks=PATIENCE_LOOKS - 1))
+    assert reasons(FULL, [WELL], resigning, looks=needed) == [None] * (needed - 1) + ["full"]
+
+
+def test_a_leader_does_not_resign_for_one_that_is_better_only_half_of_the_time():
+    resigning = Resigning()
+    for others in ([WELL], []) * 5:
+        assert not any(reasons(FULL, others, resigning, looks=PATIENCE_LOOKS - 1))
 
 
 def test_one_that_has_not_taken_the_lease_is_tried_again_only_much_later():
