@@ -209,33 +209,33 @@ bench-feeds: setup ## indexes and streams
 	$(BIN)/python benchmarks/feed_consumers.py
 
 bench-backups: setup ## recovery, restore, export and import
-	$(BIN)/python benchmarks/backups.py
-	$(BIN)/python benchmarks/backups.py --zones 3 --items 300000
-	PYTHONPATH=tests:tests/kubernetes $(BIN)/python benchmarks/archive_requests.py
+	PYTHONPATH=benchmarks $(BIN)/python -m features.backups
+	PYTHONPATH=benchmarks $(BIN)/python -m features.backups --zones 3 --items 300000
+	PYTHONPATH=benchmarks:tests:tests/kubernetes $(BIN)/python -m features.archive_requests
 
 bench-bulk-put: setup ## a bulk put beside BatchWriteItem, and under a rate
-	$(BIN)/python benchmarks/bulk_put.py
+	PYTHONPATH=benchmarks $(BIN)/python -m features.bulk_put
 
 bench-large-restore: setup ## 5 GB from the archive and from a bucket, and a tenth of it: an hour and 30 GB of disk (OPTIONS="--megabytes 300")
-	$(BIN)/python benchmarks/large_restore.py $(OPTIONS)
+	PYTHONPATH=benchmarks $(BIN)/python -m features.large_restore $(OPTIONS)
 
 bench-moves: setup ## a lost volume is rebuilt, at 500 MB and 5 GB: half an hour and 25 GB of disk (OPTIONS="--megabytes 300")
 	$(BIN)/python benchmarks/moves.py $(OPTIONS)
 
 bench-triggers: setup ## from a write to a handler: latency, rate and cost
-	$(BIN)/python benchmarks/triggers.py
+	PYTHONPATH=benchmarks $(BIN)/python -m features.triggers
 
 bench-search: setup $(OPENSEARCH_PY) ## a search index: latency, what writes lose, and existing items beside opensearch-py
-	PYTHONPATH=tests:tests/kubernetes:$(OPENSEARCH_PY) $(BIN)/python benchmarks/search.py
+	PYTHONPATH=benchmarks:tests:tests/kubernetes:$(OPENSEARCH_PY) $(BIN)/python -m features.search
 
 bench-vectors: setup ## searches beside FAISS alone, and what other requests notice of them
-	$(BIN)/python benchmarks/vectors.py
+	PYTHONPATH=benchmarks $(BIN)/python -m features.vectors
 
 bench-cache: setup $(VALKEY) ## hits beside eventual reads and Valkey, freshness, and what writes lose
-	$(BIN)/python benchmarks/cache.py
+	PYTHONPATH=benchmarks $(BIN)/python -m features.cache
 
 bench-console: setup ## pages of a million items and of 2,500 tables; needs Chromium
-	$(BIN)/python benchmarks/console.py
+	PYTHONPATH=benchmarks $(BIN)/python -m features.console
 
 bench-fixture: setup ## what a test waits for the pytest fixture
 	$(BIN)/python benchmarks/fixture.py
@@ -244,25 +244,25 @@ bench-start: setup ## the processor time of a start, beside a release's
 	$(BIN)/python benchmarks/fixture.py --starts
 
 bench-migrate: setup ## the copy beside BatchWriteItem alone, and its memory at two sizes
-	$(BIN)/python benchmarks/migrate.py
+	PYTHONPATH=benchmarks $(BIN)/python -m features.migrate
 
 bench-regions: setup ## a global table: lag and catching up
-	$(BIN)/python benchmarks/regions.py
+	PYTHONPATH=benchmarks $(BIN)/python -m features.regions
 
 bench-capacity: setup ## throttling, and a neighbour beside a flood
-	$(BIN)/python benchmarks/capacity.py
+	PYTHONPATH=benchmarks $(BIN)/python -m features.capacity
 
 bench-metrics: setup ## metrics on beside off
-	$(BIN)/python benchmarks/metrics.py
+	PYTHONPATH=benchmarks $(BIN)/python -m features.metrics
 
 bench-encryption: setup ## encryption at rest beside none
 	$(BIN)/python benchmarks/headline.py --case encryption-1 --case encryption-3
 
 bench-access: setup ## a user with a policy beside an administrator
-	$(BIN)/python benchmarks/access.py
+	PYTHONPATH=benchmarks $(BIN)/python -m features.access
 
 bench-kubernetes: setup kubernetes-packages ## the operator and a pool in a real cluster
-	PYTHONPATH=tests:tests/kubernetes:tests/operator:tests/core/raft:benchmarks $(BIN)/python tests/kubernetes/measure.py $(QUICK)
+	PYTHONPATH=tests:tests/kubernetes:tests/operator:benchmarks $(BIN)/python tests/kubernetes/measure.py $(QUICK)
 
 etcd: ## etcd and the program that drives it, where both can be had; else they are left out
 	@command -v etcd >/dev/null || apt-get install -y -qq etcd-server >/dev/null 2>&1 || \

@@ -26,20 +26,16 @@ from functools import partial
 from itertools import chain, product
 from pathlib import Path
 
-import access
-import backups
 from cluster_events import TABLE, Zones
-from clusters import NO_HOT_SPLITS, stator_single, stator_zones
-from commits import RELEASE, tree_of
-from comparison import Line, Run, of_pairs, on_generator_core, processes_of
-from headline_cases import PRODUCTION_FLAGS
-from load import Connections, Signer
-from partitions import split_evenly
-from performance_page import row
-from processor_time import given_to, of_tree
-from servers import SIGNER, Server
-from stator_core.limits import TABLE_WRITE_UNITS_MAX
-from workloads import (
+from features import access, backups
+from harness.clusters import NO_HOT_SPLITS, stator_single, stator_zones
+from harness.commits import RELEASE, tree_of
+from harness.comparison import Line, Run, of_pairs, on_generator_core, processes_of
+from harness.load import Connections, Signer
+from harness.partitions import split_evenly
+from harness.processor_time import given_to, of_tree
+from harness.servers import SIGNER, Server
+from harness.workloads import (
     ITEMS,
     changing_puts,
     create_table,
@@ -49,6 +45,9 @@ from workloads import (
     requests_of,
     strong_read,
 )
+from headline_cases import PRODUCTION_FLAGS
+from pages.performance_page import row
+from stator_core.limits import TABLE_WRITE_UNITS_MAX
 
 CLIENTS = 64
 TURN_REQUESTS = 4 * CLIENTS

@@ -25,14 +25,14 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from clusters import ZONES, node_folder, stator_zones, storage_pid
-from load import Connections, ask
-from servers import SIGNER, Server
+from harness.clusters import ZONES, node_folder, stator_zones, storage_pid
+from harness.load import Connections, ask
+from harness.servers import SIGNER, Server
+from harness.workloads import ITEMS, create_table, fill, item, put_item, requests_of
 from stator_node.cli import cluster as cluster_command
 from stator_node.cli import commands
 from stator_node.cli.settings import ClusterSettings
 from stator_node.processes import cluster_file
-from workloads import ITEMS, create_table, fill, item, put_item, requests_of
 
 TABLE = "items"
 HEAL_SECONDS = 60.0

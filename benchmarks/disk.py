@@ -23,17 +23,17 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
-import disk_background as background
-import disk_cases as cases
-from clusters import ZONES
-from commits import tree_of
-from comparison import Line
-from disk_files import Files
-from disk_picture import picture
-from disk_run import LARGE, QUICK, WHOLE, DiskRun, Point
-from disk_table import PARTITIONS, Table
-from disk_volume import Volume
-from performance_page import row
+from harness.clusters import ZONES
+from harness.commits import tree_of
+from harness.comparison import Line
+from large_data import disk_background as background
+from large_data import disk_cases as cases
+from large_data.disk_files import Files
+from large_data.disk_run import LARGE, QUICK, WHOLE, DiskRun, Point
+from large_data.disk_table import PARTITIONS, Table
+from large_data.disk_volume import Volume
+from pages.disk_picture import picture
+from pages.performance_page import row
 
 # Reads come before writes, which leave items in the write buffers, and the cases after which the
 # server is replaced come last.

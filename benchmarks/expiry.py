@@ -13,11 +13,11 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
-from capacity import paced
 from cluster_events import TABLE
-from load import Connections, Outcome, ask
-from servers import SIGNER, Server
-from workloads import fill, item, key_of, requests_of
+from features.capacity import paced
+from harness.load import Connections, Outcome, ask
+from harness.servers import SIGNER, Server
+from harness.workloads import fill, item, key_of, requests_of
 
 FLAGS = ["--test-clock"]
 CLIENTS = 64

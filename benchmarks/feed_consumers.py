@@ -24,11 +24,11 @@ from typing import Any
 import boto3
 from botocore.config import Config
 
-from clusters import stator_single, stator_zones
-from load import Outcome
+from harness.clusters import stator_single, stator_zones
+from harness.load import Outcome
+from harness.servers import ACCESS_KEY, SECRET, SIGNER, Server
+from harness.workloads import ITEMS, create_table, fill, item, requests_of
 from run import measure, middle
-from servers import ACCESS_KEY, SECRET, SIGNER, Server
-from workloads import ITEMS, create_table, fill, item, requests_of
 
 CLIENTS = (16, 64)
 ROUNDS = 3

@@ -16,12 +16,12 @@ from functools import partial
 from pathlib import Path
 from urllib.parse import urlsplit
 
-from clusters import stator_single
-from commits import RELEASE, tree_of
-from load import ask
-from performance_page import fixture_table, table
-from processor_time import given_nanoseconds, of_tree
-from servers import SIGNER
+from harness.clusters import stator_single
+from harness.commits import RELEASE, tree_of
+from harness.load import ask
+from harness.processor_time import given_nanoseconds, of_tree
+from harness.servers import SIGNER
+from pages.performance_page import fixture_table, table
 from stator_node.testing.servers import Servers
 
 

@@ -13,9 +13,9 @@ from pathlib import Path
 
 import headline_cases as cases
 import ycsb
-from clusters import stator_single, stator_zones
-from comparison import Line, Missing, Run
-from performance_page import row, ycsb_table
+from harness.clusters import stator_single, stator_zones
+from harness.comparison import Line, Missing, Run
+from pages.performance_page import row, ycsb_table
 
 CASES: dict[str, Callable[[Run], Iterator[Line]]] = {
     "partitions-100": cases.hundred_partitions,

@@ -12,16 +12,18 @@ from collections.abc import Callable, Iterator
 from dataclasses import replace
 from typing import Any
 
-import access
-import backups
-import capacity
 import expiry
-import regions
 import transaction_workloads
-import triggers
 from cluster_events import TABLE, Zones
-from clusters import NO_HOT_SPLITS, stator_single, stator_zones, storage_pid, yardstick_zones
-from comparison import (
+from features import access, backups, capacity, regions, triggers
+from harness.clusters import (
+    NO_HOT_SPLITS,
+    stator_single,
+    stator_zones,
+    storage_pid,
+    yardstick_zones,
+)
+from harness.comparison import (
     Line,
     Load,
     Missing,
@@ -35,11 +37,17 @@ from comparison import (
     processes_of,
     timed,
 )
-from load import Connections
-from partitions import by_partition, check_count, split_evenly
-from servers import SIGNER, Server, dynoxide_in_memory, dynoxide_on_disk, free_port, stator_unsynced
-from stator_core.limits import TABLE_WRITE_UNITS_MAX
-from workloads import (
+from harness.load import Connections
+from harness.partitions import by_partition, check_count, split_evenly
+from harness.servers import (
+    SIGNER,
+    Server,
+    dynoxide_in_memory,
+    dynoxide_on_disk,
+    free_port,
+    stator_unsynced,
+)
+from harness.workloads import (
     BATCH,
     ITEMS,
     OPERATIONS,
@@ -58,6 +66,7 @@ from workloads import (
     requests_of,
     strong_read,
 )
+from stator_core.limits import TABLE_WRITE_UNITS_MAX
 
 PRODUCTION_FLAGS = ("--encryption-key={FOLDER}/key", "--enforce-capacity")
 BATCH_CLIENTS = 16

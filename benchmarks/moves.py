@@ -29,15 +29,16 @@ import orjson
 
 import ycsb
 from cluster_events import TABLE, Zones, are_whole
-from clusters import NO_HOT_SPLITS, node_folder, stator_zones, storage_pid
-from disk_files import IDENTIFIER
-from disk_run import OTHERS_RATE, Traffic, together
-from disk_table import ITEM_BYTES, switch_stream
-from large_restore import Cost
-from load import Outcome
-from partitions import split_evenly
-from processor_time import children_of
-from servers import SIGNER, STATOR, Server
+from features.large_restore import Cost
+from harness.clusters import NO_HOT_SPLITS, node_folder, stator_zones, storage_pid
+from harness.load import Outcome
+from harness.partitions import split_evenly
+from harness.processor_time import children_of
+from harness.servers import SIGNER, STATOR, Server
+from harness.workloads import SEED, create_table, key_of
+from large_data.disk_files import IDENTIFIER
+from large_data.disk_run import OTHERS_RATE, Traffic, together
+from large_data.disk_table import ITEM_BYTES, switch_stream
 from stator_core.clock import stamp_at
 from stator_core.model.formats import item_format
 from stator_core.model.keys.key_format import Layout
@@ -49,7 +50,6 @@ from stator_node.engine.storage.staged_files.folder_staging import FolderStaging
 from stator_node.features.encryption.key_sources.file_key_source import FileKeySource
 from stator_node.features.encryption.opening import Encryption
 from stator_node.interfaces import ItemStore
-from workloads import SEED, create_table, key_of
 
 KEYS = ("plain", "encrypted")
 MEGABYTES = [500, 5_000]

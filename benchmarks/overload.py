@@ -25,13 +25,13 @@ import boto3
 from botocore.exceptions import ClientError
 
 from cluster_events import TABLE, Zones
-from clusters import stator_single, stator_zones, storage_pid
-from load import NANOSECONDS, RECEIVE_BYTES, Connections, Outcome, is_complete
-from performance_page import overload_table
-from processor_time import children_of
-from servers import ACCESS_KEY, SECRET, SIGNER, Server
+from harness.clusters import stator_single, stator_zones, storage_pid
+from harness.load import NANOSECONDS, RECEIVE_BYTES, Connections, Outcome, is_complete
+from harness.processor_time import children_of
+from harness.servers import ACCESS_KEY, SECRET, SIGNER, Server
+from harness.workloads import create_table, put_item, requests_of
+from pages.performance_page import overload_table
 from stator_node import open_files
-from workloads import create_table, put_item, requests_of
 
 CLIENTS = 512  # with 64 the groups of writes are small, and the rate a third lower
 CONNECTIONS = 9_900  # a gateway takes 10,000

@@ -31,16 +31,16 @@ import cluster_events
 import fixture
 import headline
 import headline_cases
-import large_restore
 import moves
 import overload
 import write_pages
 import ycsb
-from clusters import Etcd
-from commits import PACKAGES, git
-from comparison import Line, Run
-from performance_page import RATIOS
-from servers import ROOT
+from features import large_restore
+from harness.clusters import Etcd
+from harness.commits import PACKAGES, git
+from harness.comparison import Line, Run
+from harness.servers import ROOT
+from pages.performance_page import RATIOS
 
 WHOLE = {"clients": 64, "rounds": 5, "seconds": 1, "items": 300_000, "megabytes": 500}
 SMOKE = {"clients": 64, "rounds": 1, "seconds": 0.1, "items": 2_000, "megabytes": 20}

@@ -18,9 +18,18 @@ import tempfile
 from pathlib import Path
 
 import stalls
-from load import Connections, Outcome
-from servers import GENERATOR_CORE, SIGNER, Server, servers
-from workloads import WORKLOADS, check, create_table, fill, get_item, item, prepare, requests
+from harness.load import Connections, Outcome
+from harness.servers import GENERATOR_CORE, SIGNER, Server, servers
+from harness.workloads import (
+    WORKLOADS,
+    check,
+    create_table,
+    fill,
+    get_item,
+    item,
+    prepare,
+    requests,
+)
 
 CONNECTIONS = (1, 16, 64)
 ROUNDS = 3

@@ -12,8 +12,8 @@ import threading
 import time
 from dataclasses import dataclass
 
-from load import RECEIVE_BYTES, Signer, is_complete, spelling_of_content_length
-from workloads import get_item
+from harness.load import RECEIVE_BYTES, Signer, is_complete, spelling_of_content_length
+from harness.workloads import get_item
 
 ROUNDS = 3
 LARGEST_BYTES = 16 * 1_048_576

@@ -12,8 +12,8 @@ from collections.abc import Callable, Sequence
 from typing import Any
 
 from cluster_events import TABLE, Zones
-from servers import SIGNER
-from workloads import Request, item, requests_of
+from harness.servers import SIGNER
+from harness.workloads import Request, item, requests_of
 
 ITEMS_EACH_ROUND = 30_000  # a round ends early when it has used them up
 

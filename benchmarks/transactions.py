@@ -20,13 +20,22 @@ from typing import NamedTuple
 
 import transaction_workloads as asked
 from cluster_events import TABLE, Zones
-from clusters import ZONES, stator_zones
-from load import Connections, Outcome, ask
-from partitions import split_evenly
-from processor_time import given_nanoseconds
+from harness.clusters import ZONES, stator_zones
+from harness.load import Connections, Outcome, ask
+from harness.partitions import split_evenly
+from harness.processor_time import given_nanoseconds
+from harness.servers import GENERATOR_CORE, SIGNER, Server, servers
+from harness.workloads import (
+    ITEMS,
+    create_table,
+    fill,
+    get_item,
+    item,
+    put_item,
+    select,
+    update_item,
+)
 from run import CONNECTIONS
-from servers import GENERATOR_CORE, SIGNER, Server, servers
-from workloads import ITEMS, create_table, fill, get_item, item, put_item, select, update_item
 
 ROUNDS = 5
 WARM_UP_REQUESTS = 256

@@ -13,9 +13,9 @@ import json
 import statistics
 from pathlib import Path
 
-import sizing
-from performance_page import Figures, milliseconds, page, text_table, whole
-from speed_picture import picture
+from pages import sizing
+from pages.performance_page import Figures, milliseconds, page, text_table, whole
+from pages.speed_picture import picture
 
 ROOT = Path(__file__).resolve().parents[1]
 FIGURES, README, SIZING = "docs/performance.json", "README.md", "docs/production/sizing.md"

@@ -28,7 +28,7 @@ import orjson
 import uvloop
 from rocksdict import Options, Rdict, WriteBatch
 
-from servers import free_port
+from harness.servers import free_port
 from yardstick import SWITCH_SECONDS, Endpoint, Items, Signatures
 
 LENGTH = Struct(">I")

@@ -16,12 +16,12 @@ from collections.abc import Callable
 from typing import Any
 
 from cluster_events import TABLE, Zones
-from clusters import NO_HOT_SPLITS, stator_zones
-from comparison import Load, Run, on_generator_core, processor_of
-from load import Connections
-from partitions import by_partition, check_count, split_evenly
-from servers import SIGNER
-from workloads import SEED, Request, create_table, fill, key_of
+from harness.clusters import NO_HOT_SPLITS, stator_zones
+from harness.comparison import Load, Run, on_generator_core, processor_of
+from harness.load import Connections
+from harness.partitions import by_partition, check_count, split_evenly
+from harness.servers import SIGNER
+from harness.workloads import SEED, Request, create_table, fill, key_of
 
 PARTITIONS = 100
 UPDATES = {"A": 0.5, "B": 0.05, "C": 0.0}

@@ -45,7 +45,7 @@ for name in [name for name in os.environ if name.startswith("OTEL_")]:
     del os.environ[name]  # The tests' servers must not push to the machine's own collector.
 
 CreateTable = Callable[..., str]
-BEGUN_FIRST = ("cluster", "released")
+BEGUN_FIRST = ("tests/cluster/", "tests/released/")
 ALL_LONG = re.compile(r"^pytestmark = \[?pytest\.mark\.long\b", re.MULTILINE)
 
 
@@ -78,7 +78,7 @@ def pytest_make_collect_report(collector: pytest.Collector):
 @pytest.hookimpl(wrapper=True)
 def pytest_collection_modifyitems(items: list[pytest.Item]):
     """Give all workers one order. It begins with the longest tests, which would end alone."""
-    items.sort(key=lambda item: (item.path.parent.name not in BEGUN_FIRST, item.path.parts))
+    items.sort(key=lambda item: (not item.nodeid.startswith(BEGUN_FIRST), item.path.parts))
     return (yield)
 
 

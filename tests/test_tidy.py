@@ -12,6 +12,7 @@ import graphlib
 import re
 import subprocess
 import tomllib
+from collections import Counter
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -31,6 +32,7 @@ PACKED = re.compile(r"tests/released/\w+/[\w-]+\.tar\.gz|docs/console/items\.png
 LINE_COLUMNS_MAX = 100
 FUNCTION_LINES_MAX = 70  # docstring not counted; 50 is the aim
 FILE_LINES_MAX = 600  # 400 is the aim
+FOLDER_FILES_MAX = 25
 
 # Modules that the product neither imports nor runs, and who imports them.
 IMPORTED_FROM_OUTSIDE = {
@@ -198,6 +200,12 @@ def test_no_file_is_too_long() -> None:
     }
 
     assert long == {}
+
+
+def test_no_folder_has_too_many_files() -> None:
+    files = Counter(path.rpartition("/")[0] for path in tracked())
+
+    assert {folder: count for folder, count in files.items() if count > FOLDER_FILES_MAX} == {}
 
 
 def test_every_module_has_a_docstring() -> None:

@@ -18,7 +18,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives.serialization import BestAvailableEncryption, pkcs12
 
 from support.blackbox import REGION
-from support.java import JAVA, NoJava, built_program
+from support.machine.java import JAVA, NoJava, built_program
 from testbed.cache import kept
 from testbed.programs import GO_FLAGS, go
 

@@ -9,9 +9,9 @@ import pytest
 
 from clients.programs import LANGUAGES, answers, command_of
 from support.blackbox import ACCESS_KEY, SECRET, Stator, boto3_client
-from support.certificates import Authority
-from support.dax_calls import CALLS, OTHER, PREFIX, TABLES, body, comparable, renamed, s
+from support.cache.dax_calls import CALLS, OTHER, PREFIX, TABLES, body, comparable, renamed, s
 from support.dax_wire import dax_url
+from support.machine.certificates import Authority
 from support.table_bodies import create_body
 from support.variants import thorough_but
 

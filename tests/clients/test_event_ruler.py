@@ -10,7 +10,7 @@ import pytest
 
 from core.features.triggers.test_filters import MATCHING, OTHERS, RECORD, SEED, WRONG
 from stator_core.features.triggers.filters import InvalidPattern, matcher
-from support.java import JAVA, NoJava, built_program
+from support.machine.java import JAVA, NoJava, built_program
 
 pytestmark = pytest.mark.long
 

@@ -1,4 +1,4 @@
-"""The bank of `simulation/bank.py` on real processes: a thread per client, and both checkers."""
+"""The bank of `transactions/bank.py` on real processes: a thread per client, and both checkers."""
 
 from __future__ import annotations
 
@@ -14,12 +14,12 @@ from pathlib import Path
 from typing import Any
 
 from cluster import porcupine_checker
-from simulation import bank
-from simulation.bank import KEYS, Call, Ledger
-from simulation.serializability import write_deeds
+from simulation.histories.serializability import write_deeds
+from simulation.transactions import bank
+from simulation.transactions.bank import KEYS, Call, Ledger
 from simulation.workloads import TABLES
+from support.api.faulty_load import OneTryConnection
 from support.blackbox import Server, wait_for
-from support.faulty_load import OneTryConnection
 from support.table_bodies import attributes, create_body, index, keys
 
 # No Scan: it is many reads at once, and porcupine tries every order of those.

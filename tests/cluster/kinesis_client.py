@@ -11,7 +11,7 @@ import threading
 from dataclasses import dataclass
 from pathlib import Path
 
-from support.java import JAVA, built_program
+from support.machine.java import JAVA, built_program
 
 SOURCES = Path(__file__).resolve().parent / "kinesis_client"
 VERSIONS = ("version1", "version3")  # of the library

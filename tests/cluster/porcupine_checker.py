@@ -30,7 +30,7 @@ class CheckerFailed(Exception):
 
 @dataclass(frozen=True, slots=True)
 class Verdict:
-    """`answer` as in `simulation.linearizability.Verdict`; `lines` is what porcupine printed."""
+    """`answer` as in `histories.linearizability.Verdict`; `lines` is what porcupine printed."""
 
     answer: str
     lines: str
@@ -67,7 +67,7 @@ def program() -> Path:
 def verdict(history: Path, *, seconds: float = 180.0, transactions: bool = False) -> Verdict:
     """Judge a history file, with so long for each key. Raises NoGo, JudgeFailed.
 
-    `transactions`: it is of `simulation/serializability.py`, and all keys are checked together.
+    `transactions`: it is of `histories/serializability.py`, and all keys are checked together.
     """
     command = [str(program()), "-timeout", f"{int(seconds * 1000)}ms"]
     command += [f"-transactions={transactions}", str(history)]

@@ -17,9 +17,9 @@ from cluster.zoned_pool import until
 from cluster.zones import TABLE
 from released.features import ACCOUNT, CHANGING
 from support import bulk_putting
-from support.access_policies import allow, deny, document
-from support.metered import provisioned, sized
-from support.stream_reader import StreamReader
+from support.access.access_policies import allow, deny, document
+from support.api.stream_reader import StreamReader
+from support.capacity.metered import provisioned, sized
 from support.table_bodies import attributes, create_body, index
 
 FILES = "files"  # the bucket of exports and imports

@@ -15,8 +15,8 @@ import threading
 from cluster.separate import ZONES
 from cluster.subjects import WRITTEN_UNITS, Subject, create
 from cluster.zoned_pool import until
-from support.certificates import Authority
 from support.encrypted_stores import files_showing
+from support.machine.certificates import Authority
 from support.table_bodies import create_body
 
 STREAM = {"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"}

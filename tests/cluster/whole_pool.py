@@ -15,15 +15,15 @@ from cluster.store_proxy import StoreProxy
 from cluster.subjects import create, create_history, reading, user_with_key
 from cluster.zoned_pool import ADMINISTRATOR, Api, key_file, status_of, together, until
 from cluster.zones import TABLE
-from simulation import bank
+from simulation.transactions import bank
 from stator_node.cli.endpoint import Endpoint, Unanswered
 from stator_node.engine.storage.folder import DataFolder
 from stator_node.engine.storage.rocksdb import RocksItemStore
 from stator_node.features.encryption.key_sources.file_key_source import FileKeySource
 from stator_node.features.encryption.opening import Encryption
 from stator_node.interfaces import FAMILIES
-from support import s3_server
-from support.access_policies import allow
+from support.access.access_policies import allow
+from support.backups import s3_server
 from support.blackbox import REGION, Stator, free_port
 from support.history_clients import Boto3ApiClient, GrpcApiClient
 from support.history_load import judged_load

@@ -20,10 +20,10 @@ from typing import Any
 import pytest
 
 from support import blackbox
-from support.access_policies import watched_key
-from support.control_plane import ControlPlane
-from support.item_table import ItemTable
-from support.replicas_in_step import ReplicasInStep
+from support.access.access_policies import watched_key
+from support.api.control_plane import ControlPlane
+from support.api.item_table import ItemTable
+from support.api.replicas_in_step import ReplicasInStep
 
 MakeTable = Callable[..., ItemTable]
 InStep = Callable[[Any], None]

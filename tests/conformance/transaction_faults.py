@@ -5,7 +5,7 @@ A refused call often has a second fault, which DynamoDB would tell later.
 
 from __future__ import annotations
 
-from support.item_table import (
+from support.api.item_table import (
     NOT_FOUND,
     PARAMETER,
     constraint,
@@ -14,7 +14,17 @@ from support.item_table import (
     invalid,
     member_errors,
 )
-from support.transaction_bodies import PRESENT, body, check, delete, get, item, put, update, values
+from support.requests.transaction_bodies import (
+    PRESENT,
+    body,
+    check,
+    delete,
+    get,
+    item,
+    put,
+    update,
+    values,
+)
 
 
 def nested(levels):

@@ -13,7 +13,7 @@ import pytest
 from stator_operator.objects.pod import HEALTH_PORT
 from stator_operator.objects.stateful_set import FRAMES_PORT
 from support.blackbox import boto3_client, surely, wait_for
-from testbed import network_policies
+from testbed.addons import network_policies
 from testbed.kubectl import Kubectl
 from testbed.stand_in_images import NODE
 

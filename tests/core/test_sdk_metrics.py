@@ -6,7 +6,7 @@ import pytest
 
 from stator_core.exposition import Family, Histogram, by, one
 from stator_core.sdk_metrics import page
-from support.metrics_page import MetricsPage
+from support.monitoring.metrics_page import MetricsPage
 
 
 @pytest.mark.parametrize("is_disabled", ["false", "true"])

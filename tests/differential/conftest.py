@@ -8,7 +8,7 @@ import pytest
 
 from differential.compare import Pair
 from support import blackbox
-from support.access_policies import watched_key
+from support.access.access_policies import watched_key
 
 
 @pytest.fixture(scope="session")

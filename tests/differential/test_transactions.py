@@ -15,7 +15,7 @@ from hypothesis import strategies as st
 from differential.compare import TABLE, play
 from differential.shapes import items, shapes, values_without_depth
 from differential.values import perhaps
-from support.transaction_bodies import ALL_OLD, body, check, delete, get, put, update
+from support.requests.transaction_bodies import ALL_OLD, body, check, delete, get, put, update
 
 CONDITIONS = ("attribute_exists(pk)", "attribute_not_exists(a)", "a <> :v", "b = :v")
 UPDATES = ("SET a = :v", "SET b = if_not_exists(b, :v) REMOVE g", "SET c = a", "SET m.a = :v")

@@ -8,7 +8,7 @@ from pathlib import Path
 from playwright.sync_api import sync_playwright
 
 from support.blackbox import ROOT, Stator
-from support.console import ConsoleProcess, Tab
+from support.console.console import ConsoleProcess, Tab
 
 PICTURE = ROOT / "docs" / "console" / "items.png"
 

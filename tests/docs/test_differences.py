@@ -22,22 +22,22 @@ from stator_core.errors import (
     UnrecognizedClientException,
 )
 from stator_core.services import ServiceError
-from support import blackbox, kinesis_destination, virtual_time, web_identity
-from support.access_policies import deny, document
+from support import blackbox
+from support.access import web_identity
+from support.access.access_policies import deny, document
+from support.access.session_gateway import Gateway, key_of
+from support.access.tagged_requests import needs_allow_of_tags
+from support.backups.file_rows import BOATS
+from support.backups.transferring import in_a_harbour
 from support.blackbox import Connection, Start
 from support.bulk_putting import with_boats
-from support.file_rows import BOATS
-from support.past_minutes import alarm
-from support.scaling import WRITES, minutes, music
+from support.engine.two_tables import AWAY, BOTH, HOME, add, on_two_tables, put
+from support.monitoring.past_minutes import alarm
+from support.requests.transaction_bodies import ABSENT, ALL_OLD
 from support.service_clients import client_of
-from support.session_gateway import Gateway, key_of
-from support.tagged_requests import needs_allow_of_tags
-from support.transaction_bodies import ABSENT, ALL_OLD
-from support.transferring import in_a_harbour
-from support.triggering import in_one_process, poisoned
-from support.two_tables import AWAY, BOTH, HOME, add, on_two_tables, put
+from support.triggers import kinesis_destination
+from support.triggers.triggering import in_one_process, poisoned
 from support.vectors import search, vector, vector_index
-from support.virtual_regions import in_regions, linked, refusal, strongly_linked, together
 
 PAGE = (ROOT / "docs" / "differences.md").read_text(encoding="utf-8")
 # The table that a row stands in says whether `--strict` restores it.
@@ -562,39 +562,3 @@ def test_a_few_refusals_differ_in_order_or_detail(connection: Connection) -> Non
 
     assert "Invalid operator used" in str(connection.call("Query", query).message)
     assert "x...' at 'requestItems'" in str(connection.call("BatchWriteItem", batch).message)
-
-
-@in_regions
-async def test_a_witness_holds_the_name_of_its_table(west, east, south):
-    await strongly_linked(west, east, south, witness=south)
-
-    assert (await refusal(south.create())).startswith("ResourceInUseException")
-
-
-@in_regions
-async def test_a_provisioned_table_gets_replicas_without_auto_scaling(west, east):
-    units = {"ReadCapacityUnits": 1, "WriteCapacityUnits": 2}
-    await linked(west, east, BillingMode="PROVISIONED", ProvisionedThroughput=units)
-
-    assert east.table.throughput.write_capacity_units == 2
-
-
-def test_a_table_without_any_traffic_is_scaled_in():
-    async def main():
-        scaling = await music()
-        scaling.track(WRITES, 1)
-        await minutes(17)
-        assert scaling.units(WRITES) == 1
-
-    virtual_time.run(main())
-
-
-@in_regions
-async def test_create_global_table_makes_one_of_todays_kind(west, east):
-    await west.create()
-    group = [{"RegionName": each.name} for each in (west, east)]
-
-    await west.call("CreateGlobalTable", ReplicationGroup=group)
-
-    await together(west, east)
-    assert (await east.shown())["GlobalTableVersion"] == "2019.11.21"

@@ -1,4 +1,7 @@
-"""The rows of docs/differences.md on CloudWatch's metrics and on DAX. See test_differences.py."""
+"""The rows of docs/differences.md on CloudWatch, DAX, Regions and auto scaling.
+
+See test_differences.py.
+"""
 
 from __future__ import annotations
 
@@ -15,10 +18,19 @@ from stator_core.features.cache.dax.attribute_lists import OWNER_MAX
 from stator_node.engine.storage.records import Records
 from stator_node.features.cache.attribute_lists import StoredLists
 from stator_node.memory import ManualClock, MemoryItemStore
-from support.access_policies import deny
-from support.caching import CachedCluster, song
+from support import virtual_time
+from support.access.access_policies import deny
+from support.cache.caching import CachedCluster, song
+from support.capacity.scaling import WRITES, minutes, music
+from support.global_tables.two_regions import HERE, Client, endpoint, is_denied
+from support.global_tables.virtual_regions import (
+    in_regions,
+    linked,
+    refusal,
+    strongly_linked,
+    together,
+)
 from support.service_clients import client_of
-from support.two_regions import HERE, Client, endpoint, is_denied
 from support.virtual_hosts import in_virtual_time
 
 PAGE = (ROOT / "docs" / "differences.md").read_text(encoding="utf-8")
@@ -77,3 +89,39 @@ def test_daxs_lists_of_attribute_names_are_limited():
 
     with pytest.raises(ValidationException, match="keeps every list of top-level attribute names"):
         lists.define({"ids": [], "names": names, "owner": "ann"}, None)
+
+
+@in_regions
+async def test_a_witness_holds_the_name_of_its_table(west, east, south):
+    await strongly_linked(west, east, south, witness=south)
+
+    assert (await refusal(south.create())).startswith("ResourceInUseException")
+
+
+@in_regions
+async def test_a_provisioned_table_gets_replicas_without_auto_scaling(west, east):
+    units = {"ReadCapacityUnits": 1, "WriteCapacityUnits": 2}
+    await linked(west, east, BillingMode="PROVISIONED", ProvisionedThroughput=units)
+
+    assert east.table.throughput.write_capacity_units == 2
+
+
+def test_a_table_without_any_traffic_is_scaled_in():
+    async def main():
+        scaling = await music()
+        scaling.track(WRITES, 1)
+        await minutes(17)
+        assert scaling.units(WRITES) == 1
+
+    virtual_time.run(main())
+
+
+@in_regions
+async def test_create_global_table_makes_one_of_todays_kind(west, east):
+    await west.create()
+    group = [{"RegionName": each.name} for each in (west, east)]
+
+    await west.call("CreateGlobalTable", ReplicationGroup=group)
+
+    await together(west, east)
+    assert (await east.shown())["GlobalTableVersion"] == "2019.11.21"

@@ -13,7 +13,7 @@ import pytest
 
 from docs.pages import ROOT
 from support import blackbox
-from support.console_visitor import Visitor
+from support.console.console_visitor import Visitor
 from testbed.programs import program
 
 pytestmark = pytest.mark.long

@@ -15,9 +15,9 @@ import sys
 
 import pytest
 
+from support.access.web_identity import ISSUER, Issuer, trusting_token
 from support.blackbox import ACCESS_KEY, ROOT, SECRET, boto3_client
-from support.certificates import Authority
-from support.web_identity import ISSUER, Issuer, trusting_token
+from support.machine.certificates import Authority
 from testbed.cache import kept
 from testbed.programs import make_with_go
 

@@ -1,4 +1,4 @@
-"""No example is missing. tests/kubernetes/test_examples.py applies them."""
+"""No example is missing. tests/kubernetes/without_nodes/test_examples.py applies them."""
 
 from __future__ import annotations
 

@@ -10,10 +10,10 @@ from contextlib import suppress
 import pytest
 from botocore.exceptions import BotoCoreError, ClientError
 
-from support.audits import client, create, id_of, records_in
+from support.access.audits import client, create, id_of, records_in
 from support.blackbox import free_port, wait_for
-from support.metrics_page import scraped
-from support.small_disks import mounted
+from support.monitoring.metrics_page import scraped
+from support.storage.small_disks import mounted
 
 
 @pytest.fixture

@@ -17,8 +17,8 @@ from stator_core.clock import COUNTER_BITS
 from stator_core.model.formats import item_format
 from stator_node.engine.commit.stamp_mark import MARK_KEY
 from stator_node.engine.storage.rocksdb import RocksItemStore
+from support.api.faulty_load import CREATE_TABLE, TABLE, call
 from support.blackbox import Connection, Start, wait_for
-from support.faulty_load import CREATE_TABLE, TABLE, call
 
 DAY_MILLISECONDS = 86_400_000
 KEY_END = b"\xff" * 16

@@ -11,9 +11,9 @@ import pytest
 
 from stator_node.processes.verify import run
 from support import forked
+from support.api.faulty_load import CREATE_TABLE, TABLE, call
 from support.blackbox import Connection, ServerFailed, Start, Stator
-from support.damaged_files import copy_of, flip, log_of, manifest_of
-from support.faulty_load import CREATE_TABLE, TABLE, call
+from support.storage.damaged_files import copy_of, flip, log_of, manifest_of
 
 ITEMS = 400
 VERIFY_SECONDS_MAX = 60.0

@@ -10,9 +10,9 @@ from pathlib import Path
 import pytest
 
 from stator_node.open_files import RESERVE_MIN
+from support.api.plain_table import create_table
 from support.blackbox import Connection, Stator, wait_for
-from support.certificates import Authority
-from support.plain_table import create_table
+from support.machine.certificates import Authority
 
 pytestmark = pytest.mark.long
 

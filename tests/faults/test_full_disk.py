@@ -17,6 +17,8 @@ import pytest
 
 from stator_node.engine.commit.group_commit import REOPEN_SECONDS
 from support import forked
+from support.api.faulty_load import call
+from support.api.stream_reader import StreamReader
 from support.blackbox import (
     Answer,
     Connection,
@@ -25,9 +27,7 @@ from support.blackbox import (
     boto3_streams,
     wait_for,
 )
-from support.faulty_load import call
-from support.small_disks import mounted
-from support.stream_reader import StreamReader
+from support.storage.small_disks import mounted
 
 DISK_BYTES = 72 * 1024 * 1024
 BALLAST_BYTES = 52 * 1024 * 1024

@@ -14,8 +14,8 @@ from pathlib import Path
 import pytest
 
 from support import forked
+from support.api.faulty_load import CREATE_TABLE, TABLE, Load
 from support.blackbox import Start, Stator, boto3_client, wait_for
-from support.faulty_load import CREATE_TABLE, TABLE, Load
 from support.variants import thorough_but
 
 FIRST_SEED = int(os.environ.get("FAULT_SEED", "1"))

@@ -12,9 +12,9 @@ from pathlib import Path
 import pytest
 
 from stator_node.engine.storage.memory_budget import MIB, limit_files
+from support.api.faulty_load import call
+from support.api.plain_table import create_table
 from support.blackbox import Connection, Stator
-from support.faulty_load import call
-from support.plain_table import create_table
 
 pytestmark = pytest.mark.long
 

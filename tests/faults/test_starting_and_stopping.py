@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
+from support.api.faulty_load import CREATE_TABLE, TABLE, call, scan
 from support.blackbox import Connection, ServerFailed, Start
-from support.faulty_load import CREATE_TABLE, TABLE, call, scan
 
 
 def refusal(start_stator: Start, *options: str, data: Path | None = None) -> str:

@@ -12,9 +12,9 @@ from pathlib import Path
 import pytest
 
 from support import forked
+from support.api.stream_load import CREATE_TABLE, TABLE, CountingLoad
+from support.api.stream_reader import StreamReader
 from support.blackbox import Start, boto3_client, boto3_streams, wait_until_active
-from support.stream_load import CREATE_TABLE, TABLE, CountingLoad
-from support.stream_reader import StreamReader
 
 KILLS = 6
 WRITERS = 6

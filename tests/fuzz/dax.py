@@ -12,7 +12,7 @@ from stator_core.features.cache.dax.attribute_lists import Lists, Lookup, free_i
 from stator_core.features.cache.dax.stream import Method, Stream, read_request
 from stator_core.model.tables.table import KeyAttribute, KeySchema
 from support import dax_wire as wire
-from support.dax_gateway import KEY, Gateway
+from support.cache.dax_gateway import KEY, Gateway
 from support.dax_wire import expression, joined, path, projection, request, value
 
 NAMES = "a", "c", "m"

@@ -10,7 +10,17 @@ from stator_core.model.policies.explanations import explain, spans
 from stator_core.model.policies.plans import plan
 from stator_core.model.policies.policy import Kind, PolicyRefused
 from stator_core.model.policies.principal import Named, Principal, PrincipalType
-from support.policy_words import ACCOUNT, GET, OWN_ITEMS, ROLE, TABLE, USER, allow, deny, document
+from support.access.policy_words import (
+    ACCOUNT,
+    GET,
+    OWN_ITEMS,
+    ROLE,
+    TABLE,
+    USER,
+    allow,
+    deny,
+    document,
+)
 
 KINDS = (Kind.IDENTITY, Kind.RESOURCE, Kind.TRUST)
 ASK = AccessRequest(

@@ -38,7 +38,7 @@ from stator_node.engine.tables.statistics import TableCounter
 from stator_node.interfaces import Caller, Family
 from stator_node.memory import ManualClock, MemoryItemStore
 from stator_node.pending import Pending, wait
-from support.access_policies import deny, document
+from support.access.access_policies import deny, document
 
 ACCOUNT = "000000000000"
 REGION = "us-east-1"

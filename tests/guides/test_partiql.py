@@ -11,7 +11,7 @@ import pytest
 from guides.commands import Command
 from guides.test_commands import run
 from support import blackbox
-from support.transaction_bodies import item
+from support.requests.transaction_bodies import item
 
 STATEMENT = """-- PartiQL query
 SELECT * FROM Orders WHERE user_id = 'u-001' AND order_date > '2026-01-01'

@@ -16,7 +16,7 @@ from cluster_pages import run_page_in
 from docs.pages import ROOT
 from pools import is_serving
 from support.blackbox import surely, wait_for
-from support.dax_clusters import NEW
+from support.cache.dax_clusters import NEW
 from support.service_clients import client_of
 from testbed.cluster import Cluster
 

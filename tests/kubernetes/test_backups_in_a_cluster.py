@@ -16,9 +16,9 @@ from pools import LIFE_SECONDS, POOL, Pool
 from resource_changes import an_object
 from stator_node.cli.kubectl.__main__ import run
 from stator_node.cli.kubectl.command_line import parse
+from support.backups.s3_server import BUCKET, CREDENTIALS, REGION, S3Server
 from support.blackbox import surely, wait_for
 from support.history_load import Load, judged_with_copy
-from support.s3_server import BUCKET, CREDENTIALS, REGION, S3Server
 from testbed.nodes import GATEWAY
 
 KEYS = secrets.token_hex(32)

@@ -21,8 +21,8 @@ from stator_operator import naming
 from stator_operator.objects.stateful_set import FRAMES_PORT
 from stator_operator.pools.planning.actions import Reason
 from support.blackbox import wait_for
-from support.certificates import refusal_of
-from testbed.cert_manager import cert_manager, certificate, is_present, issuers
+from support.machine.certificates import refusal_of
+from testbed.addons.cert_manager import cert_manager, certificate, is_present, issuers
 
 SPREAD_SECONDS = 150.0  # a kubelet brings a Secret to its pods within two minutes
 ISSUER = {"name": "inner", "kind": "Issuer", "group": "cert-manager.io"}

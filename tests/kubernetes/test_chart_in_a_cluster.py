@@ -29,14 +29,14 @@ from operators import SETTLED_SECONDS
 from pods import secrets_hurried, shown_certificate
 from resource_changes import an_object
 from support.blackbox import boto3_client, surely, switch_insights_on, wait_for
-from support.console import ConsoleProcess
-from support.console_visitor import Visitor
-from support.stalls import stalls_of
+from support.console.console import ConsoleProcess
+from support.console.console_visitor import Visitor
+from support.machine.stalls import stalls_of
+from testbed.addons.prometheus import prometheus, targets_of
 from testbed.chart import CHART, RELEASE, ZONES, Helm, Object
 from testbed.cluster import STORAGE_CLASS, Cluster
 from testbed.given import GivenCluster
 from testbed.kubectl import Kubectl
-from testbed.prometheus import prometheus, targets_of
 
 SMALL = {"requests": {"cpu": "20m", "memory": "64Mi"}}
 SPREAD_SECONDS = 20  # `secrets_hurried` comes by each of six pods in less than half of it

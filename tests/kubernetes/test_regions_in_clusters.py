@@ -15,7 +15,7 @@ import table_specs
 from operators import OperatorProcess, define_resources
 from pools import LIFE_SECONDS, Pool
 from resource_changes import an_object
-from sample_regions import AP, EU, REGION, US, certificates_of_the_page
+from samples.sample_regions import AP, EU, REGION, US, certificates_of_the_page
 from stator_operator.kubernetes.conditions import condition_of
 from support.blackbox import boto3_client, surely, wait_for
 from testbed.between_clusters import BetweenClusters

@@ -20,11 +20,11 @@ from operators import OperatorProcess, define_resources
 from pools import POOL, STORAGE, ZONES, Pool
 from resource_changes import an_object
 from support.blackbox import surely, wait_for, wait_until_active
+from support.monitoring.traced_cluster import written
 from support.service_clients import client_of
-from support.traced_cluster import written
 from support.traces import paths, traceparent
 from support.vectors import search, vector
-from testbed.collector import Collector, collector
+from testbed.addons.collector import Collector, collector
 
 Object = dict[str, Any]
 STARTED_SECONDS = 180.0

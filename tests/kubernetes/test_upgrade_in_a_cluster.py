@@ -20,7 +20,7 @@ from gateways import (
 from operators import SETTLED_SECONDS
 from released import releases
 from support.blackbox import surely, wait_for
-from support.stalls import stalls_of
+from support.machine.stalls import stalls_of
 from support.variants import thorough_but
 from testbed.chart import CHART, RELEASE, ZONES, Helm
 from testbed.cluster import STORAGE_CLASS

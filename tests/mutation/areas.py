@@ -68,7 +68,7 @@ AREAS = {
         node/engine/storage_node/requests/system_requests node/engine/supervisor/election""",
         """core/engine/system_partition/test_* node/engine/system_partition/test_*
         node/engine/storage_node/test_fence node/engine/storage_node/requests/test_*
-        node/engine/supervisor/test_election simulation/test_election""",
+        node/engine/supervisor/test_election simulation/control/test_election""",
     ),
     "time": Area(
         """core/clock core/engine/agreed_time core/features/backups/archive/unsure_times

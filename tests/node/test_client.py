@@ -20,8 +20,8 @@ from stator_node.api.grpc.contract import OPERATIONS
 from stator_node.api.grpc.limits import GrpcLimits
 from stator_node.client import Client, NotInContract, RetryPolicy
 from stator_node.pending import Pending
+from support.api.small_table import TABLE, SmallTable, running_endpoint
 from support.blackbox import free_port
-from support.small_table import TABLE, SmallTable, running_endpoint
 
 Scenario = Callable[[Client], Awaitable[None]]
 ITEM = {"pk": {"S": "a"}, "data": {"B": b"\x00\xff"}, "sizes": {"NS": ["1", "2"]}, "m": {"M": {}}}

@@ -18,7 +18,7 @@ from typing import Any
 from aiohttp import web
 
 from fake_api import Asked, FakeApi, Object, refusal
-from sample_pool import BODY, SETTINGS
+from samples.sample_pool import BODY, SETTINGS
 from stator_operator.kubernetes.applied import Applied
 from stator_operator.kubernetes.errors import ApiError
 from stator_operator.kubernetes.events import EventPoster

@@ -17,8 +17,8 @@ import orjson
 
 from fake_api import FakeApi, Object
 from fake_cluster import pool_body
-from sample_backups import ARCHIVE
-from sample_table import table_body
+from samples.sample_backups import ARCHIVE
+from samples.sample_table import table_body
 from stator_node.engine.routing.router import ClusterRouter
 from stator_node.engine.supervisor.table_work import ClusterTableWork
 from stator_node.features.backups.jobs.service import BackupService
@@ -57,7 +57,7 @@ from stator_operator.tables.reconcile import TableReconcile
 from stator_operator.tables.writing import TableWriter
 from stator_operator.triggers.reconcile import TriggerReconcile
 from support import virtual_hosts
-from support.scaling import Scaling
+from support.capacity.scaling import Scaling
 from support.small_cluster import CALLER, CLUSTER, SmallCluster
 
 NAMESPACE, POOL = "shop", "default"

@@ -12,9 +12,9 @@ from dataclasses import dataclass
 from typing import Any
 
 import table_specs
-from sample_backups import ARCHIVE, SPECS
-from sample_regions import AP, EU, REGION, global_table_spec, strong_spec
-from sample_trigger import QUEUE, trigger_spec
+from samples.sample_backups import ARCHIVE, SPECS
+from samples.sample_regions import AP, EU, REGION, global_table_spec, strong_spec
+from samples.sample_trigger import QUEUE, trigger_spec
 from table_specs import Spec, index, key
 
 Object = dict[str, Any]

@@ -11,7 +11,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from sample_pool import GIBIBYTE, a_pool
+from samples.sample_pool import GIBIBYTE, a_pool
 from stator_operator.kubernetes.conditions import Condition
 from stator_operator.pools.observation import (
     ObservedClaim,

@@ -11,15 +11,15 @@ from typing import Any
 
 import orjson
 
-from simulation import linearizability
 from simulation.cluster_observer import owned_content, place
 from simulation.cluster_world import ClusterWorld
-from simulation.history import operations_of
-from simulation.no_lost_write_checker import NoLostWriteChecker
+from simulation.histories import linearizability
+from simulation.histories.history import operations_of
+from simulation.histories.no_lost_write_checker import NoLostWriteChecker
+from simulation.histories.stream_checker import PartitionFeed, check_stream
+from simulation.machines.world import Node
 from simulation.promise import PromiseBroken
-from simulation.stream_checker import PartitionFeed, check_stream
 from simulation.workloads import TABLES, Key, Workload, item_of
-from simulation.world import Node
 from stator_core.engine.partitions.state import EXPIRIES
 from stator_core.model.feeds.indexes import index_changes
 from stator_core.model.formats import change_format, item_format

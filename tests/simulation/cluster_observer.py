@@ -14,12 +14,12 @@ from zlib import crc32
 
 import orjson
 
-from simulation.disk import SimulatedDisk
-from simulation.key_once_checker import KeyOnceChecker
-from simulation.log_agreement_checker import LogAgreementChecker
-from simulation.one_leader_per_term_checker import OneLeaderPerTermChecker
+from simulation.invariants.key_once_checker import KeyOnceChecker
+from simulation.invariants.log_agreement_checker import LogAgreementChecker
+from simulation.invariants.one_leader_per_term_checker import OneLeaderPerTermChecker
+from simulation.invariants.stamp_order_checker import StampOrderChecker
+from simulation.machines.disk import SimulatedDisk
 from simulation.promise import PromiseBroken
-from simulation.stamp_order_checker import StampOrderChecker
 from stator_core.engine.partitions import state as partition_state
 from stator_core.engine.partitions.descriptor import PartitionDescriptor
 from stator_core.engine.system_partition.records import SYSTEM_PARTITION

@@ -29,7 +29,8 @@ from simulation.expiring_items import (
     has_endings,
     is_enabled_late,
 )
-from simulation.faults import EVERYTHING, Faults, Rhythm
+from simulation.machines.faults import EVERYTHING, Faults, Rhythm
+from simulation.machines.world import SimulationFailed, World
 from simulation.promise import PromiseBroken
 from simulation.stream_consumer import StreamConsumers
 from simulation.workloads import (
@@ -41,7 +42,6 @@ from simulation.workloads import (
     execute_until_done,
     keys_of,
 )
-from simulation.world import SimulationFailed, World
 from stator_core.model.tables.table import Table, TimeToLive
 from stator_core.raft.settings import Settings
 

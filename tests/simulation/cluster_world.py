@@ -20,11 +20,11 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from simulation.cluster_observer import ClusterObserver, ObservedDisk
-from simulation.disk import HangingSyncs
-from simulation.durability_checker import check_durable
-from simulation.encrypted_disk import EncryptedDisk, is_sealed, seal_name
-from simulation.network import LinkSettings
-from simulation.world import Node, World
+from simulation.invariants.durability_checker import check_durable
+from simulation.machines.disk import HangingSyncs
+from simulation.machines.encrypted_disk import EncryptedDisk, is_sealed, seal_name
+from simulation.machines.network import LinkSettings
+from simulation.machines.world import Node, World
 from stator_core.engine.partitions.descriptor import HashRange, PartitionDescriptor, new_partition
 from stator_core.engine.placement.types import Configuration
 from stator_core.model.keys.key_format import HASH_SPACE
@@ -48,9 +48,9 @@ from stator_node.engine.transport.links import Address, Links
 from stator_node.interfaces import StorageFailed
 from stator_node.processes.features import Features
 from stator_node.processes.storage import storage_role
+from support.backups.memory_store import MemoryStore
 from support.encrypted_stores import Encryption
-from support.memory_store import MemoryStore
-from support.slow_reads import RandomReads
+from support.storage.slow_reads import RandomReads
 
 CLUSTER_ID = "simulated"
 PORT = 7000

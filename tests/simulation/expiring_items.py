@@ -16,9 +16,9 @@ from typing import Any
 
 import orjson
 
-from simulation.clocks import EPOCH_SECONDS
 from simulation.cluster_observer import owned_content
 from simulation.cluster_world import CONSOLE, ClusterWorld, Gateway
+from simulation.machines.clocks import EPOCH_SECONDS
 from simulation.promise import PromiseBroken
 from simulation.workloads import HASH, RANGE, execute, make_table
 from stator_core.engine.partitions.state import EXPIRIES

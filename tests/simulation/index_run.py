@@ -16,13 +16,13 @@ import orjson
 import pytest
 
 from simulation import cluster_checks, cluster_run
-from simulation.bank_world import BankWorld
 from simulation.cluster_observer import owned_content
 from simulation.cluster_run import Report
 from simulation.cluster_world import CONSOLE, ClusterWorld, Shape
 from simulation.commands import Commands
-from simulation.faults import EVERYTHING, Faults, Rhythm
+from simulation.machines.faults import EVERYTHING, Faults, Rhythm
 from simulation.promise import PromiseBroken
+from simulation.transactions.bank_world import BankWorld
 from simulation.workloads import CALLER, SPREAD, execute, execute_until_done
 from stator_core.engine.ingestion import index_files
 from stator_core.errors import DynamoDBError

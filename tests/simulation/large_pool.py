@@ -15,13 +15,13 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
-from simulation.clocks import NANOSECONDS
 from simulation.cluster_world import CLUSTER_ID, PORT, Gateway
-from simulation.control_world import ACCOUNT
+from simulation.control.control_world import ACCOUNT
+from simulation.machines.clocks import NANOSECONDS
+from simulation.machines.virtual_loop import NodeLoop
+from simulation.machines.world import World
 from simulation.promise import PromiseBroken
-from simulation.virtual_loop import NodeLoop
 from simulation.workloads import HASH, RANGE, execute_until_done, make_table
-from simulation.world import World
 from stator_core.engine.partitions.changes import begun, first_configuration
 from stator_core.engine.partitions.descriptor import new_partition
 from stator_core.engine.partitions.state import PartitionState

@@ -12,7 +12,7 @@ import logging
 from concurrent.futures import ProcessPoolExecutor
 from pathlib import Path
 
-from performance_page import table
+from pages.performance_page import table
 from simulation import refill
 from simulation.large_pool import LargePool, Size
 

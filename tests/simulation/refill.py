@@ -15,8 +15,8 @@ from dataclasses import dataclass
 
 from stator_core.engine.placement.planner import plan
 from stator_core.engine.placement.types import Action
-from support.placement_invariants import leader_node
-from support.placement_world import GIB, Group, Machine, World
+from support.engine.placement_invariants import leader_node
+from support.engine.placement_world import GIB, Group, Machine, World
 
 ZONES = ("z1", "z2", "z3")
 COPY_SECONDS = 100.0

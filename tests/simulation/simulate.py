@@ -21,20 +21,12 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
-from simulation import (
-    archive_run,
-    cache_run,
-    cluster_run,
-    cluster_world,
-    control_run,
-    hanging_disk_run,
-    index_run,
-    link_run,
-    region_run,
-    strong_run,
-    transaction_run,
-    trigger_run,
-)
+from simulation import cluster_run, cluster_world, index_run
+from simulation.control import control_run
+from simulation.features import archive_run, cache_run, trigger_run
+from simulation.gray_failures import hanging_disk_run, link_run
+from simulation.regions import region_run, strong_run
+from simulation.transactions import transaction_run
 
 RUNS = {
     "items": cluster_run.run,

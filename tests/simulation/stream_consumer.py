@@ -17,10 +17,10 @@ from typing import Any
 import orjson
 
 from simulation.cluster_world import Gateway
+from simulation.histories.stream_checker import PartitionFeed, records_of
+from simulation.machines.world import World
 from simulation.promise import PromiseBroken
-from simulation.stream_checker import PartitionFeed, records_of
 from simulation.workloads import execute
-from simulation.world import World
 from stator_core.errors import (
     DynamoDBError,
     ExpiredIteratorException,

@@ -15,7 +15,7 @@ from typing import Any
 import pytest
 
 from simulation import cluster_run, commands
-from simulation.world import SimulationFailed
+from simulation.machines.world import SimulationFailed
 from stator_core.model.feeds import expiry
 from stator_node.engine.commit.raft_commit import RaftCommit
 from stator_node.engine.disk_reads.loads import Loads
@@ -43,7 +43,7 @@ def test_a_seed_repeats_exactly_in_another_process() -> None:
     """Also where sets and dictionaries of strings are in another order."""
     program = "import sys; sys.path.insert(0, sys.argv[1]); from simulation import cluster_run; "
     program += "print([cluster_run.run(seed).trace_hash for seed in (2, 3)]); "
-    program += "from simulation.transaction_run import run; print(run(1).trace_hash)"
+    program += "from simulation.transactions.transaction_run import run; print(run(1).trace_hash)"
     hashes = [
         subprocess.run(
             [sys.executable, "-c", program, str(TESTS)],

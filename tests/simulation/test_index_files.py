@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from simulation import index_run
-from simulation.world import SimulationFailed
+from simulation.machines.world import SimulationFailed
 from stator_core.engine.ingestion.index_files import Origin
 from stator_core.engine.ingestion.tickets import Tickets
 from stator_node.engine.feeds import index_rounds

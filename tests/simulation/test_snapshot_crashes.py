@@ -11,10 +11,11 @@ from functools import partial
 
 import pytest
 
-from simulation import bank, cluster_checks, cluster_run
-from simulation.bank import ACCOUNTS, Action
-from simulation.bank_world import BankWorld
+from simulation import cluster_checks, cluster_run
 from simulation.cluster_world import CONSOLE, ClusterWorld, Shape
+from simulation.transactions import bank
+from simulation.transactions.bank import ACCOUNTS, Action
+from simulation.transactions.bank_world import BankWorld
 from simulation.workloads import FOLLOWED, SPREAD
 from stator_core.raft.settings import Settings
 from stator_node.engine.cluster_client.operation_codes import OperationCode

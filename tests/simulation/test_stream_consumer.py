@@ -9,8 +9,8 @@ from typing import Any
 
 import pytest
 
+from simulation.histories.stream_checker import PartitionFeed
 from simulation.promise import PromiseBroken
-from simulation.stream_checker import PartitionFeed
 from simulation.stream_consumer import StreamConsumer
 from simulation.workloads import STREAMED
 from stator_core.clock import stamp_at

@@ -17,8 +17,8 @@ from typing import Any
 import orjson
 
 from simulation.cluster_world import CONSOLE, Gateway
-from simulation.history import Event
-from simulation.world import World
+from simulation.histories.history import Event
+from simulation.machines.world import World
 from stator_core.errors import (
     ConditionalCheckFailedException,
     DynamoDBError,

@@ -6,10 +6,10 @@ import json
 
 from stator_core.model.formats.transaction_format import MEMO, bounds
 from support import virtual_hosts
-from support.memory_store import MemoryStore
+from support.backups.memory_store import MemoryStore
+from support.backups.restoring import Restoring
+from support.engine.scripted_links import LoopClock
 from support.one_node import Node
-from support.restoring import Restoring
-from support.scripted_links import LoopClock
 
 BOTH = ["ERROR", "CONDITION_CHECK_FAILURE"]
 IS_NEW = {"ConditionExpression": "attribute_not_exists(pk)"}

@@ -44,7 +44,7 @@ Body = dict[str, Any]
 
 @dataclass(frozen=True, slots=True)
 class Response:
-    """`outcome`: one of `simulation.history.OUTCOMES`, or `refused` where a condition was false.
+    """`outcome`: one of `histories.history.OUTCOMES`, or `refused` where a condition was false.
 
     `body` is the answer where the outcome is `ok`; `error` says what was heard instead.
     """

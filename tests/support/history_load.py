@@ -2,7 +2,7 @@
 
 Each client is a thread with an API client of its own (`history_clients.py`) and one request at a
 time, on a few keys that all of them share. What it asks and hears goes into a history
-(`simulation/history.py`), which two checkers look at afterwards. An answer that says "not begun"
+(`histories/history.py`), which two checkers look at afterwards. An answer that says "not begun"
 (503) counts as that, so that a server which says so and does it after all is found out; anything
 else that is no answer is unknown. Used by tests/cluster and tests/kubernetes.
 """
@@ -20,7 +20,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from cluster import porcupine_checker
-from simulation.history import (
+from simulation.histories.history import (
     HistoryWriter,
     Operation,
     events_of,
@@ -28,10 +28,10 @@ from simulation.history import (
     read_events,
     write_events,
 )
-from simulation.linearizability import check
+from simulation.histories.linearizability import check
 from support.blackbox import wait_for
 from support.history_clients import ANSWER_SECONDS, ApiClient
-from support.stalls import Stalls
+from support.machine.stalls import Stalls
 
 REGISTERS = ("r0", "r1", "r2", "r3")
 COUNTERS = ("c0", "c1")

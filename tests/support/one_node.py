@@ -32,8 +32,8 @@ from stator_node.features.backups.jobs.service import BackupService
 from stator_node.interfaces import Caller
 from stator_node.memory import ManualClock
 from stator_node.pending import Pending, wait
-from support.memory_store import MemoryStore
-from support.slow_disk import LoopSyncs, SlowDisk
+from support.backups.memory_store import MemoryStore
+from support.storage.slow_disk import LoopSyncs, SlowDisk
 from support.table_bodies import attributes, create_body, keys
 
 ACCOUNT = "123456789012"

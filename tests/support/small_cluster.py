@@ -4,7 +4,7 @@ The pods are what `node.build` makes, over memory stores; the gateway is a `Clus
 Elections are faster than in production, and all share the loop's clock. For faults of disks, clocks
 and networks there is the simulator; this is for what the modules promise when nothing is broken but
 a pod at a time. The record stays in the supervisor's own store, as before it has moved: for the
-system partition there is `simulation/control_world.py`.
+system partition there is `simulation/control/control_world.py`.
 """
 
 from __future__ import annotations
@@ -50,8 +50,8 @@ from stator_node.memory import MemoryItemStore
 from stator_node.pending import Pending, wait
 from stator_node.processes.features import Features
 from stator_node.processes.storage import storage_role
-from support.memory_store import MemoryStore
-from support.scripted_links import LoopClock
+from support.backups.memory_store import MemoryStore
+from support.engine.scripted_links import LoopClock
 from support.virtual_hosts import ExecutorSyncs
 
 FAST = Settings(election_timeout=200, heartbeat_interval=40, clock_drift_max=20, quiesce_after=0)

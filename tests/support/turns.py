@@ -17,11 +17,11 @@ TURNS = 12
 # on two busy cores. The tests of one line have one turn, so they may share a server.
 DEAR = (
     ("clients/test_dax_clients.py", "[java]", 60),
-    ("cluster/test_changes_in_a_bucket.py", "", 60),
-    ("cluster/test_failover.py", "", 70),
-    ("cluster/test_kinesis_client.py", "", 80),
-    ("cluster/test_migration.py", "", 110),
-    ("cluster/test_search_index.py", "", 240),
+    ("cluster/features/test_changes_in_a_bucket.py", "", 60),
+    ("cluster/lost_parts/test_failover.py", "", 70),
+    ("cluster/features/test_kinesis_client.py", "", 80),
+    ("cluster/features/test_migration.py", "", 110),
+    ("cluster/features/test_search_index.py", "", 240),
     ("examples/test_opentofu.py", "", 90),
     ("kubernetes/test_backups_in_a_cluster.py", "", 200),
     ("kubernetes/test_cert_manager.py", "", 150),
@@ -42,7 +42,7 @@ DEAR = (
     ("released/test_side_by_side.py", "5cc1aab", 160),
     ("released/test_side_by_side.py", "a8fa3c1b", 160),
     ("released/test_side_by_side.py", "e30f333", 160),
-    ("simulation/test_migration.py", "two_thousand_shards", 200),
+    ("simulation/migration/test_migration.py", "two_thousand_shards", 200),
 )
 
 

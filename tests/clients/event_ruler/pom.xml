@@ -1,5 +1,5 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
-  <!-- What Judge.java needs; support/java.py has Maven fetch it once. -->
+  <!-- What Judge.java needs; support/machine/java.py has Maven fetch it once. -->
   <modelVersion>4.0.0</modelVersion>
   <groupId>stator.tests</groupId>
   <artifactId>judge</artifactId>

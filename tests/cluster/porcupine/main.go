@@ -1,4 +1,4 @@
-// The second judge: porcupine over the histories of tests/simulation/history.py.
+// The second judge: porcupine over the histories of tests/simulation/histories/history.py.
 //
 // Usage: porcupine [-timeout 60s] [-transactions] history.jsonl
 // Prints a verdict line for each key that is not linearizable or not decided, and one for the whole.

@@ -1,4 +1,4 @@
-// The model of the whole key space, for the histories of tests/simulation/serializability.py.
+// The model of the whole key space, for the histories of tests/simulation/histories/serializability.py.
 // A history that is linearizable with all items as one object is strictly serializable.
 package main
 

@@ -2,16 +2,15 @@
 
 from __future__ import annotations
 
-from interaction import Environment
-
 from stator_core.raft.messages import NORMAL, AppendEntries, Entry, Heartbeat, Quiesce
 from stator_core.raft.state import LONG_AGO
-from support.lone_raft import (
+from support.engine.lone_raft import (
     LoneRaft,
     entries_from,
     follower_of_two,
     leading,
 )
+from support.raft.interaction import Environment
 
 TERM, COMMITTED = 2, 2  # after the election
 

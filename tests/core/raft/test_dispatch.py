@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 import pytest
-from interaction import Environment
 
 from stator_core.raft.messages import Heartbeat, HeartbeatResponse, RequestVote, RequestVoteResponse
 from stator_core.raft.refusals import MessageRefused
-from support.lone_raft import (
+from support.engine.lone_raft import (
     follower_of_two,
     leading,
 )
+from support.raft.interaction import Environment
 
 TERM = 2  # after the election
 

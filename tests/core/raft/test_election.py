@@ -13,7 +13,7 @@ from stator_core.raft.messages import (
     TimeoutNow,
 )
 from stator_core.raft.refusals import MembershipRefused
-from support.lone_raft import (
+from support.engine.lone_raft import (
     LoneRaft,
     change_of,
     entries_from,

@@ -3,7 +3,7 @@
 import pytest
 
 from stator_core.raft.messages import RequestVote
-from support.lone_raft import (
+from support.engine.lone_raft import (
     JOINT_VOTERS,
     LoneRaft,
     change_of,

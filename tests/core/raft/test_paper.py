@@ -7,7 +7,6 @@ is Ongaro, Consensus: Bridging Theory and Practice (2014). Each test names the s
 from __future__ import annotations
 
 import pytest
-from interaction import Environment
 
 from stator_core.raft.messages import (
     AppendEntries,
@@ -22,6 +21,7 @@ from stator_core.raft.messages import (
 )
 from stator_core.raft.raft import Raft
 from stator_core.raft.refusals import LeadershipMoving, NotLeader, TransferRefused
+from support.raft.interaction import Environment
 
 
 def group(size: int = 3, *commands: str) -> Environment:

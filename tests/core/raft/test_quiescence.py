@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import pytest
-from interaction import Environment
 
 from stator_core.raft.messages import (
     AppendEntriesResponse,
@@ -15,12 +14,13 @@ from stator_core.raft.messages import (
 )
 from stator_core.raft.quiescence import may_quiesce
 from stator_core.raft.refusals import NotLeader
-from support.lone_raft import (
+from support.engine.lone_raft import (
     LoneRaft,
     follower_of_two,
     kinds_of,
     leading,
 )
+from support.raft.interaction import Environment
 
 TERM, COMMITTED = 2, 2  # after the election
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import pytest
-from interaction import Environment
 
 from stator_core.raft.membership import Change, ChangeKind, MembershipChange
 from stator_core.raft.memory_storage import MemoryStorage
@@ -30,7 +29,7 @@ from stator_core.raft.refusals import (
     TooMuchUncommitted,
 )
 from stator_core.raft.settings import Settings
-from support.lone_raft import (
+from support.engine.lone_raft import (
     LoneRaft,
     entries_from,
     follower_of_two,
@@ -38,6 +37,7 @@ from support.lone_raft import (
     leading,
     voters,
 )
+from support.raft.interaction import Environment
 
 THREE = Configuration(voters=frozenset({1, 2, 3}))
 

@@ -8,7 +8,8 @@ from __future__ import annotations
 import os
 
 import pytest
-from world import World
+
+from support.raft.world import World
 
 SEEDS = int(os.environ.get("RAFT_SEEDS", "24"))
 ONLY = os.environ.get("RAFT_SEED")

@@ -1,7 +1,6 @@
 """An acknowledgement or a vote leaves only when it is durable, and nothing else costs a write."""
 
 import pytest
-from interaction import Environment
 
 from stator_core.raft.messages import (
     NORMAL,
@@ -11,6 +10,7 @@ from stator_core.raft.messages import (
     Heartbeat,
     RequestVote,
 )
+from support.raft.interaction import Environment
 
 
 @pytest.fixture

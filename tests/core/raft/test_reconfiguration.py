@@ -8,7 +8,7 @@ from stator_core.raft.membership import encode_change
 from stator_core.raft.messages import FOLLOWER, MEMBERSHIP, Entry, HeartbeatResponse, TimeoutNow
 from stator_core.raft.reconfiguration import take_effect
 from stator_core.raft.refusals import LeadershipMoving
-from support.lone_raft import (
+from support.engine.lone_raft import (
     LoneRaft,
     change_of,
     leading,

@@ -1,10 +1,10 @@
 """A refusal says whom to ask, and leaves the replica as it was."""
 
 import pytest
-from interaction import Environment
 
 from stator_core.raft.messages import NO_REPLICA
 from stator_core.raft.refusals import Refusal
+from support.raft.interaction import Environment
 
 
 @pytest.mark.parametrize(

@@ -16,7 +16,7 @@ from stator_core.raft.messages import (
     SnapshotMetadata,
 )
 from stator_core.raft.refusals import MessageRefused
-from support.lone_raft import (
+from support.engine.lone_raft import (
     JOINT_VOTERS,
     entries_from,
     follower_of_two,

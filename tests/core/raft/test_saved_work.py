@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import pytest
-import world
-from interaction import Environment
 
 from stator_core.raft.messages import (
     NORMAL,
@@ -16,6 +14,8 @@ from stator_core.raft.messages import (
 )
 from stator_core.raft.raft import Raft
 from stator_core.raft.settings import Settings
+from support.raft import world
+from support.raft.interaction import Environment
 
 TERM, ELECTED = 2, 2  # the term of the first leader, and the index of its first entry
 SETTINGS = Settings()

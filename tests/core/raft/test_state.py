@@ -12,7 +12,7 @@ from stator_core.raft.messages import (
     TimeoutNow,
 )
 from stator_core.raft.state import RELUCTANT_TIMEOUTS
-from support.lone_raft import (
+from support.engine.lone_raft import (
     LoneRaft,
     change_of,
     follower_of_two,

@@ -5,9 +5,10 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from interaction import Environment
 
-TRANSCRIPTS = sorted((Path(__file__).parent / "testdata").glob("*.txt"))
+from support.raft.interaction import Environment
+
+TRANSCRIPTS = sorted((Path(__file__).parent / "testdata").glob("*/*.txt"))
 SEPARATOR = "----"
 
 

@@ -10,7 +10,7 @@ import pytest
 
 from stator_node.api.access_key_forms import ENVIRONMENT_VARIABLE
 from stator_node.api.access_keys import AccessKey, AccessKeys, AccessKeysRefused
-from support.file_descriptors import no_descriptor_left
+from support.machine.file_descriptors import no_descriptor_left
 
 
 @pytest.fixture

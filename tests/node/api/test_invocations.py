@@ -17,7 +17,7 @@ from stator_node.cli import commands
 from stator_node.clock import SystemClock
 from stator_node.processes.client_servers import ClientServers
 from support import blackbox
-from support.small_table import SmallTable
+from support.api.small_table import SmallTable
 
 ON = "--deduplicate-retries"
 ID = "amz-sdk-invocation-id"

@@ -19,8 +19,8 @@ from stator_node.clock import SystemClock
 from stator_node.processes.client_servers import ClientServers
 from stator_node.roles.role import CannotStart
 from stator_node.roles.settings import LocalSettings
-from support.certificates import Authority
-from support.small_table import SmallTable
+from support.api.small_table import SmallTable
+from support.machine.certificates import Authority
 
 HEALTHY = b"GET / HTTP/1.1\r\nHost: localhost\r\n\r\n"
 

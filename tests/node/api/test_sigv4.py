@@ -21,7 +21,7 @@ from stator_node.api.access_keys import AccessKey, AccessKeys
 from stator_node.api.sigv4 import SignatureVerifier
 from stator_node.interfaces import Caller
 from stator_node.memory import ManualClock
-from support.http_wire import ACCESS_KEY, REGION, SECRET, Signed, received, sign
+from support.api.http_wire import ACCESS_KEY, REGION, SECRET, Signed, received, sign
 
 CALLER = Caller(ACCESS_KEY, "111122223333", REGION)
 UNKNOWN = "The security token included in the request is invalid."

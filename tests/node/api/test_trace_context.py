@@ -16,7 +16,7 @@ from stator_node.clock import SystemClock
 from stator_node.pending import Pending
 from stator_node.processes.client_servers import ClientServers
 from support import blackbox
-from support.small_table import SmallTable
+from support.api.small_table import SmallTable
 from support.traces import CLIENT_SPAN, SpanCollector, traceparent
 
 

@@ -14,7 +14,7 @@ import yaml
 
 from stator_node.cli import commands, dynamodb_local
 from support import blackbox
-from support.control_plane import table_body
+from support.api.control_plane import table_body
 
 JAVA = "-Djava.library.path=./DynamoDBLocal_lib -jar DynamoDBLocal.jar"
 DOCKERFILE = (blackbox.ROOT / "Dockerfile").read_text()

@@ -4,7 +4,7 @@ import pytest
 
 from stator_node.cli.endpoint import Endpoint, Refused, Unanswered
 from support.blackbox import ACCESS_KEY, SECRET
-from support.certificates import Authority
+from support.machine.certificates import Authority
 
 
 @pytest.mark.long

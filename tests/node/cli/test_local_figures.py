@@ -7,7 +7,7 @@ import socket
 import pytest
 
 from support.blackbox import ServerFailed, boto3_client, boto3_streams, free_port, wait_for
-from support.metrics_page import scraped
+from support.monitoring.metrics_page import scraped
 
 KEY = {"pk": {"S": "a"}}
 

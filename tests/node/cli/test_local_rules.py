@@ -5,7 +5,7 @@ import time
 import pytest
 
 from stator_node.cli import commands
-from support.strict_server import AWAY, HOME, QUICK, STRICT, refusal, serving
+from support.api.strict_server import AWAY, HOME, QUICK, STRICT, refusal, serving
 from support.table_bodies import DAY, HOUR, attributes, create_body, index
 
 EXCEEDED = "LimitExceededException: Subscriber limit exceeded: "

@@ -13,8 +13,8 @@ import pytest
 from fake_api import FakeApi
 from fake_cluster import pool_body
 from running_operator import address, process
+from support.api.control_plane import table_body
 from support.blackbox import ROOT, Stator, boto3_client, surely, wait_until_active
-from support.control_plane import table_body
 
 pytestmark = [pytest.mark.long, pytest.mark.thorough]
 

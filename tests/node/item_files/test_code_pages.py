@@ -2,7 +2,7 @@
 
 import pytest
 
-from support.item_files import fault_in, items_in, question_in, thing
+from support.backups.item_files import fault_in, items_in, question_in, thing
 
 
 @pytest.mark.parametrize(

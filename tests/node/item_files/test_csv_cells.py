@@ -2,7 +2,7 @@
 
 import pytest
 
-from support.item_files import fault_in
+from support.backups.item_files import fault_in
 
 
 @pytest.mark.parametrize(

@@ -4,7 +4,7 @@ import pytest
 
 from stator_node.item_files.csv_header import HEAD_ROWS, Header, find_header
 from stator_node.item_files.rows import Unreadable
-from support.file_rows import read
+from support.backups.file_rows import read
 
 
 @pytest.mark.parametrize(

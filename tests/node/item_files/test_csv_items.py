@@ -3,7 +3,7 @@
 import pytest
 
 from stator_node.item_files.schemas import Key, Schema
-from support.item_files import fault_in, items_in, question_in, thing
+from support.backups.item_files import fault_in, items_in, question_in, thing
 
 BOTH = [thing("a", n=1), thing("b")]
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from support.file_rows import boat, read
+from support.backups.file_rows import boat, read
 
 CLEAN = 'name,berth,crew\nMöwe,12.5,"Ada ""A"" Jo"\nLena,,\n'
 ITEMS = [boat("Möwe", 12.5, crew='Ada "A" Jo'), boat("Lena")]

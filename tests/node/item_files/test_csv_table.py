@@ -2,7 +2,7 @@
 
 import pytest
 
-from support.file_rows import boat, read
+from support.backups.file_rows import boat, read
 
 
 @pytest.mark.parametrize("second", ["crew,name", "name,flag", "\ufeffflag,Name"])

@@ -2,7 +2,7 @@
 
 import pytest
 
-from support.item_files import items_in, question_in
+from support.backups.item_files import items_in, question_in
 
 ROWS = "pk;part;stock\na;Bolt;1.200,5\nb;Nut;800\n"
 

@@ -5,7 +5,7 @@ from decimal import Decimal
 import pytest
 
 from stator_node.features.backups.files.writing import item_line
-from support.file_rows import EVERY_TYPE, boat, read
+from support.backups.file_rows import EVERY_TYPE, boat, read
 
 PIP = '{Item:{name:"Pip",berth:12.}}'
 

@@ -8,8 +8,8 @@ import zstandard
 
 from stator_node.features.backups.files.writing import item_line
 from stator_node.item_files.schemas import Key, Schema
-from support.file_rows import EVERY_TYPE, read_chunks
-from support.item_files import BYTES_MAX, checked, fault_in, items_in, opened, thing
+from support.backups.file_rows import EVERY_TYPE, read_chunks
+from support.backups.item_files import BYTES_MAX, checked, fault_in, items_in, opened, thing
 
 BOATS = Schema("Boats", {"": (Key("name", "S", False),)})
 

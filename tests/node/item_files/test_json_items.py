@@ -5,7 +5,7 @@ import json
 import pytest
 
 from stator_node.item_files.schemas import Key, Schema
-from support.item_files import checked, fault_in, items_in, question_in, thing
+from support.backups.item_files import checked, fault_in, items_in, question_in, thing
 
 A, B = '{"pk": {"S": "a"}, "n": {"N": "1"}}', '{"pk": {"S": "b"}}'
 BOTH = [thing("a", n=1), thing("b")]

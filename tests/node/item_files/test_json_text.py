@@ -3,7 +3,7 @@
 import pytest
 
 from stator_node.item_files.json_text import WrongText, line_of, read, written
-from support.console_items import DIGITS
+from support.console.console_items import DIGITS
 
 
 def test_a_number_keeps_its_digits_and_is_no_string():

@@ -2,7 +2,7 @@
 
 import pytest
 
-from support.item_files import checked, fault_in, items_in, question_in
+from support.backups.item_files import checked, fault_in, items_in, question_in
 
 
 def file_of(delimiter, *numbers, other="x"):

@@ -4,7 +4,7 @@ import pytest
 
 from stator_node.item_files.json_text import written
 from stator_node.item_files.plain_items import plain_item
-from support.item_files import fault_in, items_in, thing
+from support.backups.item_files import fault_in, items_in, thing
 
 
 def test_only_an_item_with_sets_or_binaries_has_the_member():

@@ -18,8 +18,8 @@ from stator_node.pending import Pending
 from stator_node.processes.client_servers import ClientServers
 from stator_node.roles.role import CannotStart
 from stator_node.roles.settings import LocalSettings
+from support.api.small_table import SmallTable
 from support.blackbox import AUTHORIZATION
-from support.small_table import SmallTable
 
 
 def settings(port: int = 0, grpc_port: int = 0) -> LocalSettings:

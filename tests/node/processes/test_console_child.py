@@ -9,9 +9,9 @@ import pytest
 from stator_node.cli.commands import parse
 from stator_node.processes.console_child import words_of
 from support.blackbox import READY, ROOT, Stator, boto3_client, free_port, wait_for
-from support.certificates import Authority
-from support.closed_console import console_of
-from support.console_visitor import Visitor
+from support.console.closed_console import console_of
+from support.console.console_visitor import Visitor
+from support.machine.certificates import Authority
 
 
 def test_it_listens_where_its_server_does_but_never_plainly_beside_tls():

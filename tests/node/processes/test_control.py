@@ -23,7 +23,7 @@ from stator_node.processes.control import cluster_control
 from stator_node.processes.features import Features
 from stator_node.processes.local import local_control
 from support.blackbox import free_port
-from support.dax_clusters import NEW
+from support.cache.dax_clusters import NEW
 from support.table_bodies import create_body
 
 CALLER = Caller("key", "111122223333", "eu-west-1")

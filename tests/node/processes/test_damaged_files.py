@@ -24,8 +24,8 @@ from stator_node.processes.local_zones import is_dispensable
 from stator_node.roles.control import ClusterData
 from stator_node.roles.role import CannotStart
 from stator_node.roles.settings import NodeSettings
-from support.damaged_files import flip
 from support.small_cluster import CLUSTER, SmallCluster
+from support.storage.damaged_files import flip
 from support.virtual_hosts import run
 
 

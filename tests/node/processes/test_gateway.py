@@ -1,4 +1,4 @@
-"""`stator gateway` by itself. With its cluster: tests/cluster/test_separate_processes.py."""
+"""`stator gateway` by itself. With its cluster: tests/cluster/engine/test_separate_processes.py."""
 
 import asyncio
 import socket

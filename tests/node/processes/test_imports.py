@@ -5,8 +5,8 @@ from __future__ import annotations
 import re
 from contextlib import closing
 
+from support.api.control_plane import table_body
 from support.blackbox import Connection, Stator
-from support.control_plane import table_body
 
 # Patterns of modules and packages, by what needs them. `stator_` is left out of our own.
 NEEDED_BY = {

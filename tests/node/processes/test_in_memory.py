@@ -9,7 +9,7 @@ import pytest
 from stator_node.cli import commands
 from stator_node.processes import in_memory
 from support import blackbox
-from support.control_plane import table_body
+from support.api.control_plane import table_body
 
 
 def test_a_start_removes_abandoned_folders_and_no_others(tmp_path):

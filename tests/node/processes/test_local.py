@@ -6,8 +6,8 @@ from contextlib import closing
 
 import pytest
 
+from support.api.control_plane import attributes, index, table_body
 from support.blackbox import Connection, Start
-from support.control_plane import attributes, index, table_body
 
 
 @pytest.mark.long

@@ -18,7 +18,7 @@ from stator_node.roles.settings import SeedFile
 from stator_node.roles.steps import OwnClient
 from stator_node.testing.servers import Servers
 from support import blackbox
-from support.control_plane import table_body
+from support.api.control_plane import table_body
 
 TABLES = {"Things": table_body(TableName="Things")}
 ITEM = {"pk": {"S": "a"}, "size": {"N": "1.5"}}

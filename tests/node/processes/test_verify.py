@@ -26,8 +26,8 @@ from stator_node.engine.storage.rocksdb import RocksItemStore
 from stator_node.engine.tables.catalog import TABLE_PREFIX, Catalog
 from stator_node.interfaces import Operation
 from stator_node.processes.verify import run, verify
-from support.damaged_files import copy_of, flip
 from support.one_node import item, table_body
+from support.storage.damaged_files import copy_of, flip
 from support.table_bodies import index
 
 ITEMS = 60

@@ -15,7 +15,7 @@ from stator_node.processes.verify import run
 from support import virtual_hosts
 from support.one_node import item, key, table_body
 from support.small_cluster import SmallCluster
-from support.stored_folders import entries, lay
+from support.storage.stored_folders import entries, lay
 from support.table_bodies import index
 
 

@@ -19,7 +19,7 @@ ITEMS = [{"pk": {"S": str(number)}} for number in range(60)]
 SERVER = """
 import dataclasses, sys
 from stator_node.cli import commands
-from support.control_plane import table_body
+from support.api.control_plane import table_body
 
 async def fill(client):
     await client.call("CreateTable", table_body(TableName="Filled"))

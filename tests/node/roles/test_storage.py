@@ -1,7 +1,7 @@
 """A problem that a feature notes in the storage role reaches the supervisor."""
 
 from stator_core.problems import Cause
-from support.lone_pod import on_lone_pod
+from support.engine.lone_pod import on_lone_pod
 
 
 @on_lone_pod

@@ -16,7 +16,7 @@ from stator_core.exposition import Family, Histogram, by, one
 from stator_node.telemetry.metrics import Metrics
 from stator_node.telemetry.settings import Collector, TelemetrySettings
 from support.blackbox import Connection, free_port, wait_for
-from support.metrics_page import pushed
+from support.monitoring.metrics_page import pushed
 from support.traces import SpanCollector
 
 

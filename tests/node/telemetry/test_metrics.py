@@ -12,7 +12,7 @@ import pytest
 
 from stator_core.exposition import Family, one
 from stator_node.telemetry.metrics import Metrics
-from support.metrics_page import MetricsPage
+from support.monitoring.metrics_page import MetricsPage
 
 
 def test_the_loop_turns_while_a_page_is_written_and_scrapes_share_it():

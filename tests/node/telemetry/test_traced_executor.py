@@ -9,7 +9,7 @@ import pytest
 from stator_core.errors import ServiceUnavailable, ValidationException
 from stator_node.pending import Pending
 from stator_node.telemetry.traced_executor import tables_of
-from support.small_table import SmallTable
+from support.api.small_table import SmallTable
 from support.traces import CLIENT_SPAN, MemoryTracer
 
 PUT = {"TableName": "Music", "Item": {"pk": {"S": "secret"}}}

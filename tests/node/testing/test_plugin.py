@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from support.blackbox import free_port, wait_for
-from support.process_tree import descendants_of, is_running
+from support.machine.process_tree import descendants_of, is_running
 
 pytest_plugins = ["pytester"]
 

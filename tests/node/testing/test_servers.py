@@ -12,7 +12,7 @@ import pytest
 
 from stator_node.testing.servers import Servers, StatorFailed
 from support.blackbox import Connection, wait_for
-from support.process_tree import children_of, is_running
+from support.machine.process_tree import children_of, is_running
 
 pytestmark = pytest.mark.long
 

@@ -4,7 +4,7 @@ import pytest
 
 from real_supervisor import NAMESPACE, POOL, play
 from resource_changes import an_object
-from sample_backups import body_of
+from samples.sample_backups import body_of
 from stator_operator.backups.allowed_targets import check_export
 from stator_operator.backups.outcome import Blocked
 from stator_operator.kubernetes.conditions import condition_of

@@ -2,7 +2,7 @@
 
 import pytest
 
-from sample_backups import body_of
+from samples.sample_backups import body_of
 from stator_operator.backups.backup_plan import blocked
 from stator_operator.backups.outcome import Blocked
 

@@ -4,7 +4,7 @@ from datetime import UTC, datetime
 
 import pytest
 
-from sample_backups import body_of
+from samples.sample_backups import body_of
 from stator_core.clock import stamp_at
 from stator_operator.backups.export_plan import PERIOD, plan, token
 from stator_operator.backups.outcome import Blocked, status_of

@@ -6,7 +6,7 @@ from datetime import timedelta
 import pytest
 
 from real_supervisor import NAMESPACE, play
-from sample_backups import body_of
+from samples.sample_backups import body_of
 from stator_core.errors import ValidationException
 from stator_node.engine.object_store.bucket import KeyMissing, StoreFailed
 from stator_node.engine.storage.pool_key import PoolKey
@@ -17,8 +17,8 @@ from stator_operator.backups.reconcile import concerned
 from stator_operator.kubernetes.conditions import condition_of
 from stator_operator.kubernetes.work_queue import Key
 from stator_operator.tables.adoption import TableAdoption
-from support.archived_pool import ArchivedPool
-from support.memory_store import at_once
+from support.backups.archived_pool import ArchivedPool
+from support.backups.memory_store import at_once
 from support.small_cluster import CALLER
 from table_specs import vector_index
 

@@ -4,7 +4,7 @@ from datetime import datetime, timedelta
 
 import pytest
 
-from sample_backups import body_of
+from samples.sample_backups import body_of
 from stator_operator.backups import rehearsal_plan, scheduled_plan
 from stator_operator.backups.outcome import Blocked
 from stator_operator.backups.schedule import Runs, runs

@@ -9,12 +9,12 @@ from datetime import UTC, datetime
 import pytest
 
 from real_supervisor import NAMESPACE, POOL, play
-from sample_backups import body_of
+from samples.sample_backups import body_of
 from stator_core.times import time_text
 from stator_operator.kubernetes.conditions import condition_of
 from stator_operator.kubernetes.work_queue import Key
-from support.memory_store import MemoryBucket
-from support.scripted_links import LoopClock
+from support.backups.memory_store import MemoryBucket
+from support.engine.scripted_links import LoopClock
 
 pytestmark = pytest.mark.long
 

@@ -2,7 +2,7 @@
 
 from datetime import UTC, datetime
 
-from sample_backups import body_of
+from samples.sample_backups import body_of
 from stator_operator.backups.scheduled_plan import plan
 
 NOW = datetime(2026, 1, 9, 12, tzinfo=UTC)

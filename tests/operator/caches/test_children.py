@@ -1,7 +1,7 @@
 """A Cache's children: what selects its pods, who is admitted, and flags that a gateway takes."""
 
-from sample_cache import cache_body
-from sample_pool import a_pool
+from samples.sample_cache import cache_body
+from samples.sample_pool import a_pool
 from stator_core.features.cache.rules import CacheRules
 from stator_node.cli.commands import parse
 from stator_node.features.cache.flags import CacheSettings

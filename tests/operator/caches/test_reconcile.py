@@ -10,8 +10,8 @@ import pytest
 from fake_api import FakeApi, refusal
 from fake_cluster import NOON, FakeSupervisor, Operators, pool_body, settle
 from pool_scenes import change, pool_of
-from sample_cache import cache_body
-from sample_pool import SETTINGS
+from samples.sample_cache import cache_body
+from samples.sample_pool import SETTINGS
 from stator_core.services import ServiceError
 from stator_node.features.cache.clusters import Clusters
 from stator_node.features.cache.operator_requests import put_caches, wait_for_changes
@@ -25,8 +25,8 @@ from stator_operator.kubernetes.conditions import condition_of
 from stator_operator.kubernetes.work_queue import Key
 from stator_operator.pools.supervisor_client import SupervisorRefused
 from support import virtual_hosts
-from support.dax_clusters import NEW, ttl
-from support.scripted_links import LoopClock
+from support.cache.dax_clusters import NEW, ttl
+from support.engine.scripted_links import LoopClock
 from support.small_cluster import CALLER
 
 KEY, SHOP = Key("Cache", "music", "shop"), {"ClusterName": "shop"}

@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from sample_pool import SETTINGS, a_pool
+from samples.sample_pool import SETTINGS, a_pool
 from stator_node.engine.transport.tls_files import TlsFiles, for_listening
 from stator_node.features.operator_api.http_messages import Members, OperatorRequest
 from stator_node.features.operator_api.server import OperatorServer

@@ -4,7 +4,7 @@ from datetime import UTC, datetime
 
 import pytest
 
-from sample_regions import AP, EU, US, global_table_spec, strong_spec
+from samples.sample_regions import AP, EU, US, global_table_spec, strong_spec
 from stator_operator.backups.outcome import status_of
 from stator_operator.global_tables import plan
 from stator_operator.kubernetes.conditions import condition_of

@@ -10,7 +10,7 @@ import pytest
 from fake_api import FakeApi
 from real_supervisor import NAMESPACE, POOL, Kept, play
 from resource_changes import an_object
-from sample_regions import AP, EU, REGION, US, global_table_spec, strong_spec
+from samples.sample_regions import AP, EU, REGION, US, global_table_spec, strong_spec
 from stator_node.features.global_tables.links.calls import RegionUnreachable
 from stator_node.features.global_tables.membership.service import GlobalTables
 from stator_node.features.global_tables.node_requests import ReplicationRequests

@@ -2,8 +2,8 @@
 
 import pytest
 
-from sample_backups import ARCHIVE
-from sample_pool import a_pool
+from samples.sample_backups import ARCHIVE
+from samples.sample_pool import a_pool
 from stator_node.cli.commands import parse
 from stator_operator.objects.stateful_set import stateful_set
 from stator_operator.objects.supervisor import supervisor_deployment

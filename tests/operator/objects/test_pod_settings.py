@@ -13,14 +13,14 @@ import threading
 import pytest
 
 from released import releases
-from sample_pool import a_pool
+from samples.sample_pool import a_pool
 from stator_operator.objects.gateway_deployment import gateway_deployment
 from stator_operator.objects.pod import CA_BUNDLE_PATH, TRUST_VARIABLES
 from stator_operator.objects.stateful_set import stateful_set
 from stator_operator.objects.supervisor import supervisor_deployment
 from stator_operator.pools.planning.plan import common_children
 from support.blackbox import ROOT
-from support.certificates import Authority
+from support.machine.certificates import Authority
 
 WORKLOADS = [
     gateway_deployment,

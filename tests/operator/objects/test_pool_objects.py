@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from sample_pool import SETTINGS, a_pool
+from samples.sample_pool import SETTINGS, a_pool
 from stator_node.cli.commands import parse
 from stator_node.cli.settings import DrainSettings
 from stator_node.engine.storage.memory_budget import DEFAULT_BYTES

@@ -2,8 +2,8 @@
 
 import pytest
 
-from sample_pool import a_pool
-from sample_regions import EU, REGION
+from samples.sample_pool import a_pool
+from samples.sample_regions import EU, REGION
 from stator_node.cli.commands import parse
 from stator_operator.objects.gateway_deployment import gateway_deployment
 from stator_operator.objects.stateful_set import stateful_set

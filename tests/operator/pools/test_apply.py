@@ -10,7 +10,7 @@ from aiohttp import web
 
 from fake_api import Asked, FakeApi, Object, refusal
 from fake_cluster import FakeSupervisor
-from sample_pool import a_pool
+from samples.sample_pool import a_pool
 from stator_operator.kubernetes.applied import Applied
 from stator_operator.kubernetes.errors import Unavailable
 from stator_operator.kubernetes.work_queue import Key

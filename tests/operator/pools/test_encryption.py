@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from sample_pool import a_pool, observed, with_node, with_pod
+from samples.sample_pool import a_pool, observed, with_node, with_pod
 from stator_node.features.encryption.status import facts
 from stator_operator.kubernetes.event_reasons import EVENTS
 from stator_operator.pools.encryption import LOCKED, encryption_conditions

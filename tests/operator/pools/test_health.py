@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from sample_pool import a_pool, observed, with_node, with_pod
+from samples.sample_pool import a_pool, observed, with_node, with_pod
 from stator_core.problems import Cause, PartProblem
 from stator_operator.kubernetes.event_reasons import changes
 from stator_operator.pools.planning.actions import DeleteClaim

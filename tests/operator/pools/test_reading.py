@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from sample_pool import a_pool
+from samples.sample_pool import a_pool
 from stator_operator import naming
 from stator_operator.objects.stateful_set import stateful_set
 from stator_operator.pools.observation import Departure, ObservedClaim, ObservedNode

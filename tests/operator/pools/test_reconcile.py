@@ -12,7 +12,7 @@ from aiohttp import web
 from fake_api import Asked, FakeApi, Object, refusal
 from fake_cluster import NOON, MovingSupervisor, Operators, pool_body, settle
 from pool_scenes import change, condition, events, play, pool_of
-from sample_pool import BODY
+from samples.sample_pool import BODY
 from stator_operator.kubernetes.errors import RoleLacksRule
 from support import virtual_hosts
 from support.variants import thorough_but

@@ -13,7 +13,7 @@ from aiohttp import web
 from fake_api import Asked, FakeApi, Object, refusal
 from fake_cluster import KEY, NOON, MovingSupervisor, Operators
 from pool_scenes import change, condition, events, play, pool_of
-from sample_pool import BODY
+from samples.sample_pool import BODY
 from scaling_world import scaling
 from stator_operator.kubernetes.errors import RoleLacksRule, Unavailable
 from stator_operator.pools.supervisor_client import Members

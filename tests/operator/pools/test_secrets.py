@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from sample_pool import BODY, SETTINGS, a_pool
+from samples.sample_pool import BODY, SETTINGS, a_pool
 from stator_node.api.access_key_forms import parse_file
 from stator_operator.certificates.x509 import bundle_parts
 from stator_operator.pools.planning.actions import Apply

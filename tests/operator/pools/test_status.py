@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from sample_backups import ARCHIVE
-from sample_pool import a_pool, observed, outdated, with_claim, with_node, with_pod
+from samples.sample_backups import ARCHIVE
+from samples.sample_pool import a_pool, observed, outdated, with_claim, with_node, with_pod
 from stator_operator.pools.observation import Departure, ObservedArchive, ObservedPool
 from stator_operator.pools.planning.plan import plan
 from stator_operator.pools.pod_reading import obstacle_of

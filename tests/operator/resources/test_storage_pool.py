@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import copy
 
-from sample_pool import BODY, SETTINGS, a_pool
+from samples.sample_pool import BODY, SETTINGS, a_pool
 from stator_operator.resources.storage_pool import pool_of
 
 

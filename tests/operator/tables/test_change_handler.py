@@ -23,7 +23,7 @@ from stator_core.features.operator_api.specs.table_objects import desired_body
 from stator_operator.kubernetes.errors import ApiError
 from stator_operator.tables.change_plan import change_request_of, decide
 from stator_operator.tables.object import FINALIZER
-from support.access_policies import deny, document
+from support.access.access_policies import deny, document
 from support.table_bodies import attributes, create_body, index
 from support.vectors import vector_index
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from sample_table import ending, table_body, with_metadata
+from samples.sample_table import ending, table_body, with_metadata
 from stator_core.features.operator_api.specs.table_objects import desired_body
 from stator_operator.tables.change_plan import (
     ChangeRequest,

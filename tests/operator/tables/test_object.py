@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from sample_table import an_entry, ending, table_body
+from samples.sample_table import an_entry, ending, table_body
 from stator_core.features.operator_api.specs import desired_table
 from stator_operator.tables.object import FINALIZER, desired_state, owning_table, table_object
 from table_specs import rich

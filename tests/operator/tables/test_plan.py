@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from sample_table import (
+from samples.sample_table import (
     NOBODYS,
     a_table,
     an_entry,

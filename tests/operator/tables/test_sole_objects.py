@@ -3,7 +3,7 @@
 from collections import Counter
 
 from real_supervisor import NAMESPACE, play
-from sample_backups import body_of
+from samples.sample_backups import body_of
 from stator_operator.kubernetes.work_queue import Key
 
 NAMES = [f"table-{number}" for number in range(9)]

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from sample_table import COUNTS, DESCRIPTION, NOBODYS, an_entry, observed, table_body
+from samples.sample_table import COUNTS, DESCRIPTION, NOBODYS, an_entry, observed, table_body
 from stator_operator.kubernetes.event_reasons import EVENTS
 from stator_operator.pools.planning.actions import Waiting
 from stator_operator.tables.plan import plan

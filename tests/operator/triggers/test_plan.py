@@ -6,7 +6,7 @@ import pytest
 
 from real_supervisor import NOON
 from resource_changes import an_object
-from sample_trigger import trigger_spec
+from samples.sample_trigger import trigger_spec
 from stator_operator.backups.outcome import Blocked, status_of
 from stator_operator.triggers import plan
 

@@ -9,13 +9,13 @@ import pytest
 from fake_api import FakeApi
 from real_supervisor import NAMESPACE, POOL, Kept
 from resource_changes import an_object, pool_spec
-from sample_trigger import HEADER, QUEUE, SERVICE, trigger_spec
+from samples.sample_trigger import HEADER, QUEUE, SERVICE, trigger_spec
 from stator_core.features.triggers.outcomes import Outcome
 from stator_core.times import time_text
 from stator_operator.kubernetes.conditions import condition_of
 from support import virtual_hosts
 from support.small_cluster import SmallCluster
-from support.triggering import AWAY, Function, Triggering, poisoned
+from support.triggers.triggering import AWAY, Function, Triggering, poisoned
 
 OWNER = f"{NAMESPACE}/one"
 STREAM = {"streamEnabled": True, "streamViewType": "NEW_AND_OLD_IMAGES"}

@@ -5,7 +5,7 @@ import base64
 import pytest
 
 from resource_changes import an_object
-from sample_trigger import HEADER, SERVICE, trigger_spec
+from samples.sample_trigger import HEADER, SERVICE, trigger_spec
 from stator_operator.backups.outcome import Blocked
 from stator_operator.triggers.target import target_of
 

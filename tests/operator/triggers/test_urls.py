@@ -6,7 +6,7 @@ from collections import defaultdict
 import pytest
 
 from resource_changes import an_object
-from sample_trigger import QUEUE, SERVICE, trigger_spec
+from samples.sample_trigger import QUEUE, SERVICE, trigger_spec
 from stator_operator.backups.outcome import Blocked
 from stator_operator.triggers import urls
 

@@ -13,7 +13,7 @@ from stator_core.model.formats import item_format
 from stator_core.model.keys import keys
 from stator_core.model.tables.table import IndexProjection, KeyAttribute, KeySchema
 from stator_core.model.values.item import item_size
-from support.partition_states import INDEXED, MUSIC
+from support.engine.partition_states import INDEXED, MUSIC
 
 TABLE, HELD, ORIGIN = INDEXED, MUSIC.descriptor, Origin(10, 20, 100)
 INDEX = replace(TABLE.global_indexes[0], key_schema=KeySchema((KeyAttribute("year", "N"),), ()))

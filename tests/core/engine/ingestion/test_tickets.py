@@ -17,7 +17,7 @@ from stator_core.engine.partitions.changes import apply_change, learner_body
 from stator_core.engine.partitions.descriptor import Generation
 from stator_core.model.formats.entry_format import EntryKind, EntryRefused
 from stator_core.model.tables.table import Fill
-from support.partition_states import INDEXED, MUSIC, split
+from support.engine.partition_states import INDEXED, MUSIC, split
 
 FILLED = replace(MUSIC, table=MUSIC.table.changed(fill=Fill()))
 DONE = replace(MUSIC, table=MUSIC.table.changed(fill=Fill(is_done=True)))

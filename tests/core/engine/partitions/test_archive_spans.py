@@ -9,7 +9,7 @@ from stator_core.engine.partitions.archive_spans import Span
 from stator_core.engine.partitions.state import FeedCursor, archive_consumer
 from stator_core.model.formats.entry_format import EntryKind
 from stator_core.model.tables import table
-from support.partition_states import MUSIC, described, followed
+from support.engine.partition_states import MUSIC, described, followed
 
 ARCHIVED = MUSIC.table.changed(archive_line="owner/line", recovery_days=7)
 EIGHTH = 2**61

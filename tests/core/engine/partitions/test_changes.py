@@ -42,7 +42,7 @@ from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.replication import Replication
 from stator_core.model.tables.table import Fill, Table, TimeToLive
 from stator_core.raft.messages import Configuration
-from support.partition_states import (
+from support.engine.partition_states import (
     INDEXED,
     MUSIC,
     STAMP,

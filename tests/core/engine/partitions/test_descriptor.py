@@ -29,7 +29,7 @@ from stator_core.engine.partitions.descriptor import (
     with_learner,
 )
 from stator_core.model.keys.key_format import HASH_SPACE
-from support.member_changes import entering_joint, leaving_joint, without_replica
+from support.engine.member_changes import entering_joint, leaving_joint, without_replica
 
 MUSIC = new_partition(7, "Music", 3, WHOLE_SPACE, ("n1", "n2", "n3"))
 places = st.integers(0, HASH_SPACE - 1)

@@ -18,8 +18,8 @@ from stator_core.engine.partitions.state import (
 from stator_core.model.feeds import stream_shards
 from stator_core.model.feeds.stream import horizon_at
 from stator_core.model.feeds.stream_shards import Shards
-from support.partition_states import MUSIC, described, streaming
-from support.small_stream import LABEL, NOW, music
+from support.engine.partition_states import MUSIC, described, streaming
+from support.requests.small_stream import LABEL, NOW, music
 
 HOUR = 3_600_000
 MINUTE = 60_000

@@ -21,7 +21,7 @@ from stator_core.model.tables.table import (
     to_json,
 )
 from stator_core.model.values.item import item_size
-from support.partition_states import INDEXED, MUSIC
+from support.engine.partition_states import INDEXED, MUSIC
 
 PK, SK, YEAR = (KeyAttribute(name, "S") for name in ("pk", "sk", "year"))
 LOCAL = Index("local", "LOCAL", 77, KeySchema((PK,), (YEAR,)), IndexProjection("KEYS_ONLY"))

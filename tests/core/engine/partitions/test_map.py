@@ -27,7 +27,7 @@ from stator_core.engine.partitions.map import (
     from_reports,
 )
 from stator_core.model.keys.key_format import HASH_SPACE
-from support.member_changes import entering_joint, leaving_joint
+from support.engine.member_changes import entering_joint, leaving_joint
 
 MUSIC = new_partition(7, "Music", 3, WHOLE_SPACE, ("n1", "n2", "n3"))
 EMPTY = PartitionMap(3)

@@ -35,7 +35,7 @@ from stator_core.engine.partitions.state import (
 from stator_core.model.formats.entry_format import EntryKind, EntryRefused
 from stator_core.model.tables.table import TimeToLive
 from stator_core.raft.messages import Configuration
-from support.partition_states import (
+from support.engine.partition_states import (
     INDEXED,
     MUSIC,
     STAMP,

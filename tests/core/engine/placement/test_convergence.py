@@ -22,8 +22,8 @@ from stator_core.engine.placement.types import (
     Specification,
     TableSpecification,
 )
-from support.placement_invariants import check_plan, check_settled, check_world, converge
-from support.placement_world import GIB, Group, Machine, World
+from support.engine.placement_invariants import check_plan, check_settled, check_world, converge
+from support.engine.placement_world import GIB, Group, Machine, World
 
 picks = st.integers(0, 1_000)
 

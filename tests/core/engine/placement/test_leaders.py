@@ -6,7 +6,7 @@ import pytest
 
 from stator_core.engine.placement.planner import explain, plan
 from stator_core.engine.placement.types import Action, InFlight, TransferLeader
-from support.placement_world import World
+from support.engine.placement_world import World
 
 THREE = {"a1": "a", "b1": "b", "c1": "c"}
 

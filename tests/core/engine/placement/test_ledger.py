@@ -16,7 +16,7 @@ from stator_core.engine.placement.types import (
     TransferLeader,
 )
 from stator_core.engine.placement.view import ClusterView
-from support.placement_world import GIB, World
+from support.engine.placement_world import GIB, World
 
 SIX = {"a1": "a", "a2": "a", "b1": "b", "b2": "b", "c1": "c", "c2": "c"}
 EPOCHS = Epochs(1, 1)

@@ -12,7 +12,7 @@ from stator_core.engine.placement.types import (
     TableSpecification,
     TransferLeader,
 )
-from support.placement_world import GIB, World
+from support.engine.placement_world import GIB, World
 
 SIX = {"a1": "a", "a2": "a", "b1": "b", "b2": "b", "c1": "c", "c2": "c"}
 

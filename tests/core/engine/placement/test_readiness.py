@@ -13,9 +13,9 @@ from stator_core.engine.placement.readiness import partitions_needed, partitions
 from stator_core.engine.placement.tables import even_ranges
 from stator_core.engine.placement.types import Configuration, SplitPartition, TableSpecification
 from stator_core.model.tables.table import Throughput
-from support.placement_invariants import converge, leader_node
-from support.placement_world import World
-from support.scripted_links import music
+from support.engine.placement_invariants import converge, leader_node
+from support.engine.placement_world import World
+from support.engine.scripted_links import music
 
 TWELVE = {f"{zone}{number}": zone for zone in "abc" for number in range(1, 5)}
 

@@ -7,7 +7,7 @@ from stator_core.engine.placement.ledger import Ledger
 from stator_core.engine.placement.receivers import Receivers
 from stator_core.engine.placement.types import AddLearner, Configuration
 from stator_core.engine.placement.view import ClusterView
-from support.placement_world import GIB, World
+from support.engine.placement_world import GIB, World
 
 
 def ledger_with_c2_busy() -> Ledger:

@@ -16,8 +16,8 @@ from stator_core.engine.placement.types import (
     RemoveReplica,
     TransferLeader,
 )
-from support.member_changes import entering_joint
-from support.placement_world import GIB, World
+from support.engine.member_changes import entering_joint
+from support.engine.placement_world import GIB, World
 
 SIX = {"a1": "a", "a2": "a", "b1": "b", "b2": "b", "c1": "c", "c2": "c"}
 

@@ -16,8 +16,8 @@ from stator_core.engine.placement.types import (
     RemoveReplica,
     SplitPartition,
 )
-from support.placement_invariants import leader_node
-from support.placement_world import GIB, Group, World
+from support.engine.placement_invariants import leader_node
+from support.engine.placement_world import GIB, Group, World
 
 RANGE_CHANGES = (SplitPartition, MergePartitions)
 THREE = {"a1": "a", "b1": "b", "c1": "c"}

@@ -20,8 +20,8 @@ from stator_core.engine.placement.types import (
     TableSpecification,
 )
 from stator_core.model.keys.key_format import HASH_SPACE
-from support.member_changes import without_replica as without
-from support.placement_world import Machine, World
+from support.engine.member_changes import without_replica as without
+from support.engine.placement_world import Machine, World
 
 THREE = {"a1": "a", "b1": "b", "c1": "c"}
 

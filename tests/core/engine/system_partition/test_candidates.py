@@ -49,7 +49,7 @@ def test_its_own_earlier_look_and_nodes_that_were_given_up_do_not_count():
     assert not any(reasons(WELL, [Candidate("other", nodes=WELL.nodes | {"given up"})]))
 
 
-@pytest.mark.parametrize(("missed", "needed"), [(1, 2), (3, 4), (50, PATIENCE_LOOKS)])
+@pytest.mark.parametrize("missed, needed", [(1, 2), (3, 4), (50, PATIENCE_LOOKS)])
 def test_a_look_without_a_better_one_takes_back_one_look(missed, needed):
     resigning = Resigning()
     reasons(FULL, [WELL], resigning, looks=PATIENCE_LOOKS - 1)

@@ -1,6 +1,6 @@
 """A transaction is throttled as a whole, and never by its own cost."""
 
-from support.metered import (
+from support.capacity.metered import (
     NAMES,
     TABLE,
     on_both,
@@ -8,8 +8,8 @@ from support.metered import (
     sized,
     use_up_reads,
 )
+from support.engine.two_tables import at, codes_of, put
 from support.table_bodies import create_body
-from support.two_tables import at, codes_of, put
 
 
 @on_both

@@ -7,7 +7,7 @@ import pytest
 from stator_core.errors import (
     ConditionalCheckFailedException,
 )
-from support.metered import (
+from support.capacity.metered import (
     ABSENT,
     TABLE,
     WRITES,
@@ -18,8 +18,8 @@ from support.metered import (
     sized,
     with_index,
 )
+from support.engine.two_tables import at, put
 from support.table_bodies import attributes, create_body, index, keys
-from support.two_tables import at, put
 
 
 def requests_of_every_kind():

@@ -9,9 +9,9 @@ from stator_core.engine.throttling.bill import Bill
 from stator_core.engine.transactions import evaluation
 from stator_core.engine.transactions.evaluation import WriteView, try_actions
 from stator_core.model.formats.transaction_format import Attempt, lock_write
-from support.held_commit import lock_on
-from support.held_executor import HeldExecutor, put_action
-from support.scripted_links import music
+from support.engine.held_commit import lock_on
+from support.engine.held_executor import HeldExecutor, put_action
+from support.engine.scripted_links import music
 
 KEY = b"an anchor...item"
 OWN = Attempt(b"1" * 16, KEY[:12], b"t" * 16)

@@ -7,7 +7,7 @@ from stator_core.features.global_tables import batches
 from stator_core.features.global_tables.batches import Head, write_of
 from stator_core.model.tables import table
 from stator_core.model.tables.replication import Peer, Replication, region_number
-from support.scripted_links import music
+from support.engine.scripted_links import music
 
 TABLE = music().changed(table_id="t", replication=Replication("west", (Peer("east", "e:1", "s"),)))
 HEAD = Head("Music", "east", "s", "t")

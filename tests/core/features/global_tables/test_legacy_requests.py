@@ -5,7 +5,7 @@ import pytest
 from stator_core.errors import ValidationException
 from stator_core.features.global_tables.legacy_requests import listing, wanted_settings
 from stator_core.model.replicas.agreement import State
-from support.agreements import MUSIC, agreement_at, replica
+from support.global_tables.agreements import MUSIC, agreement_at, replica
 from support.table_bodies import NOW
 
 

@@ -12,7 +12,7 @@ from stator_core.features.global_tables.replicated_writes import beaten_by, eval
 from stator_core.model.formats.item_format import payload_of
 from stator_core.model.keys.keys import item_key
 from stator_core.model.replicas.agreement import State
-from support.agreements import agreement_at, replica
+from support.global_tables.agreements import agreement_at, replica
 
 TABLE = replica(agreement_at("west", east=State.ACTIVE))
 KEY = item_key(TABLE, {"pk": {"S": "a"}})

@@ -10,7 +10,7 @@ from stator_core.features.triggers.alarm_events import (
     for_target,
     function_arn,
 )
-from support.past_minutes import BEGIN, alarm, stat
+from support.monitoring.past_minutes import BEGIN, alarm, stat
 
 ARN = "arn:aws:cloudwatch:eu-west-1:111122223333:alarm:Busy"
 TOPIC = "arn:aws:sns:eu-west-1:111122223333:ops"

@@ -7,7 +7,7 @@ from stator_core.features.triggers.attempts import REFUSED, RETRIES_USED, TOO_OL
 from stator_core.features.triggers.batches import Event
 from stator_core.features.triggers.invocation_records import event_of
 from stator_core.features.triggers.trigger import Definition, Settings
-from support.queueing import STREAM, change
+from support.triggers.queueing import STREAM, change
 
 FUNCTION = "arn:aws:lambda:us-east-1:111122223333:function:f"
 RECORDS = [change(10, "a"), change(9, "b"), change(11, "c")]

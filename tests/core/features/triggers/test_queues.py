@@ -10,7 +10,7 @@ from stator_core.features.triggers.batches import Event
 from stator_core.features.triggers.outcomes import Outcome
 from stator_core.features.triggers.queues import Address, Sends, messages_of
 from stator_core.features.triggers.trigger import Settings
-from support.queueing import change
+from support.triggers.queueing import change
 
 MISMATCH = "SignatureDoesNotMatch"
 LATE = "Signature expired: 20270115T070000Z is now earlier than 20270115T074500Z"

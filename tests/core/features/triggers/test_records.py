@@ -12,7 +12,7 @@ from stator_core.model.feeds.stream_shards import Shard
 from stator_core.model.formats import item_format
 from stator_core.model.formats.change_format import Change, ChangeFlag
 from stator_core.model.keys import keys
-from support.scripted_links import music
+from support.engine.scripted_links import music
 
 TABLE = music()
 KEY = {each.name: {each.type: "1"} for each in TABLE.key_attributes}

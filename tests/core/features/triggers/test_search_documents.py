@@ -1,4 +1,4 @@
-"""Ids and documents. tests/cluster/test_search_index.py gives them to a real index."""
+"""Ids and documents. tests/cluster/features/test_search_index.py gives them to a real index."""
 
 import itertools
 

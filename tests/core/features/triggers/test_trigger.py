@@ -16,7 +16,7 @@ from stator_core.features.triggers.trigger import (
 )
 from stator_core.model.tables import table
 from stator_core.model.tables.table import TableTrigger
-from support.scripted_links import music
+from support.engine.scripted_links import music
 
 FEED = TableTrigger("u", "2027-01-15T08:00:00.000", 2**60, 2, True)
 GOLDEN_FEED = (

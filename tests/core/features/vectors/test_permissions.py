@@ -3,7 +3,7 @@
 import pytest
 
 from stator_core.features.vectors.permissions import of_search
-from support.required import lookup_of
+from support.access.required import lookup_of
 from support.table_bodies import REGION, active, create_body
 from support.vectors import search, vector_index
 

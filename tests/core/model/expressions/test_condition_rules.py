@@ -7,7 +7,7 @@ import pytest
 from stator_core.model.expressions.condition_rules import check_leaf, operator_of, value_checks
 from stator_core.model.expressions.evaluate import compile_condition
 from stator_core.model.expressions.syntax import Between, Call, Comparison, In, Path, Value
-from support.expression_texts import NAMES, VALUES, refusal, substitutions
+from support.requests.expression_texts import NAMES, VALUES, refusal, substitutions
 
 X = "FilterExpression"
 A = Path(("a",))

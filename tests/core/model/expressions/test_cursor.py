@@ -7,7 +7,7 @@ import pytest
 from stator_core.model.expressions.cursor import Cursor
 from stator_core.model.expressions.reserved_words import RESERVED_WORDS
 from stator_core.model.expressions.syntax import Path
-from support.expression_texts import refusal
+from support.requests.expression_texts import refusal
 
 KEYWORDS = frozenset(("AND",))
 

@@ -7,7 +7,7 @@ import copy
 import pytest
 
 from stator_core.model.expressions.document import INVALID_PATH, Document, check_parent, order
-from support.expression_texts import refusal
+from support.requests.expression_texts import refusal
 
 BEFORE = {
     "a": {"M": {"b": {"L": [{"S": "zero"}, {"S": "one"}]}, "c": {"M": {}}}},

@@ -11,7 +11,7 @@ from hypothesis import given
 
 from stator_core.model.expressions.evaluate import compile_condition
 from stator_core.model.expressions.substitutions import Layer, Substitutions
-from support.expression_texts import (
+from support.requests.expression_texts import (
     any_text,
     condition,
     condition_texts,

@@ -20,7 +20,7 @@ from stator_core.model.expressions.key_condition import (
 from stator_core.model.expressions.substitutions import Layer, Substitutions
 from stator_core.model.keys.keys import KeyCondition
 from stator_core.model.tables.table import KeyAttribute, KeySchema
-from support.expression_texts import (
+from support.requests.expression_texts import (
     VALUES,
     any_text,
     condition_texts,

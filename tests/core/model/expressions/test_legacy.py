@@ -18,7 +18,7 @@ from stator_core.model.expressions.legacy import (
 )
 from stator_core.model.values.item import Item
 from stator_core.model.values.rules import ValueRefused
-from support.expression_texts import refusal
+from support.requests.expression_texts import refusal
 
 P = "One or more parameter values were invalid: "
 A, B, ONE, TWO = {"S": "a"}, {"S": "b"}, {"N": "1"}, {"N": "2"}

@@ -22,7 +22,13 @@ from stator_core.model.expressions.syntax import (
     Path,
     Value,
 )
-from support.expression_texts import any_text, condition_texts, outcome, refusal, token_text
+from support.requests.expression_texts import (
+    any_text,
+    condition_texts,
+    outcome,
+    refusal,
+    token_text,
+)
 
 X = "ConditionExpression"
 A, B, C = Path(("a",)), Path(("b",)), Path(("c",))

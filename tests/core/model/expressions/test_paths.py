@@ -17,7 +17,7 @@ from stator_core.model.expressions.paths import (
     undefined_value,
 )
 from stator_core.model.expressions.syntax import Arithmetic, Call, Elements, Path, Value
-from support.expression_texts import outcome, refusal
+from support.requests.expression_texts import outcome, refusal
 
 ITEM = {
     "a": {"M": {"b": {"L": [{"S": "zero"}, {"M": {"c": {"N": "1"}}}]}}},

@@ -16,7 +16,7 @@ from stator_core.model.expressions.projection import (
     compile_projection,
 )
 from stator_core.model.expressions.substitutions import Layer, Substitutions
-from support.expression_texts import (
+from support.requests.expression_texts import (
     any_text,
     items,
     outcome,

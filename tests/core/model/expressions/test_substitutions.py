@@ -12,7 +12,7 @@ import pytest
 from stator_core.errors import SerializationException, ValidationException
 from stator_core.limits import SUBSTITUTIONS_TOTAL_BYTES_MAX
 from stator_core.model.expressions.substitutions import Layer, Substitutions
-from support.expression_texts import refusal
+from support.requests.expression_texts import refusal
 
 ENVELOPE = "1 validation error detected: "
 DUPLICATES = 'Input collection ["a", "a"] contains duplicates.'

@@ -16,7 +16,7 @@ from stator_core.model.expressions.tokens import (
     syntax_error,
     tokenize,
 )
-from support.expression_texts import refusal
+from support.requests.expression_texts import refusal
 
 X = "ConditionExpression"
 

@@ -18,7 +18,7 @@ from stator_core.model.expressions.substitutions import Layer, Substitutions
 from stator_core.model.expressions.update import MISSING_ATTRIBUTE, Update, compile_update
 from stator_core.model.expressions.update_values import INCORRECT_TYPE, TOO_DEEP
 from stator_core.model.values.item import Item
-from support.expression_texts import (
+from support.requests.expression_texts import (
     any_text,
     items,
     outcome,

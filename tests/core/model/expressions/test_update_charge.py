@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from stator_core.model.expressions.update import compile_update
-from support.expression_texts import substitutions
+from support.requests.expression_texts import substitutions
 
 FIVE = {"S": "12345"}
 

@@ -7,7 +7,7 @@ from hypothesis import given
 
 from stator_core.model.expressions.syntax import Action, Arithmetic, Call, Path, Value
 from stator_core.model.expressions.update_parser import parse_update
-from support.expression_texts import any_text, outcome, refusal, token_text, update_texts
+from support.requests.expression_texts import any_text, outcome, refusal, token_text, update_texts
 
 A, B, C = Path(("a",)), Path(("b",)), Path(("c",))
 V, W = Value(":v"), Value(":w")

@@ -7,7 +7,7 @@ import pytest
 from stator_core.model.expressions.syntax import Action, Path, Value
 from stator_core.model.expressions.update import compile_update
 from stator_core.model.expressions.update_rules import update_checks
-from support.expression_texts import refusal, substitutions
+from support.requests.expression_texts import refusal, substitutions
 
 TYPE = "Incorrect operand type for operator or function; "
 

@@ -15,7 +15,7 @@ from stator_core.model.expressions.update_values import (
 )
 from stator_core.model.values.item import AttributeValue
 from stator_core.model.values.number import OVERFLOW
-from support.expression_texts import refusal
+from support.requests.expression_texts import refusal
 
 
 def nested(levels: int) -> AttributeValue:

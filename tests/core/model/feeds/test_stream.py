@@ -29,7 +29,7 @@ from stator_core.model.feeds.stream import (
     streams_of,
 )
 from stator_core.model.formats.change_format import ChangeFlag
-from support.small_stream import ARN, LABEL, NOW, STREAM_ARN, change, music, music_stream
+from support.requests.small_stream import ARN, LABEL, NOW, STREAM_ARN, change, music, music_stream
 
 KEY: dict[str, Any] = {"pk": {"S": "ab"}, "sk": {"N": "7"}}
 OLD = {**KEY, "n": {"N": "1"}}

@@ -3,7 +3,7 @@
 import pytest
 
 from stator_core.model.policies.decisions import AccessRequest, decide
-from support.policy_words import GET, TABLE, allow, user
+from support.access.policy_words import GET, TABLE, allow, user
 
 KEY = "aws:resourcetag/team"
 OF_THE_TEAM = TABLE.replace("Users", "${aws:ResourceTag/team}")

@@ -9,7 +9,7 @@ from stator_core.model.policies.decisions import AccessRequest, decide, whole_co
 from stator_core.model.policies.documents import parse
 from stator_core.model.policies.managed import ARN_PREFIX, managed_policies
 from stator_core.model.policies.principal import Named, Principal, PrincipalType
-from support.policy_words import (
+from support.access.policy_words import (
     ACCOUNT,
     GET,
     PROVIDER,

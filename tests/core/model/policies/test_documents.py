@@ -9,7 +9,7 @@ import pytest
 
 from stator_core.model.policies.documents import parse
 from stator_core.model.policies.policy import PolicyTooLarge
-from support.policy_words import OWN_ITEMS, USER, allow, deny, document, refusal
+from support.access.policy_words import OWN_ITEMS, USER, allow, deny, document, refusal
 
 
 @pytest.mark.parametrize(

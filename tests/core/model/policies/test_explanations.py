@@ -8,7 +8,7 @@ from stator_core.model.policies.context import LEADING_KEYS
 from stator_core.model.policies.decisions import AccessRequest
 from stator_core.model.policies.documents import parse
 from stator_core.model.policies.explanations import explain, spans
-from support.policy_words import GET, OWN_ITEMS, ROLE, TABLE, allow, document, user
+from support.access.policy_words import GET, OWN_ITEMS, ROLE, TABLE, allow, document, user
 
 
 def test_the_first_thing_that_does_not_match_is_named() -> None:

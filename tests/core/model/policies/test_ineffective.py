@@ -8,7 +8,7 @@ from stator_core.model.policies import arn_forms, wildcards
 from stator_core.model.policies.documents import parse
 from stator_core.model.policies.ineffective import mistakes
 from stator_core.model.policies.managed import managed_policies
-from support.access_policies import WATCHFUL, allow, deny, document
+from support.access.access_policies import WATCHFUL, allow, deny, document
 
 ACCOUNT = "111122223333"
 ANY = "arn:aws:dynamodb:*:*:"

@@ -2,7 +2,7 @@
 
 from stator_core.features.access.audit.event_selection import only_reads
 from stator_core.model.policies.managed import ARN_PREFIX, managed_policies, name_of
-from support.readers import READERS
+from support.access.readers import READERS
 
 OF_LAMBDA = "AWSLambdaBasicExecutionRole"
 

@@ -6,7 +6,7 @@ import pytest
 
 from stator_core.model.policies.documents import parse
 from stator_core.model.policies.policy import PolicyRefused
-from support.policy_words import allow, refusal
+from support.access.policy_words import allow, refusal
 
 
 @pytest.mark.parametrize(

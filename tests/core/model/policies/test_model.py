@@ -18,8 +18,8 @@ from stator_core.model.policies.explanations import explain
 from stator_core.model.policies.operators import OPERATORS
 from stator_core.model.policies.plans import plan
 from stator_core.model.policies.principal import Named, Principal, PrincipalType
-from support import policy_model as model
-from support.policy_words import ACCOUNT, GET, PROVIDER, ROLE, ROOT, SESSION, TABLE, USER
+from support.access import policy_model as model
+from support.access.policy_words import ACCOUNT, GET, PROVIDER, ROLE, ROOT, SESSION, TABLE, USER
 
 FOREIGN = TABLE.replace(ACCOUNT, "444455556666")
 ACTIONS = ["*", "*", "dynamodb:*", "DYNAMODB:get*", "dynamodb:*Item", GET, "dynamodb:Qu?ry"]

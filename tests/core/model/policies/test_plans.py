@@ -8,7 +8,7 @@ from stator_core.model.policies.context import LEADING_KEYS, SOURCE_IP
 from stator_core.model.policies.decisions import AccessRequest, decide
 from stator_core.model.policies.plans import plan
 from stator_core.services import named
-from support.policy_words import GET, OWN_ITEMS, TABLE, allow, deny, session, user
+from support.access.policy_words import GET, OWN_ITEMS, TABLE, allow, deny, session, user
 
 INSIDE = {"IpAddress": {"aws:SourceIp": "10.0.0.0/8"}}
 

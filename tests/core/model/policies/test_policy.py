@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from stator_core.model.policies.documents import parse
-from support.policy_words import ACCOUNT, ROOT, USER, allow
+from support.access.policy_words import ACCOUNT, ROOT, USER, allow
 
 
 def test_a_policy_tells_whom_it_names() -> None:

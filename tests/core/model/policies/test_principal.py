@@ -1,7 +1,7 @@
 """The context keys that follow from who the caller is."""
 
 from stator_core.model.policies.principal import administrator
-from support.policy_words import ROLE, USER, session, user
+from support.access.policy_words import ROLE, USER, session, user
 
 
 def test_the_principals_arn_is_a_users_own_and_a_sessions_role():

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from stator_core.model.policies.documents import parse
-from support.policy_words import allow
-from support.readers import READERS
+from support.access.policy_words import allow
+from support.access.readers import READERS
 
 
 def test_a_policy_can_name_each_of_stators_own_operations() -> None:

@@ -15,8 +15,8 @@ from stator_core.model.policies.wildcards import (
     matcher,
     template,
 )
-from support import policy_model as model
-from support.policy_words import TABLE
+from support.access import policy_model as model
+from support.access.policy_words import TABLE
 
 
 def pattern(text: str, **context: str):

@@ -9,7 +9,7 @@ from stator_core.features.global_tables.membership import membership
 from stator_core.model.replicas.agreement import Agreement, Member, State
 from stator_core.model.tables.replication import region_number
 from stator_core.model.tables.table import from_json, to_json
-from support.scripted_links import music
+from support.engine.scripted_links import music
 
 
 def pair(other="east"):

@@ -4,7 +4,7 @@ import pytest
 
 from stator_core.model.replicas.agreement import State
 from stator_core.model.replicas.settings import desired_settings_of, note, override
-from support.agreements import agreement_at
+from support.global_tables.agreements import agreement_at
 from support.table_bodies import NOW, active, provisioned_body
 
 

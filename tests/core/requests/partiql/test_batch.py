@@ -6,7 +6,7 @@ import pytest
 from stator_core import errors
 from stator_core.requests.partiql.batch import Batch
 from stator_core.requests.partiql.plans import Plans
-from support.statements import asked, serving
+from support.requests.statements import asked, serving
 
 DELETE = "DELETE FROM Music WHERE pk = ? RETURNING ALL OLD *"
 ITEM = {"pk": {"S": "a"}}

@@ -6,7 +6,7 @@ import pytest
 
 from stator_core.requests.partiql.members import StatementRequest
 from stator_core.requests.partiql.plans import Plans
-from support.statements import refusal, serving
+from support.requests.statements import refusal, serving
 
 FROM = "SELECT * FROM Indexed"
 HUNDRED = f"pk IN {[str(n) for n in range(100)]}"

@@ -2,7 +2,7 @@
 
 import pytest
 
-from support.statements import refusal
+from support.requests.statements import refusal
 
 SET = "UPDATE t SET\n"
 TYPE = "Incorrect operand type for operator or function; operator or function: "

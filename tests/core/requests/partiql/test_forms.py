@@ -3,7 +3,7 @@
 import pytest
 
 from stator_core.requests.items import delete_item, update_item
-from support.statements import request
+from support.requests.statements import request
 
 
 def test_names_and_values_travel_as_placeholders_only():

@@ -4,7 +4,7 @@ import pytest
 
 from stator_core.requests.partiql.key_tests import key_test, paths_in
 from stator_core.requests.partiql.statement import read_statement
-from support.statements import refusal
+from support.requests.statements import refusal
 
 
 def statement(where):

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from support.statements import request
-from support.transaction_bodies import item
+from support.requests.statements import request
+from support.requests.transaction_bodies import item
 
 
 @pytest.mark.parametrize("surplus", [(), ("unused",)])

@@ -8,7 +8,7 @@ import pytest
 
 from stator_core.errors import SerializationException, ValidationException
 from stator_core.requests.partiql.members import of_batch, of_single, of_transaction
-from support.statements import asked, refusal, request
+from support.requests.statements import asked, refusal, request
 
 GOOD = asked("SELECT * FROM Music")
 

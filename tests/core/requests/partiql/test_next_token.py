@@ -8,8 +8,8 @@ import pytest
 
 from stator_core.requests.partiql.members import of_single
 from stator_core.requests.partiql.next_token import Position, encode
-from support.statements import TABLES, asked, refusal, request
-from support.transaction_bodies import item
+from support.requests.statements import TABLES, asked, refusal, request
+from support.requests.transaction_bodies import item
 
 TEXT = "SELECT * FROM Indexed WHERE pk = 'a' AND sk > ?"
 KEY = item(pk="a", sk=200)

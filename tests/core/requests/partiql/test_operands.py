@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from support.statements import request
-from support.transaction_bodies import item
+from support.requests.statements import request
+from support.requests.transaction_bodies import item
 
 
 def test_parameters_go_by_the_order_of_the_text():

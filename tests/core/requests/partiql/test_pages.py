@@ -6,7 +6,7 @@ import pytest
 from stator_core.requests.partiql import single
 from stator_core.requests.partiql.pages import split_page
 from stator_core.requests.partiql.plans import Plans
-from support.statements import asked, serving
+from support.requests.statements import asked, serving
 
 MISLEADING = {
     "a": {"L": []},

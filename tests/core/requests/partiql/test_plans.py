@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from stator_core.model.expressions.cache import TEXT_CHARACTERS_MAX
 from stator_core.requests.partiql.plans import Plans, without_literals
-from support.statements import TABLES, refusal, request, serving
-from support.transaction_bodies import item
+from support.requests.statements import TABLES, refusal, request, serving
+from support.requests.transaction_bodies import item
 
 WHERE = "SELECT * FROM Music WHERE "
 

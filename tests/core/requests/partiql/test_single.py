@@ -5,7 +5,7 @@ import pytest
 
 from stator_core.requests.partiql.plans import Plans
 from stator_core.requests.partiql.single import first_step
-from support.statements import asked, refusal, request, serving
+from support.requests.statements import asked, refusal, request, serving
 
 DELETE = "DELETE FROM Music WHERE pk = 'a' RETURNING ALL OLD *"
 ITEM, UNITS = {"pk": {"S": "a"}}, {"ConsumedCapacity": {"CapacityUnits": 1.0}}

@@ -5,7 +5,7 @@ import pytest
 from stator_core.errors import ValidationException
 from stator_core.requests.partiql.plans import Plans
 from stator_core.requests.partiql.transaction import Transaction
-from support.statements import asked, serving
+from support.requests.statements import asked, serving
 
 DELETE = "DELETE FROM Indexed WHERE pk = 'a' AND sk = ?"
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from support.statements import refusal
+from support.requests.statements import refusal
 
 NO_KEY = "Where clause does not contain a mandatory equality on all key attributes"
 

@@ -14,8 +14,8 @@ from stator_core.model.tables.table import IndexProjection, Table
 from stator_core.model.values.item import Item
 from stator_core.requests.ranges import query
 from stator_core.requests.ranges.query import parse
+from support.requests.stored_table import StoredTable
 from support.sample_values import global_index, local_index, schema, table
-from support.stored_table import StoredTable
 
 ENVELOPE = "1 validation error detected: "
 INVALID = "One or more parameter values were invalid: "

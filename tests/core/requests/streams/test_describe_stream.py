@@ -9,7 +9,7 @@ import pytest
 from stator_core.errors import ValidationException
 from stator_core.model.feeds.stream import sequence_number
 from stator_core.requests.streams.describe_stream import parse
-from support.small_stream import LABEL, STREAM_ARN, music_stream
+from support.requests.small_stream import LABEL, STREAM_ARN, music_stream
 
 SHARD = "shardId-" + "0" * 37
 BEGIN = "1 validation error detected: Value "

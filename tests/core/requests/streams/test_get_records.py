@@ -12,7 +12,7 @@ from stator_core.errors import ValidationException
 from stator_core.model.feeds.stream import ShardIterator, read_iterator
 from stator_core.model.formats.change_format import Change, ChangeFlag
 from stator_core.requests.streams.get_records import PAGE_RECORDS, FeedPage, RecordsAnswer, parse
-from support.small_stream import NOW, STREAM_ARN, change, music_stream
+from support.requests.small_stream import NOW, STREAM_ARN, change, music_stream
 
 STREAM = music_stream()
 (SHARD,) = STREAM.shards

@@ -10,7 +10,7 @@ from stator_core.clock import stamp_at
 from stator_core.errors import TrimmedDataAccessException, ValidationException
 from stator_core.model.feeds.stream import horizon_at, sequence_number
 from stator_core.requests.streams.get_shard_iterator import Position, latest_position, parse
-from support.small_stream import NOW, STREAM_ARN, music_stream
+from support.requests.small_stream import NOW, STREAM_ARN, music_stream
 
 STREAM = music_stream(rolls=1)
 CLOSED, OPEN = STREAM.shards

@@ -9,7 +9,7 @@ import pytest
 
 from stator_core.errors import ValidationException
 from stator_core.requests.streams.list_streams import parse
-from support.small_stream import ARN, music, music_stream
+from support.requests.small_stream import ARN, music, music_stream
 
 LABELS = [f"2027-01-15T08:00:{second:02}.000" for second in range(4)]
 STREAMS = [replace(music_stream(), label=label) for label in reversed(LABELS)]

@@ -6,7 +6,7 @@ import pytest
 
 from stator_core.errors import ValidationException
 from stator_core.requests.streams.members import check_stream_arn
-from support.small_stream import ARN, STREAM_ARN
+from support.requests.small_stream import ARN, STREAM_ARN
 
 
 def test_a_streams_arn_passes() -> None:

@@ -11,7 +11,7 @@ from stator_core.errors import SerializationException, ValidationException
 from stator_core.model.tables.table import KeyAttribute, KeySchema
 from stator_core.requests.tables import create_table
 from stator_core.requests.tables.create_table import parse
-from support.access_policies import deny, document
+from support.access.access_policies import deny, document
 from support.table_bodies import (
     ACCOUNT,
     NOW,

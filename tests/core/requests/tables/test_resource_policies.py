@@ -14,7 +14,7 @@ from stator_core.errors import (
 )
 from stator_core.model.tables.table import Table
 from stator_core.requests.tables.resource_policies import parse_delete, parse_get, parse_put
-from support.access_policies import allow, deny, document
+from support.access.access_policies import allow, deny, document
 from support.table_bodies import active, create_body, created
 
 TABLE = active(create_body()).changed(latest_stream_label="2")

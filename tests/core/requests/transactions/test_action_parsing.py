@@ -10,7 +10,7 @@ import pytest
 from stator_core.engine.transactions.messages import read_step, step_body
 from stator_core.model.formats.transaction_format import Attempt
 from stator_core.requests.transactions.action_parsing import parse_action
-from support.transaction_bodies import (
+from support.requests.transaction_bodies import (
     ALL_OLD,
     TABLES,
     check,

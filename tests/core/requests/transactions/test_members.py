@@ -10,7 +10,7 @@ import pytest
 from fuzz.mutation import mutate
 from stator_core.errors import DynamoDBError, SerializationException, ValidationException
 from stator_core.requests.transactions import members, transact_get_items, transact_write_items
-from support.transaction_bodies import (
+from support.requests.transaction_bodies import (
     ALL_OLD,
     PRESENT,
     body,

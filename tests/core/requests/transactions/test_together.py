@@ -6,8 +6,8 @@ import pytest
 
 from stator_core.errors import DynamoDBError, ValidationException
 from stator_core.requests.transactions.together import checked_keys
+from support.requests.transaction_bodies import delete, item, parsed, put
 from support.table_bodies import active, attributes, create_body
-from support.transaction_bodies import delete, item, parsed, put
 
 
 def test_the_payload_is_taken_up_to_four_megabytes():

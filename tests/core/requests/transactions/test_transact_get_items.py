@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from stator_core.requests.transactions.transact_get_items import parse
-from support.transaction_bodies import body, get, item, never_foreign
+from support.requests.transaction_bodies import body, get, item, never_foreign
 
 
 def test_members_of_writes_are_ignored():

@@ -5,7 +5,7 @@ from __future__ import annotations
 import orjson
 
 from stator_core.requests.transactions.actions import Written
-from support.transaction_bodies import item, parsed, put
+from support.requests.transaction_bodies import item, parsed, put
 
 
 def token(**members):

@@ -7,7 +7,7 @@ import pytest
 from stator_core import capacity
 from stator_core.requests.transactions.actions import Written
 from stator_core.requests.transactions.units import consumed_by_reads, consumed_by_writes
-from support.transaction_bodies import TABLES
+from support.requests.transaction_bodies import TABLES
 
 
 @pytest.mark.parametrize(

@@ -24,8 +24,8 @@ from stator_node.api.grpc.server import GrpcServer
 from stator_node.interfaces import Caller
 from stator_node.memory import ManualClock
 from stator_node.pending import Pending
-from support.grpc_calls import call, item, refusal, serve, until
-from support.small_table import TABLE, SmallTable
+from support.api.grpc_calls import call, item, refusal, serve, until
+from support.api.small_table import TABLE, SmallTable
 
 # ---------------------------------------------------------------------------------------- answers
 

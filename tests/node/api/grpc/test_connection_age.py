@@ -7,7 +7,7 @@ import grpc.aio
 from stator_node.api.grpc.contract import OPERATIONS
 from stator_node.api.grpc.limits import GrpcLimits
 from stator_node.pending import Pending
-from support.small_table import SmallTable, running_endpoint
+from support.api.small_table import SmallTable, running_endpoint
 
 
 def test_an_old_connection_is_replaced_and_its_call_is_still_answered():

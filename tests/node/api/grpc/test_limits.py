@@ -9,8 +9,8 @@ from stator_node.api.generated.stator.v1 import data_pb2
 from stator_node.api.grpc.limits import GrpcLimits
 from stator_node.api.grpc.server import GrpcServer
 from stator_node.pending import Pending
-from support.grpc_calls import call, item, refusal, serve, until
-from support.small_table import TABLE, SmallTable
+from support.api.grpc_calls import call, item, refusal, serve, until
+from support.api.small_table import TABLE, SmallTable
 
 
 def test_a_request_over_the_limit_is_not_read() -> None:

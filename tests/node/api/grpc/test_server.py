@@ -15,9 +15,9 @@ from stator_node.api.access_keys import AccessKeys
 from stator_node.api.generated.stator.v1 import data_pb2
 from stator_node.api.grpc.server import GrpcServer
 from stator_node.pending import Pending
-from support.certificates import Authority
-from support.grpc_calls import call, refusal, serve, until
-from support.small_table import SmallTable, running_endpoint
+from support.api.grpc_calls import call, refusal, serve, until
+from support.api.small_table import SmallTable, running_endpoint
+from support.machine.certificates import Authority
 
 SERVICE = "stator.v1.DynamoDB"
 Health = health_pb2.HealthCheckResponse

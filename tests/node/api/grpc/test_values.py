@@ -14,7 +14,7 @@ from stator_node.api.grpc.contract import OPERATIONS, NotInContract
 from stator_node.api.grpc.convert import JSON, PYTHON
 from stator_node.api.grpc.limits import GrpcLimits
 from stator_node.api.grpc.values import TooManyValues
-from support.small_table import TABLE, SmallTable, running_endpoint
+from support.api.small_table import TABLE, SmallTable, running_endpoint
 
 VALUES_MAX = 100
 

@@ -12,7 +12,8 @@ from stator_node.api.http import admission
 from stator_node.api.http.admission import UNDER_WAY_MAX, WAITING_MAX, WAITING_MIN, Admission
 from stator_node.api.http.connection import HttpConnection
 from stator_node.api.http.parser import RequestParser
-from support import http_wire, virtual_time
+from support import virtual_time
+from support.api import http_wire
 
 
 class Pool:

@@ -4,7 +4,7 @@ import zlib
 
 import pytest
 
-from support.http_wire import JSON_TYPE, ScriptedExecutor, request, run, serving
+from support.api.http_wire import JSON_TYPE, ScriptedExecutor, request, run, serving
 
 
 def reply_to(wire, executor):

@@ -14,7 +14,7 @@ from hypothesis import strategies as st
 from stator_core.errors import ConditionalCheckFailedException, ServiceUnavailable
 from stator_node.api.http.limits import GZIP_IN_THREAD_BYTES, PARSE_SLICE_BYTES, HttpLimits
 from stator_node.pending import Pending
-from support.http_wire import (
+from support.api.http_wire import (
     NEVER,
     Held,
     RawClient,

@@ -7,7 +7,7 @@ import asyncio
 import pytest
 
 from stator_node.api.http.limits import HttpLimits
-from support.http_wire import NEVER, Held, ScriptedExecutor, request, run, serving, until
+from support.api.http_wire import NEVER, Held, ScriptedExecutor, request, run, serving, until
 
 
 def test_connections_over_the_bound_are_closed_and_room_is_given_again() -> None:

@@ -6,8 +6,8 @@ import pytest
 
 from stator_node.api.http.cors import REFUSALS_LOGGED_MAX, Cors, origins_of
 from stator_node.cli.commands import parse
+from support.api.http_wire import ScriptedExecutor, request, run, serving
 from support.blackbox import Connection, Stator
-from support.http_wire import ScriptedExecutor, request, run, serving
 
 LOOPBACKS = "http://localhost https://localhost:5173 http://app.localhost:1 http://127.8.0.1:3000"
 FOREIGN = [

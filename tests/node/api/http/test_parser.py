@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 
 from stator_node.api.http.limits import PARSE_SLICE_BYTES, HttpLimits
 from stator_node.api.http.parser import Phase, Refused, RequestParser
-from support.http_wire import Collected, request
+from support.api.http_wire import Collected, request
 
 SMALL = HttpLimits(body_bytes_max=PARSE_SLICE_BYTES)
 

@@ -9,7 +9,7 @@ import orjson
 import pytest
 
 from stator_node.api.http import read_batch
-from support.http_wire import Held, ScriptedExecutor, request, run, serving, until
+from support.api.http_wire import Held, ScriptedExecutor, request, run, serving, until
 
 
 def get(number):

@@ -18,7 +18,7 @@ from stator_node.api.http.server import HttpServer
 from stator_node.api.sigv4 import SignatureVerifier
 from stator_node.clock import SystemClock
 from stator_node.interfaces import Caller
-from support.http_wire import (
+from support.api.http_wire import (
     ACCESS_KEY,
     REGION,
     SECRET,

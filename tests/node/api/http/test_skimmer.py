@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from stator_node.api.http.skimmer import Skimmer
-from support.http_wire import received, request
+from support.api.http_wire import received, request
 
 USUAL = request("PutItem", b'{"TableName":"Music"}')
 FOUND = b"DynamoDB_20120810.PutItem", b'{"TableName":"Music"}'

@@ -3,7 +3,7 @@
 from stator_core.model.policies.decisions import AccessRequest
 from stator_core.model.policies.explanations import explain
 from stator_node.cli.access.explain import lines
-from support.policy_words import GET, TABLE, USER, allow, user
+from support.access.policy_words import GET, TABLE, USER, allow, user
 
 
 def said(*statements):

@@ -1,4 +1,4 @@
-"""How the commands wait, repeat and end. With real servers: tests/cluster/test_archive.py."""
+"""How the commands wait, repeat and end. With real servers: cluster/features/test_archive.py."""
 
 import itertools
 

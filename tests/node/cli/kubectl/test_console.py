@@ -5,9 +5,9 @@ import pytest
 from node.cli.kubectl import sample_pool_objects as sample
 from node.cli.kubectl.scripted_kubectl import ScriptedKubectl
 from support.blackbox import STATOR, ServerFailed, wait_for
-from support.certificates import Authority
-from support.console import ConsoleProcess
-from support.console_visitor import Visitor
+from support.console.console import ConsoleProcess
+from support.console.console_visitor import Visitor
+from support.machine.certificates import Authority
 
 pytestmark = pytest.mark.long
 

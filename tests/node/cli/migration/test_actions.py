@@ -2,7 +2,7 @@
 
 import pytest
 
-from simulation.migration_world import World
+from simulation.migration.migration_world import World
 from stator_node.cli.migration.actions import FAILED, NEEDS_DECISION, SAFE
 
 

@@ -6,8 +6,8 @@ import pytest
 
 from stator_node.cli import commands
 from support import blackbox
-from support.access_policies import allow, deny
-from support.console_items import key_of_new_user
+from support.access.access_policies import allow, deny
+from support.console.console_items import key_of_new_user
 from support.templates import EVERY_KIND, EXAMPLES, table
 
 POLICY = (

@@ -15,7 +15,7 @@ from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import Address, Links
 from stator_node.engine.transport.server import FrameServer
 from stator_node.memory import ManualClock
-from support.archived_node import SetClock
+from support.backups.archived_node import SetClock
 from support.virtual_hosts import run
 
 DAY = 86_400

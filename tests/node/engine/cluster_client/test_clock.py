@@ -15,7 +15,7 @@ from stator_node.engine.transport.links import Address
 from stator_node.memory import ManualClock
 from stator_node.movable_clock import MovableClock
 from support import virtual_hosts
-from support.scripted_links import NODES, ScriptedLinks
+from support.engine.scripted_links import NODES, ScriptedLinks
 from support.small_cluster import SmallCluster
 from support.virtual_time import run
 

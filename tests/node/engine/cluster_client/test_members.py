@@ -12,7 +12,7 @@ from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import Address
 from stator_node.memory import ManualClock, MemoryItemStore
-from support.scripted_links import ScriptedLinks
+from support.engine.scripted_links import ScriptedLinks
 
 
 def member(port: int) -> dict[str, Any]:

@@ -9,7 +9,7 @@ from stator_core.model.tables.table import ResourcePolicy
 from stator_node.engine.cluster_client.view import FIRST_REPORTS_SECONDS, ClusterView
 from stator_node.engine.transport.links import Address
 from stator_node.memory import ManualClock
-from support.scripted_links import NODES, ScriptedLinks, music, partition, replica, reports
+from support.engine.scripted_links import NODES, ScriptedLinks, music, partition, replica, reports
 from support.virtual_time import run
 
 OPEN = music()

@@ -35,7 +35,7 @@ from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.transport.frame_format import CURRENT, EVENTUAL, Status
 from stator_node.engine.transport.links import Address, Answer
 from stator_node.pending import Pending, wait
-from support.scripted_links import (
+from support.engine.scripted_links import (
     NODES,
     OK,
     LoopClock,

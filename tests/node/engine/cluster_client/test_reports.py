@@ -11,7 +11,7 @@ from stator_core.engine.partitions import descriptor as partition_descriptor
 from stator_core.engine.partitions.descriptor import Generation
 from stator_core.model.tables import table
 from stator_node.engine.cluster_client.reports import ReportedReplica, identifiers_of, parse_replica
-from support.partition_states import INDEXED, MUSIC
+from support.engine.partition_states import INDEXED, MUSIC
 
 REPLICA: dict[str, Any] = {
     "descriptor": partition_descriptor.to_json(MUSIC.descriptor),

@@ -6,8 +6,8 @@ import asyncio
 
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.traced_call import ANNOUNCEMENT
-from support.traced_cluster import Traced, written
-from support.two_tables import AWAY, BOTH, HOME, at, on_two_tables, put
+from support.engine.two_tables import AWAY, BOTH, HOME, at, on_two_tables, put
+from support.monitoring.traced_cluster import Traced, written
 
 
 @on_two_tables

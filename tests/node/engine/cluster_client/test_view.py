@@ -21,7 +21,7 @@ from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.links import Address, Answer
 from stator_node.memory import ManualClock
 from stator_node.pending import Pending
-from support.scripted_links import (
+from support.engine.scripted_links import (
     NODES,
     LoopClock,
     ScriptedLinks,

@@ -12,7 +12,7 @@ from stator_core.errors import ConditionalCheckFailedException, InternalServerEr
 from stator_node.engine.commit.group_commit import REOPEN_SECONDS, GroupCommit
 from stator_node.memory import ManualClock, MemoryItemStore
 from stator_node.pending import Pending, wait
-from support.slow_disk import LoopSyncs, SlowDisk
+from support.storage.slow_disk import LoopSyncs, SlowDisk
 from support.virtual_time import run
 
 OK = b"{}"

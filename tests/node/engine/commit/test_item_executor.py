@@ -14,7 +14,7 @@ from stator_core.model.keys import keys
 from stator_node.engine.commit.item_executor import SLICE_ENTRIES
 from stator_node.pending import Pending, wait
 from support.one_node import Node, item, key, table_body
-from support.slow_disk import SlowDisk
+from support.storage.slow_disk import SlowDisk
 from support.table_bodies import index
 from support.virtual_time import run
 

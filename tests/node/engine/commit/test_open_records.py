@@ -10,7 +10,7 @@ from stator_core.model.formats.transaction_format import (
     lock_write,
 )
 from stator_node.engine.commit.open_records import ItemsLocked, LockCheck, OpenRecords
-from support.held_commit import HeldCommit, lock_on
+from support.engine.held_commit import HeldCommit, lock_on
 
 BEFORE, FIRST, LAST, END = (letter * 12 for letter in (b"a", b"b", b"c", b"d"))
 

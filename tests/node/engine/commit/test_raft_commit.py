@@ -23,7 +23,7 @@ from stator_node.engine.commit.raft_commit import (
 from stator_node.engine.transport.frame_format import Status
 from stator_node.memory import MemoryItemStore
 from stator_node.pending import Pending
-from support.lone_pod import LEASE_SECONDS, LOW, on_lone_pod, settled, status
+from support.engine.lone_pod import LEASE_SECONDS, LOW, on_lone_pod, settled, status
 
 OK = b"{}"
 NOW = 1_000

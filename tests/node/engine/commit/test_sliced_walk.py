@@ -8,7 +8,7 @@ from stator_core.engine.scheduling import WorkClass
 from stator_node.engine.commit.group_commit import GroupCommit
 from stator_node.engine.commit.sliced_walk import SlicedWalk
 from stator_node.memory import ManualClock, MemoryItemStore
-from support.slow_reads import SlowReads
+from support.storage.slow_reads import SlowReads
 from support.virtual_time import run
 
 KEYS = [b"%03d" % number for number in range(300)]

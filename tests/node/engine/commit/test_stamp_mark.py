@@ -14,7 +14,7 @@ from stator_node.engine.commit.group_commit import REOPEN_SECONDS
 from stator_node.engine.commit.stamp_mark import AHEAD_MILLISECONDS, MARK_KEY, StampMark
 from stator_node.memory import MemoryItemStore
 from support.one_node import Node, item, key, table_body
-from support.slow_disk import SlowDisk
+from support.storage.slow_disk import SlowDisk
 from support.virtual_time import run
 
 DAY_SECONDS = 86_400

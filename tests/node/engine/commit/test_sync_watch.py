@@ -17,10 +17,10 @@ from stator_node.engine.supervisor.requests import NotPossible, SupervisorReques
 from stator_node.pending import wait
 from stator_node.problems import Problems
 from support import virtual_hosts, virtual_time
-from support.scripted_links import LoopClock
-from support.slow_disk import LoopSyncs, SlowDisk
-from support.slow_syncs import SlowSyncs
+from support.engine.scripted_links import LoopClock
 from support.small_cluster import SmallCluster
+from support.storage.slow_disk import LoopSyncs, SlowDisk
+from support.storage.slow_syncs import SlowSyncs
 
 ITEM = {"pk": {"S": "a"}}
 

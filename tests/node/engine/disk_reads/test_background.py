@@ -20,8 +20,8 @@ from stator_node.engine.replicas.scrub_comparison import Digest
 from stator_node.engine.storage.worker.range_walks import RangeJob, Walker
 from stator_node.memory import MemoryItemStore
 from support import virtual_hosts
-from support.slow_reads import SlowReads
-from support.watched_disk import WatchedDisk
+from support.storage.slow_reads import SlowReads
+from support.storage.watched_disk import WatchedDisk
 
 A, B = ("items", b"a"), ("log", b"b")
 

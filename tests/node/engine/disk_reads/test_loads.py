@@ -10,7 +10,7 @@ from stator_core.errors import ServiceUnavailable
 from stator_node.engine.disk_reads import loads
 from stator_node.engine.disk_reads.loads import WAIT_SECONDS_MAX
 from stator_node.engine.disk_reads.misses import NotInMemory
-from support.slow_reads import SlowReads
+from support.storage.slow_reads import SlowReads
 from support.virtual_time import run
 
 

@@ -30,17 +30,17 @@ from stator_node.features.vectors.searches import Searches, in_partitions
 from stator_node.memory import MemoryItemStore
 from stator_node.pending import as_pending, wait
 from support import bulk_putting, virtual_hosts
+from support.backups.memory_store import MemoryStore
 from support.encrypted_stores import Encryption
-from support.memory_store import MemoryStore
+from support.engine.two_tables import TwoTables
+from support.global_tables.virtual_regions import Region, linked, until
 from support.one_node import CALLER, Node, item, key, table_body
-from support.slow_disk import SlowDisk
 from support.small_cluster import FAST, SmallCluster
+from support.storage.slow_disk import SlowDisk
+from support.storage.watched_disk import STAYS_SECONDS, WatchedDisk
 from support.table_bodies import attributes, index
-from support.triggering import STREAM, Function, MovedClock, Triggering
-from support.two_tables import TwoTables
+from support.triggers.triggering import STREAM, Function, MovedClock, Triggering
 from support.vectors import search, vector, vector_index
-from support.virtual_regions import Region, linked, until
-from support.watched_disk import STAYS_SECONDS, WatchedDisk
 
 # `disk_reads/__init__.py` gives the reasons.
 FAMILIES_THAT_MAY = {"meta"}  # small records: of tables, members, sizes, jobs

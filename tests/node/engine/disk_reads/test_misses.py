@@ -15,12 +15,12 @@ from stator_core.errors import (
 from stator_node.engine.local.table_work import LocalTableWork
 from stator_node.pending import as_pending, wait
 from support import virtual_hosts
-from support.metered import Cluster, OneProcess
+from support.capacity.metered import Cluster, OneProcess
+from support.global_tables.virtual_regions import Region, linked, until
 from support.one_node import CALLER, item
-from support.slow_reads import SlowReads
 from support.small_cluster import FAST, SmallCluster
+from support.storage.slow_reads import SlowReads
 from support.table_bodies import attributes, ranged_body
-from support.virtual_regions import Region, linked, until
 
 KEY, OTHER = item("a"), item("b")
 MUSIC = {"TableName": "Music"}

@@ -6,7 +6,7 @@ import asyncio
 
 from stator_node.engine.disk_reads.misses import NotInMemory
 from stator_node.engine.disk_reads.waiting import COLD_SECONDS, LOOK_SECONDS
-from support.slow_reads import SlowReads
+from support.storage.slow_reads import SlowReads
 from support.virtual_time import run
 
 

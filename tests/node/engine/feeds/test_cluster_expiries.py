@@ -22,7 +22,7 @@ from stator_node.engine.feeds.cluster_expiries import ClusterSweptPartition, Fil
 from stator_node.engine.feeds.expiry_filling import SLICE_ENTRIES
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from support import virtual_hosts
-from support.scripted_links import LoopClock
+from support.engine.scripted_links import LoopClock
 from support.small_cluster import Pod, SmallCluster
 from support.table_bodies import attributes, index
 

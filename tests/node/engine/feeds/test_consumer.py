@@ -11,7 +11,7 @@ from stator_node.engine.feeds.consumer import BatchConsumer, Consumers
 from stator_node.engine.feeds.fill_turns import FillTurns
 from stator_node.engine.feeds.portions import Limit
 from stator_node.interfaces import StorageFailed
-from support.led_feed import LedFeed
+from support.engine.led_feed import LedFeed
 from support.virtual_time import run
 
 

@@ -9,7 +9,7 @@ from stator_core.model.keys import keys
 from stator_core.model.tables.table import Table, TimeToLive
 from stator_node.engine.feeds.expiry_filling import SLICE_ENTRIES, fill_slice
 from stator_node.engine.feeds.sources import settle
-from support.expiring_table import NAME, ending, entries, expected_entries
+from support.engine.expiring_table import NAME, ending, entries, expected_entries
 from support.one_node import Node, table_body
 from support.virtual_time import run
 

@@ -26,9 +26,17 @@ from stator_node.engine.feeds.expiry_sweep import (
 )
 from stator_node.interfaces import StorageDamaged, StorageFailed
 from stator_node.scheduler import scheduler_of
-from support.expiring_table import NAME, enable, ending, entries, expected_entries, expiring, names
+from support.engine.expiring_table import (
+    NAME,
+    enable,
+    ending,
+    entries,
+    expected_entries,
+    expiring,
+    names,
+)
 from support.one_node import Node, key, table_body
-from support.slow_reads import SlowReads
+from support.storage.slow_reads import SlowReads
 from support.table_bodies import index
 from support.virtual_time import run
 

@@ -9,7 +9,7 @@ from stator_core.engine.partitions.state import PartitionState
 from stator_node.engine.feeds.feed_maintenance import FeedMaintenance
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from support import virtual_hosts
-from support.scripted_links import LoopClock
+from support.engine.scripted_links import LoopClock
 from support.small_cluster import SmallCluster
 from support.table_bodies import attributes, index
 

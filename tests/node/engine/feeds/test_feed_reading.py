@@ -17,7 +17,7 @@ from stator_node.engine.feeds.feed_reading import (
     read_feed,
 )
 from stator_node.memory import MemoryItemStore
-from support.small_stream import LABEL, change, music, stored
+from support.requests.small_stream import LABEL, change, music, stored
 
 
 def feeds(*stamps: int) -> MemoryItemStore:

@@ -8,7 +8,7 @@ from stator_core.model.keys import keys
 from stator_core.model.tables.table import to_json
 from stator_node.engine.feeds.index_reading import STEP_ITEMS, read_entries
 from stator_node.memory import MemoryItemStore
-from support.file_rows import TABLE, boat
+from support.backups.file_rows import TABLE, boat
 
 INDEXED = [boat(f"{number:03}", number) for number in range(2 * STEP_ITEMS)]
 

@@ -12,9 +12,9 @@ from stator_node.engine.feeds import index_feeder
 from stator_node.engine.feeds.local_index_filling import LocalIndexFilling
 from stator_node.engine.feeds.portions import Limit
 from stator_node.engine.ingestion import file_sinks
-from support.ingesting import FEW, filling
+from support.backups.ingesting import FEW, filling
+from support.backups.restoring import LATEST
 from support.one_node import item
-from support.restoring import LATEST
 
 
 @filling()

@@ -13,8 +13,8 @@ from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.disk_reads.background import STEP_BYTES
 from stator_node.engine.feeds.portions import TURN_ENTRIES, FeedReader, Limit
 from stator_node.scheduler import running_scheduler
-from support.led_feed import LedFeed
-from support.slow_reads import SlowReads
+from support.engine.led_feed import LedFeed
+from support.storage.slow_reads import SlowReads
 from support.virtual_time import run
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from stator_node.engine.feeds.feed_reading import ReadPosition
 from stator_node.engine.feeds.read_positions import ReadPositions
 from stator_node.memory import MemoryItemStore
-from support.small_stream import change, stored
+from support.requests.small_stream import change, stored
 
 FIRST, SECOND = "2027-01-15T08:00:00.125", "2027-01-15T09:00:00.000"
 

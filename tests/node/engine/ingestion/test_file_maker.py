@@ -10,7 +10,7 @@ from stator_core.engine.scheduling import Clients
 from stator_node.engine.ingestion import file_maker
 from stator_node.engine.storage.worker.range_walks import Walker
 from stator_node.memory import MemoryItemStore
-from support.ingesting import filling
+from support.backups.ingesting import filling
 from support.virtual_time import run
 
 

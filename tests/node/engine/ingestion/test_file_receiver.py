@@ -10,7 +10,7 @@ from stator_core.engine.placement import first_partitions
 from stator_core.model.formats.entry_format import EntryKind
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.ingestion import file_maker, file_receiver, file_sinks
-from support.ingesting import FEW, filling
+from support.backups.ingesting import FEW, filling
 
 
 @filling()

@@ -8,8 +8,8 @@ from stator_core.engine.partitions.changes import split_body
 from stator_core.model.formats.entry_format import EntryKind
 from stator_node.engine.ingestion import file_sinks
 from stator_node.features.backups.jobs import item_sinks
-from support.ingesting import FEW, PLAIN, filling, restart_soon
-from support.restoring import LATEST
+from support.backups.ingesting import FEW, PLAIN, filling, restart_soon
+from support.backups.restoring import LATEST
 
 
 @filling()

@@ -12,8 +12,8 @@ from stator_node.engine.storage.staged_files.staging import MemoryStaging
 from stator_node.engine.transactions import deleted_tables
 from stator_node.engine.transport.server import FrameServer
 from stator_node.features.backups.jobs import jobs
-from support.ingesting import FEW, PLAIN, filling, restart_soon
-from support.restoring import LATEST
+from support.backups.ingesting import FEW, PLAIN, filling, restart_soon
+from support.backups.restoring import LATEST
 
 
 @filling()

@@ -7,7 +7,7 @@ import asyncio
 from stator_core.clock import HybridClock
 from stator_node.engine.local import clock_behind
 from stator_node.problems import Problems
-from support.archived_node import SetClock
+from support.backups.archived_node import SetClock
 from support.virtual_time import run
 
 

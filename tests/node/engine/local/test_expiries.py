@@ -9,9 +9,17 @@ import pytest
 
 from stator_node.engine.feeds.expiry_filling import SLICE_ENTRIES
 from stator_node.engine.local.expiries import MARK_END, MARK_PREFIX
-from support.expiring_table import NAME, enable, ending, entries, expected_entries, expiring, names
+from support.engine.expiring_table import (
+    NAME,
+    enable,
+    ending,
+    entries,
+    expected_entries,
+    expiring,
+    names,
+)
 from support.one_node import Node, key, table_body
-from support.slow_disk import SlowDisk
+from support.storage.slow_disk import SlowDisk
 from support.virtual_time import run
 
 MANY = 2 * SLICE_ENTRIES + 50

@@ -21,7 +21,7 @@ from stator_node.engine.local.streams import STREAM_END, STREAM_PREFIX, read_fee
 from stator_node.interfaces import StorageFailed
 from stator_node.pending import Pending, wait
 from support.one_node import Node, item, key, table_body
-from support.slow_disk import SlowDisk
+from support.storage.slow_disk import SlowDisk
 from support.virtual_time import run
 
 STREAM = {"StreamSpecification": {"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"}}

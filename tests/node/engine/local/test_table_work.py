@@ -17,7 +17,7 @@ from stator_core.model.formats import item_format
 from stator_core.model.keys import keys
 from stator_node.engine.commit.item_executor import SLICE_ENTRIES
 from support.one_node import DELAY_SECONDS, Node, item, key, table_body
-from support.slow_disk import SlowDisk
+from support.storage.slow_disk import SlowDisk
 from support.table_bodies import attributes, index
 from support.virtual_time import run
 

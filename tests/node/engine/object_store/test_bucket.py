@@ -21,7 +21,7 @@ from stator_node.engine.object_store.settings import beside, place_of
 from stator_node.engine.object_store.store import open_store
 from stator_node.features.backups.archive.management import removal
 from stator_node.features.backups.archive.reading.listing import SegmentsInTime
-from support.s3_server import BUCKET, S3Server
+from support.backups.s3_server import BUCKET, S3Server
 
 
 @pytest.fixture(scope="module")

@@ -15,8 +15,8 @@ from stator_core.requests.ranges import scan
 from stator_node.engine.operations.items import END_PLACE, PAGE_BYTES, START_PLACE, ItemOperations
 from stator_node.engine.operations.key_guard import KeyGuard, OutsideRange
 from stator_node.pending import Pending, wait
+from support.engine.scripted_links import music
 from support.one_node import Node, item, table_body
-from support.scripted_links import music
 from support.virtual_time import run
 
 HALF = HASH_SPACE // 2

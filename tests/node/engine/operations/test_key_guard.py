@@ -8,7 +8,7 @@ from stator_core.engine.partitions.state import place_key
 from stator_core.model.formats.transaction_format import lock_write
 from stator_node.engine.commit.open_records import ItemsLocked, LockCheck
 from stator_node.engine.operations.key_guard import KeyGuard, OutsideRange
-from support.held_commit import lock_on
+from support.engine.held_commit import lock_on
 
 
 def key(place):

@@ -7,7 +7,7 @@ import pytest
 from stator_core.errors import AccessDeniedException, ResourceNotFoundException
 from stator_node.engine.operations.own_region import OwnRegion
 from stator_node.interfaces import Caller
-from support.scripted_links import music
+from support.engine.scripted_links import music
 
 TABLE, ACCOUNT = music(), "1" * 12
 FOREIGN = TABLE.arn.replace("us-east-1", "eu-west-1")

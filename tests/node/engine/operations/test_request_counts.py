@@ -5,7 +5,7 @@ import pytest
 from stator_node.engine.operations import request_counts
 from stator_node.engine.operations.request_counts import RequestCounts
 from stator_node.memory import ManualClock
-from support.metrics_page import MetricsPage
+from support.monitoring.metrics_page import MetricsPage
 
 
 @pytest.mark.parametrize("fresh_max", [1, 2, 3, 100])

@@ -19,7 +19,7 @@ from stator_node.engine.operations.request_metrics import CountedExecutor
 from stator_node.interfaces import Caller
 from stator_node.memory import ManualClock
 from stator_node.pending import Pending
-from support.metrics_page import MetricsPage
+from support.monitoring.metrics_page import MetricsPage
 
 ARN = "arn:aws:dynamodb:us-east-1:111122223333:table/"
 MUSIC = {"TableName": "Music"}

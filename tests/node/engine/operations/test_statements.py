@@ -14,9 +14,9 @@ from fuzz.world import CALLER, World, run
 from stator_core.errors import ServiceUnavailable, TransactionConflictException
 from stator_node.engine.operations.statements import StatementOperations
 from stator_node.pending import Pending, wait
-from support.statements import asked, serving
-from support.transaction_bodies import item
-from support.two_tables import on_two_tables
+from support.engine.two_tables import on_two_tables
+from support.requests.statements import asked, serving
+from support.requests.transaction_bodies import item
 
 COMPARISONS = {"=": operator.eq, "<>": operator.ne, "<": operator.lt, ">=": operator.ge}
 DOMAINS = {"pk": list("wxyz"), "sk": [-1, 2, 10, 11], "c": [0, 1, 2]}

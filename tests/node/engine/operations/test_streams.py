@@ -22,7 +22,7 @@ from stator_node.engine.operations.streams import StreamOperations
 from stator_node.interfaces import Caller
 from stator_node.memory import ManualClock
 from stator_node.pending import Pending, wait
-from support.small_stream import ARN, NOW, STREAM_ARN, change, music, music_stream
+from support.requests.small_stream import ARN, NOW, STREAM_ARN, change, music, music_stream
 from support.virtual_time import run
 
 CALLER = Caller("AKIATEST", "123456789012", "eu-west-2")

@@ -9,8 +9,8 @@ from stator_core.requests.transactions.actions import Written
 from stator_node.engine.operations.transactions import TransactionOperations
 from stator_node.interfaces import Caller
 from stator_node.pending import Pending
+from support.requests.transaction_bodies import TABLES, body, item, put
 from support.table_bodies import ACCOUNT, REGION
-from support.transaction_bodies import TABLES, body, item, put
 
 
 class WillingEngine:

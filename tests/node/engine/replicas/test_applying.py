@@ -27,9 +27,19 @@ from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.replicas.applying import FILLING_ENTRIES_KEPT
 from stator_node.engine.storage.log_store import read_replica
 from stator_node.engine.transport.frame_format import EVENTUAL, Status
-from support.held_commit import lock_on
-from support.lone_pod import HALF, HIGH, LOW, STATE, TABLE, on_lone_pod, settled, status, stored_key
-from support.lone_raft import change_of
+from support.engine.held_commit import lock_on
+from support.engine.lone_pod import (
+    HALF,
+    HIGH,
+    LOW,
+    STATE,
+    TABLE,
+    on_lone_pod,
+    settled,
+    status,
+    stored_key,
+)
+from support.engine.lone_raft import change_of
 
 
 async def lead_after_another(pod, stamp, *writes):

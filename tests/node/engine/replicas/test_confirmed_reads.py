@@ -6,7 +6,7 @@ from types import SimpleNamespace
 
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.replicas.confirmed_reads import PendingReads
-from support.lone_raft import (
+from support.engine.lone_raft import (
     follower_of_two,
     leading,
 )

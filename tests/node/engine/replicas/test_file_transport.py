@@ -5,7 +5,7 @@ import asyncio
 import pytest
 
 from stator_node.engine.replicas.file_transport import CHUNKS_UNDER_WAY, TransferFailed
-from support.rebuilding import CHUNK, run
+from support.engine.rebuilding import CHUNK, run
 
 CONTENT = bytes(range(256)) * 10
 

@@ -32,7 +32,7 @@ from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.storage.log_store import LogStore, read_replica
 from stator_node.engine.transport.frame_format import Status
 from support import virtual_hosts
-from support.lone_pod import (
+from support.engine.lone_pod import (
     LEASE_SECONDS,
     STATE,
     on_lone_pod,

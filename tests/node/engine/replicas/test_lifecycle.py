@@ -15,8 +15,8 @@ from stator_core.raft.refusals import ReplicaDamaged
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.replicas.lifecycle import NEW_CAMPAIGN_SECONDS, ReplicaLifecycle
 from stator_node.engine.storage.log_store import ended_record, read_replica, replica_operation
-from support.lone_pod import HALF, HIGH, LOW, STATE, TABLE, on_lone_pod, settled, stored_key
-from support.scripted_links import music, partition
+from support.engine.lone_pod import HALF, HIGH, LOW, STATE, TABLE, on_lone_pod, settled, stored_key
+from support.engine.scripted_links import music, partition
 
 
 async def split_unled(pod):

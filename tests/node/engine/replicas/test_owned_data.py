@@ -8,7 +8,7 @@ from stator_core.model.formats.change_format import feed_bounds
 from stator_node.engine.replicas.owned_data import delete_owned, share_data
 from stator_node.interfaces import Family
 from stator_node.memory import MemoryItemStore
-from support.partition_states import MUSIC, split
+from support.engine.partition_states import MUSIC, split
 
 PLACES = (0, 1 << 62, 1 << 63, 3 << 62)
 

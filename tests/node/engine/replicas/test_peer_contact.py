@@ -8,16 +8,16 @@ from types import SimpleNamespace
 import orjson
 import pytest
 
-from simulation import link_run
 from simulation.cluster_run import ending
 from simulation.cluster_world import CONSOLE
-from simulation.link_run import Run
+from simulation.gray_failures import link_run
+from simulation.gray_failures.link_run import Run
 from simulation.workloads import SPREAD, STREAMED, execute
 from stator_core.raft.messages import Quiesce
 from stator_core.raft.state import LONG_AGO
 from stator_node.engine.replicas.peer_contact import PeerContact
-from support.lone_pod import STATE, on_lone_pod
-from support.lone_raft import (
+from support.engine.lone_pod import STATE, on_lone_pod
+from support.engine.lone_raft import (
     follower_of_two,
     leading,
 )

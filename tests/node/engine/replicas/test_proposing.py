@@ -12,7 +12,7 @@ from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.replicas.proposing import PROPOSED_MAX
 from stator_node.engine.storage.log_store import read_replica
 from stator_node.engine.transport.frame_format import Status
-from support.lone_pod import HALF, HIGH, TABLE, on_lone_pod, settled, status, stored_key
+from support.engine.lone_pod import HALF, HIGH, TABLE, on_lone_pod, settled, status, stored_key
 
 
 @on_lone_pod

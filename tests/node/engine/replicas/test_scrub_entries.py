@@ -9,9 +9,9 @@ import pytest
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.interfaces import StorageDamaged
 from support import virtual_hosts
-from support.counted_reads import CountedReads
-from support.lone_pod import LOW, on_lone_pod, settled, stored_key
+from support.engine.lone_pod import LOW, on_lone_pod, settled, stored_key
 from support.small_cluster import SmallCluster
+from support.storage.counted_reads import CountedReads
 
 
 @pytest.mark.long

@@ -11,7 +11,7 @@ from stator_core.raft.messages import RequestVote
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.replicas import snapshot_source
 from stator_node.engine.transport.frame_format import Status
-from support.rebuilding import CHUNK, FILE, ITEMS, LOG, content, run
+from support.engine.rebuilding import CHUNK, FILE, ITEMS, LOG, content, run
 
 END, BY_ITEMS = OperationCode.SNAPSHOT_END, OperationCode.SNAPSHOT_CHUNK
 HALF = f"{1 << 63:017x}"

@@ -7,7 +7,7 @@ import pytest
 
 from stator_core.engine.full_disk import Space
 from stator_node.engine.cluster_client.operation_codes import OperationCode
-from support.rebuilding import FILE, ITEMS, content, run
+from support.engine.rebuilding import FILE, ITEMS, content, run
 
 BY_ITEMS = OperationCode.SNAPSHOT_CHUNK
 WAYS = {"files": 0, "items": 1 << 20}

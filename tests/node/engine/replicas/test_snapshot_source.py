@@ -14,8 +14,8 @@ from stator_node.engine.replicas.snapshot_source import LOOK_SECONDS, READERS_MA
 from stator_node.engine.storage.worker.range_walks import Walker
 from stator_node.engine.transport.frame_format import Status
 from stator_node.memory import MemoryItemStore
-from support.rebuilding import CHUNK, FILE, VALUE, run
-from support.slow_syncs import SlowSyncs
+from support.engine.rebuilding import CHUNK, FILE, VALUE, run
+from support.storage.slow_syncs import SlowSyncs
 
 
 def staged(pod):

@@ -28,8 +28,8 @@ from stator_node.engine.transport.frame_format import Hello, Status
 from stator_node.engine.transport.server import Request
 from stator_node.interfaces import StorageFailed
 from stator_node.memory import MemoryItemStore
-from support import frame_peers
-from support.frame_peers import HOST, Pod
+from support.engine import frame_peers
+from support.engine.frame_peers import HOST, Pod
 from support.table_bodies import create_body
 
 TABLE = create_table.parse(create_body()).table(iter((3,)), "id", 1.0, "eu-west-2", "1234")

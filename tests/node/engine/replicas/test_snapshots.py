@@ -5,8 +5,8 @@ from dataclasses import replace
 import pytest
 
 from stator_node.engine.replicas.snapshot_transfer import Chunk, ChunkRefused
-from support.lone_pod import HALF, HIGH, LOW, STATE, TABLE, on_lone_pod, settled
-from support.scripted_links import partition
+from support.engine.lone_pod import HALF, HIGH, LOW, STATE, TABLE, on_lone_pod, settled
+from support.engine.scripted_links import partition
 
 
 def content(pod):

@@ -13,7 +13,7 @@ import pytest
 
 from stator_node.engine.replicas.sync_loop import SyncLoop
 from stator_node.interfaces import StorageFailed
-from support.slow_disk import LoopSyncs, SlowDisk
+from support.storage.slow_disk import LoopSyncs, SlowDisk
 from support.virtual_hosts import in_virtual_time
 
 

@@ -14,7 +14,7 @@ from stator_node.engine.storage.folder import (
     FolderRefused,
     with_checksum,
 )
-from support.damaged_files import flip
+from support.storage.damaged_files import flip
 
 NOW = 1_700_000_000.0
 

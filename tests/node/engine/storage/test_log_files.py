@@ -14,7 +14,7 @@ from stator_node.engine.storage.log_files import (
     damages,
     masked,
 )
-from support.damaged_files import copy_of, crashed_database, flip, log_of, manifest_of
+from support.storage.damaged_files import copy_of, crashed_database, flip, log_of, manifest_of
 
 ENTRIES = 300
 

@@ -12,7 +12,7 @@ from stator_node.engine.storage.log_holes import SET_ASIDE, behind_hole
 from stator_node.engine.storage.rocksdb import RocksItemStore
 from stator_node.interfaces import StorageDamaged
 from stator_node.processes.verify import verify
-from support.damaged_files import copy_of, log_of
+from support.storage.damaged_files import copy_of, log_of
 
 
 def write(store, numbers):

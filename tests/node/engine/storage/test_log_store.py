@@ -32,7 +32,7 @@ from stator_node.engine.storage.log_store import (
 )
 from stator_node.interfaces import Operation
 from stator_node.memory import MemoryItemStore
-from support.slow_reads import SlowReads
+from support.storage.slow_reads import SlowReads
 from support.table_bodies import create_body
 from support.virtual_time import run
 

@@ -10,7 +10,7 @@ import pytest
 
 from stator_node.engine.storage.folder import FolderRefused, with_checksum
 from stator_node.engine.storage.node_identity import NodeIdentity, read, take
-from support.damaged_files import flip
+from support.storage.damaged_files import flip
 
 OURS = NodeIdentity("cluster-1", "zone-1", "node-1")
 

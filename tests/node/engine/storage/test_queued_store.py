@@ -12,7 +12,7 @@ from stator_node.engine.storage.queued_store import QueuedStore
 from stator_node.engine.storage.rocksdb import RocksItemStore
 from stator_node.interfaces import StorageFailed
 from stator_node.memory import MemoryItemStore
-from support.damaged_files import copy_of
+from support.storage.damaged_files import copy_of
 
 KEYS = [bytes([number]) for number in range(12)]
 USED = ("items", "log")

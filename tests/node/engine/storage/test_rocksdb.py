@@ -16,7 +16,7 @@ from stator_node.engine.storage.rocksdb import (
 )
 from stator_node.interfaces import FAMILIES, ItemStore, StorageFailed
 from stator_node.memory import MemoryItemStore
-from support.damaged_files import copy_of, crashed_database, flip, log_of, manifest_of
+from support.storage.damaged_files import copy_of, crashed_database, flip, log_of, manifest_of
 
 CRASHED_ENTRIES = 300
 

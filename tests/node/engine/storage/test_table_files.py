@@ -11,7 +11,7 @@ import pytest
 
 from stator_node.engine.storage.rocksdb import RocksItemStore
 from stator_node.engine.storage.table_files import FOOTER, IndexBlock, damage_of, read_index
-from support.damaged_files import flip
+from support.storage.damaged_files import flip
 
 
 @pytest.fixture

@@ -3,7 +3,7 @@
 import asyncio
 
 from support import virtual_hosts
-from support.report_reader import Reader
+from support.engine.report_reader import Reader
 from support.small_cluster import SmallCluster
 
 

@@ -15,9 +15,9 @@ from stator_node.engine.storage_node.partition_load import KEEP_SECONDS, Partiti
 from stator_node.engine.tables.quiet_start import QUIET_SECONDS
 from stator_node.engine.tables.range_count import RangeSize
 from stator_node.memory import MemoryItemStore
-from support.counted_reads import CountedReads
-from support.scripted_links import music, partition
+from support.engine.scripted_links import music, partition
 from support.small_cluster import LoopClock
+from support.storage.counted_reads import CountedReads
 from support.virtual_time import run
 
 HALF, ITEMS = HASH_SPACE // 2, 8_000

@@ -15,7 +15,7 @@ from stator_node.engine.transport.frame_format import Hello
 from stator_node.interfaces import StorageFailed
 from stator_node.memory import MemoryItemStore
 from support import virtual_hosts
-from support.scripted_links import LoopClock
+from support.engine.scripted_links import LoopClock
 from support.small_cluster import CLUSTER, FAST, SmallCluster
 
 

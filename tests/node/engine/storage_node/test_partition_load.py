@@ -25,7 +25,7 @@ from stator_node.engine.storage_node.partition_load import (
     PartitionLoads,
 )
 from stator_node.memory import ManualClock, MemoryItemStore
-from support.scripted_links import music, partition
+from support.engine.scripted_links import music, partition
 from support.virtual_time import run
 
 HALF = HASH_SPACE // 2

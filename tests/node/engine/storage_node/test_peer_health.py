@@ -8,8 +8,8 @@ from stator_core.problems import Cause
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.storage_node.peer_health import BELIEVED_SECONDS
 from support import virtual_hosts
-from support.slow_syncs import SlowSyncs
 from support.small_cluster import SmallCluster
+from support.storage.slow_syncs import SlowSyncs
 
 
 def test_only_a_peer_whose_disk_works_answers_and_an_earlier_release_counts_as_well():

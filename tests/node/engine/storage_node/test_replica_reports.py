@@ -14,7 +14,7 @@ from stator_node.engine.storage_node import replica_reports
 from stator_node.engine.storage_node.replica_reports import ReplicaReports, known_version
 from stator_node.engine.transport.frame_format import Status
 from support import virtual_hosts
-from support.report_reader import Reader
+from support.engine.report_reader import Reader
 from support.small_cluster import FAST, SmallCluster
 
 QUIETING = replace(FAST, quiesce_after=200)

@@ -16,8 +16,8 @@ from stator_node.engine.feeds.feed_maintenance import oldest_change
 from stator_node.engine.storage_node.time_keeping import keep_time
 from stator_node.engine.transactions import memo_sweep
 from support import small_cluster
-from support.archived_node import SetClock
-from support.lone_pod import on_lone_pod, settled
+from support.backups.archived_node import SetClock
+from support.engine.lone_pod import on_lone_pod, settled
 from support.small_cluster import Pod, SmallCluster
 from support.table_bodies import attributes, index
 from support.virtual_hosts import run

@@ -24,7 +24,7 @@ from stator_node.engine.supervisor.actions import ACTION_SECONDS_MAX, ClusterAct
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.links import Answer
 from stator_node.memory import ManualClock
-from support.scripted_links import NODES, OK, ScriptedLinks, music, partition, redirect
+from support.engine.scripted_links import NODES, OK, ScriptedLinks, music, partition, redirect
 from support.virtual_time import run
 
 TABLE = music()

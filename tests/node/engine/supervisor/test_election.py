@@ -1,4 +1,4 @@
-"""When a supervisor leads, waits or refuses. `simulation/test_election.py` has whole clusters."""
+"""When a supervisor leads, waits or refuses. `simulation/control/` has whole clusters."""
 
 import asyncio
 from dataclasses import replace
@@ -31,8 +31,8 @@ from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import Links
 from stator_node.interfaces import StorageFailed
 from stator_node.memory import MemoryItemStore
-from support.scripted_links import LoopClock
-from support.scripted_system import ScriptedSystem
+from support.engine.scripted_links import LoopClock
+from support.engine.scripted_system import ScriptedSystem
 from support.virtual_hosts import in_virtual_time
 
 LOST_SECONDS = 8.0

@@ -1,4 +1,4 @@
-"""The proposer of the first start. `simulation/test_election.py` runs it between processes."""
+"""The proposer of the first start. `simulation/control/` runs it between processes."""
 
 from dataclasses import replace
 from types import SimpleNamespace

@@ -1,4 +1,4 @@
-"""One supervisor against a scripted lease. `simulation/test_control_faults.py` has whole pools."""
+"""One supervisor against a scripted lease. `control/test_control_faults.py` has whole pools."""
 
 import asyncio
 from types import SimpleNamespace
@@ -11,7 +11,7 @@ from stator_node.engine.system_partition.client import LeaseState
 from stator_node.engine.system_partition.leadership import Leadership
 from stator_node.memory import MemoryItemStore
 from stator_node.problems import Problems
-from support.scripted_links import NODES, LoopClock, music, partition
+from support.engine.scripted_links import NODES, LoopClock, music, partition
 from support.virtual_time import run
 
 OTHER = Candidate("other", nodes=frozenset(NODES))

@@ -17,7 +17,7 @@ from stator_node.engine.supervisor.requests import SupervisorRequests
 from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.engine.transport.links import Address
 from support import virtual_hosts
-from support.placement_world import World
+from support.engine.placement_world import World
 from support.small_cluster import SmallCluster
 
 

@@ -19,7 +19,7 @@ from stator_node.engine.cluster_client.view import REPORT_AGE_SECONDS_MAX, Clust
 from stator_node.engine.supervisor.status import nodes_of, partitions_of
 from stator_node.engine.transport.links import Address
 from stator_node.memory import ManualClock
-from support.scripted_links import NODES, ScriptedLinks, music, partition, replica, reports
+from support.engine.scripted_links import NODES, ScriptedLinks, music, partition, replica, reports
 from support.table_bodies import attributes, index
 from support.virtual_time import run
 

@@ -14,7 +14,7 @@ from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.engine.transport.links import Address
 from stator_node.interfaces import StorageFailed
 from support import virtual_hosts
-from support.restoring import Restoring
+from support.backups.restoring import Restoring
 from support.small_cluster import CONFIGURATION, Pod, SmallCluster
 from support.table_bodies import attributes, index
 

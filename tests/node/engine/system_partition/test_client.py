@@ -11,7 +11,7 @@ from stator_core.engine.system_partition.head import Head
 from stator_core.engine.system_partition.records import Section, first_state
 from stator_node.engine.system_partition import messages
 from stator_node.engine.system_partition.client import SystemClient
-from support.scripted_calls import ScriptedCalls
+from support.engine.scripted_calls import ScriptedCalls
 from support.virtual_hosts import in_virtual_time
 
 

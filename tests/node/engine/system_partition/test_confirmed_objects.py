@@ -8,7 +8,7 @@ from stator_node.engine.object_store.bucket import StoreFailed
 from stator_node.engine.system_partition.client import StoreAway
 from stator_node.engine.system_partition.confirmed_objects import ConfirmedStore
 from stator_node.engine.system_partition.leadership import Leadership
-from support.memory_store import MemoryStore
+from support.backups.memory_store import MemoryStore
 from support.virtual_hosts import in_virtual_time
 
 CHANGES = {

@@ -8,8 +8,8 @@ from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.system_partition.epochs import SupervisorLinks, with_epoch
 from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import NOT_SENT, Links
-from support.scripted_links import LoopClock
-from support.scripted_system import ScriptedSystem
+from support.engine.scripted_links import LoopClock
+from support.engine.scripted_system import ScriptedSystem
 from support.virtual_hosts import in_virtual_time
 
 CHANGING = """CREATE_PARTITION DESTROY_REPLICA DESCRIBE TRANSFER_LEADER ADD_LEARNER CHANGE_MEMBERS

@@ -12,7 +12,7 @@ from stator_node.engine.system_partition.client import Page, StoreAway
 from stator_node.engine.system_partition.folder_copy import FolderCopy, FolderState
 from stator_node.engine.system_partition.replicated_store import REPLACED
 from stator_node.memory import MemoryItemStore
-from support.scripted_system import ScriptedSystem
+from support.engine.scripted_system import ScriptedSystem
 from support.virtual_hosts import in_virtual_time
 
 

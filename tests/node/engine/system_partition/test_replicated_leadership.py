@@ -13,7 +13,7 @@ from stator_node.engine.system_partition.leadership import Unconfirmed
 from stator_node.engine.system_partition.replicated_leadership import ReplicatedLeadership
 from stator_node.memory import MemoryItemStore
 from stator_node.pending import Pending, wait
-from support.scripted_system import ScriptedSystem
+from support.engine.scripted_system import ScriptedSystem
 from support.virtual_hosts import in_virtual_time
 
 

@@ -47,11 +47,11 @@ from stator_node.interfaces import StorageFailed
 from stator_node.memory import MemoryItemStore
 from stator_node.pending import as_pending, wait
 from support import virtual_hosts
-from support.dax_clusters import NEW
+from support.backups.memory_store import MemoryStore
+from support.cache.dax_clusters import NEW
 from support.encrypted_stores import Encryption
-from support.memory_store import MemoryStore
-from support.scripted_links import LoopClock
-from support.scripted_system import ANSWER_SECONDS, ScriptedSystem
+from support.engine.scripted_links import LoopClock
+from support.engine.scripted_system import ANSWER_SECONDS, ScriptedSystem
 from support.small_cluster import CALLER, CLUSTER, Pod
 from support.virtual_hosts import in_virtual_time
 

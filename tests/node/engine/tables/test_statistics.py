@@ -13,9 +13,9 @@ from stator_node.engine.tables.range_count import SAMPLE_ENTRIES
 from stator_node.engine.tables.statistics import COUNTS_PREFIX, ROUND_SECONDS
 from stator_node.interfaces import Family, StorageFailed
 from stator_node.memory import MemoryCursor
-from support.counted_reads import CountedReads
 from support.one_node import Node, item, key, table_body
-from support.slow_disk import SlowDisk
+from support.storage.counted_reads import CountedReads
+from support.storage.slow_disk import SlowDisk
 from support.table_bodies import attributes, index
 from support.virtual_time import run
 

@@ -33,8 +33,8 @@ from stator_node.engine.transactions.coordinator import (
     Coordinator,
 )
 from stator_node.pending import Pending, wait
-from support.scripted_calls import ScriptedCalls, key_in
-from support.two_tables import AWAY, BOTH, HOME, add, codes_of, on_two_tables, put
+from support.engine.scripted_calls import ScriptedCalls, key_in
+from support.engine.two_tables import AWAY, BOTH, HOME, add, codes_of, on_two_tables, put
 from support.virtual_hosts import in_virtual_time
 
 NAMES = "abcdefgh"

@@ -19,10 +19,10 @@ from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.transactions.deduplication import Repeatable
 from stator_node.engine.transport.frame_format import Status
 from stator_node.pending import wait
-from support.held_executor import HeldExecutor
-from support.lone_pod import HIGH, LOW, TABLE, on_lone_pod, settled, status, stored_key
+from support.engine.held_executor import HeldExecutor
+from support.engine.lone_pod import HIGH, LOW, TABLE, on_lone_pod, settled, status, stored_key
+from support.engine.two_tables import AWAY, BOTH, add, on_two_tables
 from support.small_cluster import CALLER
-from support.two_tables import AWAY, BOTH, add, on_two_tables
 
 
 async def update(cluster, invocation, access_key="key", **members):

@@ -25,9 +25,9 @@ from stator_node.engine.transactions.deleted_tables import (
 )
 from stator_node.engine.transactions.recovery import Recovery
 from stator_node.memory import MemoryItemStore
-from support.scripted_calls import ScriptedCalls
-from support.scripted_links import ScriptedLinks, music, partition
-from support.two_tables import AWAY, BOTH, HOME, on_two_tables
+from support.engine.scripted_calls import ScriptedCalls
+from support.engine.scripted_links import ScriptedLinks, music, partition
+from support.engine.two_tables import AWAY, BOTH, HOME, on_two_tables
 from support.virtual_hosts import in_virtual_time
 
 

@@ -8,7 +8,7 @@ from stator_core.errors import ServiceUnavailable
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import Scattered
 from stator_node.engine.transactions import fan_out
-from support.scripted_calls import ScriptedCalls, key_in
+from support.engine.scripted_calls import ScriptedCalls, key_in
 from support.virtual_hosts import in_virtual_time
 
 

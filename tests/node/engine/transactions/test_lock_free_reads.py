@@ -15,8 +15,8 @@ from stator_core.errors import (
 )
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.transactions.lock_free_reads import read_together
-from support.scripted_calls import ScriptedCalls, key_in
-from support.two_tables import AWAY, BOTH, HOME, at, on_two_tables, put
+from support.engine.scripted_calls import ScriptedCalls, key_in
+from support.engine.two_tables import AWAY, BOTH, HOME, at, on_two_tables, put
 from support.virtual_hosts import in_virtual_time
 
 READ = OperationCode.READ_TOGETHER

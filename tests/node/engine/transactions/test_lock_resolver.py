@@ -10,8 +10,8 @@ from stator_core.model.formats.transaction_format import Attempt
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.transactions.lock_resolver import LockResolver
 from stator_node.pending import wait
-from support.held_commit import lock_on
-from support.scripted_calls import ScriptedCalls, key_in
+from support.engine.held_commit import lock_on
+from support.engine.scripted_calls import ScriptedCalls, key_in
 from support.virtual_hosts import in_virtual_time
 
 PRIMARY, OWN, COMMIT_TIME = 1, 2, 77

@@ -9,7 +9,7 @@ import pytest
 from stator_core.clock import HybridClock, stamp_at
 from stator_core.model.formats.transaction_format import MEMO, Memo, bounds, memo_write
 from stator_node.engine.transactions.memo_sweep import ROUND_SECONDS, run, sweep
-from support.held_commit import HeldCommit
+from support.engine.held_commit import HeldCommit
 from support.virtual_hosts import in_virtual_time
 
 OVER, RENEWED, RUNNING = (MEMO + letter * 28 for letter in (b"a", b"b", b"c"))

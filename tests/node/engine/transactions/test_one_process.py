@@ -18,10 +18,10 @@ from stator_node.engine.transactions import memo_sweep
 from stator_node.engine.transactions.one_process import PRIMARY, OneProcess
 from stator_node.pending import wait
 from support import virtual_time
-from support.held_executor import HeldExecutor, put_action
+from support.engine.held_executor import HeldExecutor, put_action
+from support.engine.scripted_links import music
+from support.engine.two_tables import add
 from support.one_node import Node, item, key, table_body
-from support.scripted_links import music
-from support.two_tables import add
 
 
 def write(node, token="t"):

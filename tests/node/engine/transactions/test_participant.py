@@ -25,13 +25,13 @@ from stator_node.engine.transactions import participant
 from stator_node.engine.transactions.participant import Participant
 from stator_node.engine.transactions.recovery import Recovery
 from stator_node.engine.transport.frame_format import Status
-from support.held_commit import lock_on
-from support.held_executor import HeldExecutor, put_action
-from support.lone_pod import HIGH, LOW, on_lone_pod, settled, status, stored_key
+from support.engine.held_commit import lock_on
+from support.engine.held_executor import HeldExecutor, put_action
+from support.engine.lone_pod import HIGH, LOW, on_lone_pod, settled, status, stored_key
+from support.engine.scripted_links import music
+from support.engine.two_tables import AWAY, BOTH, HOME, add, at, codes_of, on_two_tables, put
 from support.one_node import item, table_body
-from support.scripted_links import music
 from support.table_bodies import index, new_index
-from support.two_tables import AWAY, BOTH, HOME, add, at, codes_of, on_two_tables, put
 
 OF_A = {"KeyConditionExpression": "pk = :a", "ExpressionAttributeValues": {":a": {"S": "a"}}}
 STRONG = {"TableName": AWAY, "ConsistentRead": True}

@@ -27,9 +27,9 @@ from stator_node.engine.transactions.recovery import (
     Recovery,
 )
 from stator_node.pending import Pending, Tasks, as_pending
-from support.held_commit import HeldCommit, lock_on
-from support.scripted_links import LoopClock
-from support.two_tables import BOTH, on_two_tables
+from support.engine.held_commit import HeldCommit, lock_on
+from support.engine.scripted_links import LoopClock
+from support.engine.two_tables import BOTH, on_two_tables
 from support.virtual_hosts import in_virtual_time
 
 

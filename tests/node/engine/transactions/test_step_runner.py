@@ -9,8 +9,8 @@ from stator_core.errors import TransactionConflictException, ValidationException
 from stator_core.limits import TRANSACTION_BYTES_MAX
 from stator_core.model.formats.transaction_format import Attempt
 from stator_node.engine.transactions.step_runner import need_reads, read_items, run_step
-from support.held_commit import HeldCommit
-from support.held_executor import HeldExecutor
+from support.engine.held_commit import HeldCommit
+from support.engine.held_executor import HeldExecutor
 
 
 def test_an_answer_and_a_refusal_wait_for_the_commit_though_they_write_nothing():

@@ -19,7 +19,7 @@ from stator_node.engine.transport.frame_format import (
     decode_refusal,
 )
 from support import virtual_time
-from support.frame_peers import frame
+from support.engine.frame_peers import frame
 
 FRAMES = st.lists(st.tuples(st.sampled_from(Kind), st.binary(max_size=40)), max_size=12)
 

@@ -1,6 +1,6 @@
 """A node notices when a peer's calls stop, though its own calls are answered."""
 
-from support.linked_pods import LinkedPods
+from support.engine.linked_pods import LinkedPods
 
 
 def age(pods, name, peer):

@@ -7,7 +7,7 @@ import pytest
 
 from stator_node.engine.transport import detours
 from stator_node.engine.transport.frame_format import Hello, Status
-from support.linked_pods import LinkedPods
+from support.engine.linked_pods import LinkedPods
 
 
 @pytest.mark.parametrize("caller", ["a", "gateway"])

@@ -2,7 +2,7 @@
 
 import pytest
 
-from support.linked_pods import LinkedPods
+from support.engine.linked_pods import LinkedPods
 
 
 def test_a_detour_is_reported_by_the_pod_that_takes_it_until_the_link_is_back():

@@ -18,7 +18,7 @@ from stator_node.engine.transport import peer_warnings
 from stator_node.engine.transport.frame_format import ANSWER_HEADER, Kind, Status
 from stator_node.engine.transport.links import LOST, NOT_SENT, Answer
 from stator_node.pending import Pending, wait
-from support.frame_peers import (
+from support.engine.frame_peers import (
     CLUSTER,
     HOST,
     BadServer,
@@ -305,7 +305,7 @@ def test_a_slow_reader_is_bounded_and_stalls_nobody_else() -> None:
 @pytest.mark.long
 def test_a_frozen_peer_is_dropped_within_about_a_second() -> None:
     script = (
-        "import asyncio\nfrom support.frame_peers import Pod\n"
+        "import asyncio\nfrom support.engine.frame_peers import Pod\n"
         "async def main():\n"
         "    pod = await Pod('b').start()\n"
         "    print(pod.server.port, flush=True)\n"

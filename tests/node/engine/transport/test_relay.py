@@ -2,7 +2,7 @@
 
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.links import Address
-from support.linked_pods import PORT, LinkedPods
+from support.engine.linked_pods import PORT, LinkedPods
 
 
 def test_the_receiver_may_be_of_a_release_and_is_told_the_askers_host():

@@ -7,8 +7,8 @@ import pytest
 
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.tls_files import for_connecting, for_listening
-from support.certificates import Authority, laid
-from support.frame_peers import HOST, Pod, run, until
+from support.engine.frame_peers import HOST, Pod, run, until
+from support.machine.certificates import Authority, laid
 
 pytestmark = pytest.mark.long
 

@@ -12,7 +12,7 @@ from stator_node.engine.transport.links import Address
 from stator_node.engine.transport.seeds import Seeds, shake_hands
 from support import virtual_hosts
 from support.blackbox import free_port
-from support.frame_peers import CLUSTER, HOST, Pod, hello_of, run
+from support.engine.frame_peers import CLUSTER, HOST, Pod, hello_of, run
 
 GATEWAY = hello_of("gateway-1", "gateway")
 

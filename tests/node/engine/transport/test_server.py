@@ -14,8 +14,7 @@ import pytest
 from stator_node.engine.transport import server as server_module
 from stator_node.engine.transport.frame_format import FRAME_BYTES_MAX, REQUEST_HEADER, Kind, Status
 from stator_node.engine.transport.tls_files import for_connecting, for_listening
-from support.certificates import Authority, laid
-from support.frame_peers import (
+from support.engine.frame_peers import (
     CLUSTER,
     HOST,
     Pod,
@@ -26,6 +25,7 @@ from support.frame_peers import (
     run,
     until,
 )
+from support.machine.certificates import Authority, laid
 
 
 def refused(caplog: pytest.LogCaptureFixture) -> list[str]:

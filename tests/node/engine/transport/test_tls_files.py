@@ -14,7 +14,7 @@ from stator_node.engine.transport.tls_files import (
     for_connecting,
     for_listening,
 )
-from support.certificates import Authority, laid
+from support.machine.certificates import Authority, laid
 
 
 @pytest.fixture(scope="module")

@@ -10,8 +10,8 @@ import pytest
 
 from stator_node.engine.transport.tls_files import TlsFiles, for_connecting, for_listening
 from stator_node.engine.transport.tls_renewal import Renewal
-from support.certificates import Authority, laid
-from support.frame_peers import HOST, Pod, run, until
+from support.engine.frame_peers import HOST, Pod, run, until
+from support.machine.certificates import Authority, laid
 
 
 @pytest.fixture(scope="module")

@@ -9,7 +9,7 @@ from stator_core.errors import (
 )
 from stator_node.engine.operations.items import OwnScan
 from stator_node.pending import as_pending, wait
-from support.metered import (
+from support.capacity.metered import (
     ABSENT,
     NAMES,
     READS,
@@ -26,9 +26,9 @@ from support.metered import (
     use_up_reads,
     with_index,
 )
+from support.engine.two_tables import at
 from support.one_node import CALLER
 from support.table_bodies import create_body
-from support.two_tables import at
 
 
 async def use_up_writes(served):

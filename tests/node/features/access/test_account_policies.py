@@ -19,12 +19,12 @@ from stator_core.model.policies.plans import plan
 from stator_node.client import Client as GrpcClient
 from stator_node.features.access.accounts.account_store import stored_account
 from stator_node.features.access.manifests.files import read
-from support import web_identity
-from support.access_policies import allow, deny, document, only_keys
-from support.accounts import NUMBER, TABLE, Iam, trust
+from support.access import web_identity
+from support.access.access_policies import allow, deny, document, only_keys
+from support.access.accounts import NUMBER, TABLE, Iam, trust
+from support.access.session_gateway import Gateway
 from support.blackbox import ROOT, boto3_client, wait_for
-from support.session_gateway import Gateway
-from support.two_regions import Client
+from support.global_tables.two_regions import Client
 
 GET, PUT = "dynamodb:GetItem", "dynamodb:PutItem"
 DENIED = "with an explicit deny in a service control policy"

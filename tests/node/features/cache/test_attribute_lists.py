@@ -18,7 +18,7 @@ from stator_node.features.cache.attribute_lists import KIND, RememberedLists, St
 from stator_node.interfaces import Caller
 from stator_node.memory import ManualClock, MemoryItemStore
 from stator_node.pending import Pending
-from support.access_policies import user
+from support.access.access_policies import user
 from support.virtual_time import run
 
 ADMINISTRATOR = Caller("key", "111122223333", "us-east-1")

@@ -9,7 +9,7 @@ from stator_core.errors import AccessDeniedException
 from stator_node.features.cache.authorization import DaxAuthorizer
 from stator_node.interfaces import Caller, Origin
 from stator_node.memory import ManualClock
-from support.access_policies import allow, deny, user
+from support.access.access_policies import allow, deny, user
 
 ACCOUNT = "111122223333"
 ARN = f"arn:aws:dax:us-east-1:{ACCOUNT}:cache/orders"

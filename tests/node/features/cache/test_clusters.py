@@ -6,11 +6,12 @@ import pytest
 from amazondax import AmazonDaxClient
 from botocore.exceptions import ClientError
 
-from support import audits, blackbox
-from support.access_policies import allow, deny
-from support.dax_clusters import ARN, NEW, ttl
+from support import blackbox
+from support.access import audits
+from support.access.access_policies import allow, deny
+from support.cache.dax_clusters import ARN, NEW, ttl
+from support.global_tables.two_regions import HERE, endpoint, is_denied
 from support.service_clients import client_of
-from support.two_regions import HERE, endpoint, is_denied
 
 pytestmark = pytest.mark.long
 

@@ -2,8 +2,8 @@
 
 from stator_core.features.monitoring.cloudwatch.statistics import namespace_of, unit_of
 from stator_node.features.cache.metrics import CacheMetrics
-from support.caching import CachedCluster, song
-from support.metrics_page import MetricsPage
+from support.cache.caching import CachedCluster, song
+from support.monitoring.metrics_page import MetricsPage
 from support.virtual_hosts import in_virtual_time
 
 

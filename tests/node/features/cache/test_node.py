@@ -7,11 +7,11 @@ import pytest
 
 from stator_node.engine.object_store.keyring import make_keys
 from support import blackbox
-from support.access_policies import allow, deny, document, only_keys
-from support.audits import records_in
+from support.access.access_policies import allow, deny, document, only_keys
+from support.access.audits import records_in
 from support.blackbox import ServerFailed, wait_for
+from support.global_tables.two_regions import ANN, HERE, THERE, Client, endpoint, two_regions
 from support.linked_regions import wait_for_replicas
-from support.two_regions import ANN, HERE, THERE, Client, endpoint, two_regions
 
 pytestmark = pytest.mark.long
 

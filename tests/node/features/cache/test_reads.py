@@ -23,8 +23,8 @@ from stator_node.features.cache.counters import Counters
 from stator_node.features.cache.reads import Reads
 from stator_node.interfaces import Origin
 from stator_node.pending import Pending, begun, failed
-from support.caching import CALLER, MUSIC, CachedCluster, song
-from support.scripted_links import music
+from support.cache.caching import CALLER, MUSIC, CachedCluster, song
+from support.engine.scripted_links import music
 from support.virtual_hosts import in_virtual_time
 
 OF_A = {"KeyConditionExpression": "pk = :a", "ExpressionAttributeValues": {":a": {"S": "a"}}}

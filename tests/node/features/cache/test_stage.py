@@ -17,7 +17,7 @@ from stator_node.features.cache.stage import CacheStage
 from stator_node.interfaces import Origin
 from stator_node.memory import ManualClock
 from stator_node.pending import failed, wait
-from support.caching import CALLER
+from support.cache.caching import CALLER
 from support.virtual_hosts import in_virtual_time
 
 

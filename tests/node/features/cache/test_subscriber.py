@@ -10,7 +10,7 @@ from stator_core.features.cache.messages import Member, news_of
 from stator_core.features.cache.rules import CacheNode
 from stator_node.engine.transport.server import OwnRequest
 from stator_node.features.cache.subscriber import HELD_SECONDS, PAUSE_SECONDS, Subscriber
-from support.scripted_links import LoopClock
+from support.engine.scripted_links import LoopClock
 from support.virtual_hosts import in_virtual_time
 
 

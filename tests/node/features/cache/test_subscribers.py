@@ -26,8 +26,8 @@ from stator_node.features.cache.subscribers import (
     Subscribers,
 )
 from stator_node.pending import Pending
-from support.partition_states import MUSIC
-from support.scripted_links import LoopClock
+from support.engine.partition_states import MUSIC
+from support.engine.scripted_links import LoopClock
 from support.small_cluster import SmallCluster
 from support.virtual_hosts import in_virtual_time
 

@@ -32,9 +32,9 @@ from stator_node.features.cache.subscription import (
     WAY_SECONDS,
     Subscription,
 )
-from support.caching import CachedCluster, song
-from support.partition_states import MUSIC
-from support.scripted_links import LoopClock
+from support.cache.caching import CachedCluster, song
+from support.engine.partition_states import MUSIC
+from support.engine.scripted_links import LoopClock
 from support.virtual_hosts import in_virtual_time
 
 

@@ -15,8 +15,8 @@ from stator_core.features.cache.contents import Contents
 from stator_core.features.cache.rules import CacheRules
 from stator_node.features.cache.writes import Writes
 from stator_node.pending import Pending, begun, failed
-from support.caching import CALLER, CachedCluster, song
-from support.scripted_links import music
+from support.cache.caching import CALLER, CachedCluster, song
+from support.engine.scripted_links import music
 from support.virtual_hosts import in_virtual_time
 
 OLD, NEW = song(title="old"), song(title="new")

@@ -4,9 +4,9 @@ import shutil
 
 import pytest
 
-from support.closed_console import ClosedConsole
-from support.console import ConsoleProcess, Tab
-from support.console_visitor import Visitor
+from support.console.closed_console import ClosedConsole
+from support.console.console import ConsoleProcess, Tab
+from support.console.console_visitor import Visitor
 
 
 @pytest.fixture(scope="session")

@@ -8,7 +8,7 @@ import zipfile
 import pytest
 
 from support.blackbox import ROOT
-from support.console_visitor import Visitor
+from support.console.console_visitor import Visitor
 
 
 @pytest.mark.parametrize(

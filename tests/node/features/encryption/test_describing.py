@@ -6,8 +6,8 @@ import pytest
 from botocore.exceptions import ClientError
 
 from stator_node.engine.object_store.keyring import make_keys
-from support.accounts import document
-from support.audits import client, create, records_in
+from support.access.accounts import document
+from support.access.audits import client, create, records_in
 from support.blackbox import wait_for
 
 pytestmark = pytest.mark.long

@@ -21,7 +21,7 @@ from stator_node.features.encryption.key_sources.file_key_source import FileKeyS
 from stator_node.features.encryption.opening import Encryption
 from stator_node.processes import verify
 from support.encrypted_stores import files_showing
-from support.partition_states import table_of
+from support.engine.partition_states import table_of
 
 TABLE = table_of()
 VALUE, PARTITION_KEY = "Vq7xLm2KpZ9w", "Pk4nRt8YcB3j"

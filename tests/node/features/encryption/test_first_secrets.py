@@ -16,10 +16,10 @@ from stator_node.features.encryption.key_manager import KeyManager
 from stator_node.memory import MemoryItemStore
 from support import virtual_hosts
 from support.encrypted_stores import Encryption
-from support.rebuilding import SETTINGS
-from support.sealed_pods import SealedPods
-from support.slow_syncs import SlowSyncs
+from support.encryption.sealed_pods import SealedPods
+from support.engine.rebuilding import SETTINGS
 from support.small_cluster import SmallCluster
+from support.storage.slow_syncs import SlowSyncs
 from support.table_bodies import create_body, created
 from support.virtual_time import run
 

@@ -12,7 +12,7 @@ from stator_node.engine.storage.worker.range_walks import Walked
 from stator_node.features.encryption.key_sources.file_key_source import FileKeySource
 from stator_node.features.encryption.key_sources.key_source import KeyRefused
 from stator_node.interfaces import StorageLocked
-from support.worker_jobs import applied_up_to, listing, reading, walker_in
+from support.storage.worker_jobs import applied_up_to, listing, reading, walker_in
 
 ENTRIES = [(place_key(1, number) + b"key", b"value %d" % number) for number in range(300)]
 

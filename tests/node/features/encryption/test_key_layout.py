@@ -6,7 +6,7 @@ import pytest
 
 from stator_core.model.keys.key_format import Layout
 from stator_node.features.encryption import key_layout
-from support.stored_keys import ITEMS, B, N, R, S
+from support.storage.stored_keys import ITEMS, B, N, R, S
 
 
 @pytest.mark.parametrize("hashed", [(S,), (N,), (B,), (N, S), (S, B, N, R)])

@@ -13,8 +13,8 @@ from stator_node.features.encryption.data_keys import FOLDER_KEY_SET
 from stator_node.features.encryption.key_sources.key_source import Wrapped
 from stator_node.memory import ManualClock
 from stator_node.scheduler import scheduler_of
-from support.keyed_folder import OWN, OWN_KEY, WRITES, Folder
-from support.sealed_pods import SealedPods
+from support.encryption.keyed_folder import OWN, OWN_KEY, WRITES, Folder
+from support.encryption.sealed_pods import SealedPods
 from support.small_cluster import SmallCluster
 from support.virtual_hosts import run
 

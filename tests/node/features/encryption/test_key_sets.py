@@ -6,7 +6,7 @@ import pytest
 
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.interfaces import StorageLocked
-from support.keyed_folder import OWN, OWN_KEY, USUAL, USUAL_KEY, WRITES, Folder
+from support.encryption.keyed_folder import OWN, OWN_KEY, USUAL, USUAL_KEY, WRITES, Folder
 
 
 def test_a_key_that_is_away_at_the_start_locks_its_table_alone() -> None:

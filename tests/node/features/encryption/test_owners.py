@@ -5,7 +5,7 @@ import pytest
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.features.encryption.owners import Owners
 from stator_node.memory import MemoryItemStore
-from support.keyed_folder import OWN, USUAL
+from support.encryption.keyed_folder import OWN, USUAL
 
 
 @pytest.fixture

@@ -17,7 +17,7 @@ from stator_node.engine.object_store.keyring import make_keys, read_keys
 from stator_operator.pools.encryption import LOCKED
 from support import blackbox
 from support.blackbox import STATOR, ServerFailed, surely, wait_for, wait_until_active
-from support.kms_server import Azure, running_kms
+from support.encryption.kms_server import Azure, running_kms
 from support.variants import thorough_but
 
 AWAY = "INACCESSIBLE_ENCRYPTION_CREDENTIALS"

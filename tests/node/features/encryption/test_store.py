@@ -20,7 +20,7 @@ from stator_node.features.encryption.key_layout import ENCRYPTED
 from stator_node.interfaces import FAMILIES, StorageDamaged
 from stator_node.memory import MemoryItemStore
 from support.encrypted_stores import Encryption
-from support.stored_keys import END, IN_ITEMS, ITEMS, TABLE, B, N, R, S, keys_of
+from support.storage.stored_keys import END, IN_ITEMS, ITEMS, TABLE, B, N, R, S, keys_of
 
 LOCAL = [Layout(1, (S,), (R, R), index) for index in (4, 5, 6)]
 KEYS = [

@@ -17,7 +17,7 @@ from stator_node.features.encryption import key_manager
 from stator_node.features.encryption.entries import Entries
 from stator_node.memory import MemoryItemStore
 from support.encrypted_stores import Encryption, MovedKeys, files_showing
-from support.worker_jobs import walker_in
+from support.storage.worker_jobs import walker_in
 
 SECRET = bytes(range(32))
 START, END = place_key(7, 0), place_key(7, 2**64)

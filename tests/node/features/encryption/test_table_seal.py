@@ -8,7 +8,7 @@ from xxhash import xxh3_64_digest
 from stator_core.model.formats.transaction_format import KINDS
 from stator_node.interfaces import StorageFailed
 from support.encrypted_stores import MovedKeys, files_showing
-from support.worker_jobs import walker_in
+from support.storage.worker_jobs import walker_in
 
 TABLE = (7).to_bytes(4, "big")
 

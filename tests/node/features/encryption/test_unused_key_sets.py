@@ -8,7 +8,7 @@ from stator_core.model.formats.change_format import change_key
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.features.encryption.data_keys import FOLDER_KEY_SET
 from stator_node.features.encryption.key_manager import REMOVAL_ROUNDS
-from support.keyed_folder import OWN, OWN_KEY, WRITES, Folder
+from support.encryption.keyed_folder import OWN, OWN_KEY, WRITES, Folder
 from support.virtual_hosts import run
 
 

@@ -9,7 +9,7 @@ from stator_node.features.encryption import key_layout
 from stator_node.interfaces import StorageDamaged, StorageFailed
 from stator_node.memory import MemoryItemStore
 from support.encrypted_stores import Encryption
-from support.stored_keys import END, IN_ITEMS
+from support.storage.stored_keys import END, IN_ITEMS
 
 pytestmark = pytest.mark.usefixtures("small_steps")
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from simulation.migration_world import World
+from simulation.migration.migration_world import World
 from support.blackbox import Stator
 from support.migrating import Migrate, Side
 

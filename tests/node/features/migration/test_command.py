@@ -12,9 +12,9 @@ from pathlib import Path
 
 import pytest
 
+from support.backups.s3_server import BUCKET, CREDENTIALS, S3Server
 from support.blackbox import free_port, wait_for
 from support.migrating import STREAM, Load, Migrate, Proxy, Side, key
-from support.s3_server import BUCKET, CREDENTIALS, S3Server
 
 SAFE = "It is safe to switch"
 READS = {"Scan", "BatchGetItem", "GetShardIterator", "GetRecords", "ListTagsOfResource"}

@@ -5,10 +5,10 @@ from types import SimpleNamespace
 
 import pytest
 
-from simulation.hard_service import TABLE, key_of
+from simulation.migration.hard_service import TABLE, key_of
 from stator_node.features.migration import comparing
 from stator_node.features.migration.items import Reader
-from support.modelled_migration import endpoints, in_virtual_time
+from support.migration.modelled_migration import endpoints, in_virtual_time
 
 POOL = SimpleNamespace(map=map)
 

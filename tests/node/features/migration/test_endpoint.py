@@ -2,15 +2,15 @@
 
 import pytest
 
-from simulation.hard_service import TABLE
-from simulation.hard_stream import refusal
+from simulation.migration.hard_service import TABLE
+from simulation.migration.hard_stream import refusal
 from stator_core.features.migration.failure import MigrationFailed
 from stator_node.features.migration.endpoint import (
     CLOCK_STEP_SECONDS,
     PATIENCE_SECONDS,
     PAUSE_SECONDS_MAX,
 )
-from support.modelled_migration import endpoints, in_virtual_time
+from support.migration.modelled_migration import endpoints, in_virtual_time
 
 
 @pytest.mark.parametrize(

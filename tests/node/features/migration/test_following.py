@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from simulation.hard_stream import DAY, HOUR
-from support.modelled_migration import in_virtual_time, ready
+from simulation.migration.hard_stream import DAY, HOUR
+from support.migration.modelled_migration import in_virtual_time, ready
 
 
 @pytest.mark.parametrize("holds_the_last_write", [True, False])

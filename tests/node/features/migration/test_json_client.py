@@ -10,7 +10,7 @@ import pytest
 
 from docs.pages import ROOT, table_rows
 from support.blackbox import free_port
-from support.certificates import Authority
+from support.machine.certificates import Authority
 from support.migrating import Migrate, Proxy, Side
 
 pytestmark = [pytest.mark.long, pytest.mark.thorough]

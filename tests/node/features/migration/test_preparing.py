@@ -2,8 +2,8 @@
 
 import pytest
 
-from simulation.hard_service import TABLE
-from simulation.hard_stream import DAY, refusal
+from simulation.migration.hard_service import TABLE
+from simulation.migration.hard_stream import DAY, refusal
 from stator_core.features.migration.definition import identity
 from stator_core.features.migration.failure import NeedsDecision
 from stator_core.features.migration.progress import Progress
@@ -11,7 +11,7 @@ from stator_node.features.migration.endpoint import Refused
 from stator_node.features.migration.preparing import prepare
 from stator_node.features.migration.progress_table import Lease, ProgressItem
 from stator_node.features.migration.settings import Address, MigrateSettings, Names
-from support.modelled_migration import endpoints, in_virtual_time
+from support.migration.modelled_migration import endpoints, in_virtual_time
 
 
 def prepared(world, **flags):

@@ -2,11 +2,11 @@
 
 import pytest
 
-from simulation.hard_service import TABLE
+from simulation.migration.hard_service import TABLE
 from stator_core.features.migration.failure import MigrationFailed, NeedsDecision
 from stator_core.features.migration.progress import Progress
 from stator_node.features.migration.progress_table import FINISH_SECONDS, Lease, ProgressItem
-from support.modelled_migration import endpoints, in_virtual_time
+from support.migration.modelled_migration import endpoints, in_virtual_time
 
 BEGUN, LATER = (Progress("old", "new", "stream", "scan", since, [], 0) for since in (1.0, 2.0))
 

@@ -1,8 +1,8 @@
 """How a run ends when its work or its saving fails."""
 
-from simulation.hard_stream import refusal
+from simulation.migration.hard_stream import refusal
 from stator_node.cli.migration.actions import FAILED
-from support.modelled_migration import in_virtual_time, ready
+from support.migration.modelled_migration import in_virtual_time, ready
 
 
 def deny():

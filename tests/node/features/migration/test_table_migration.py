@@ -8,12 +8,12 @@ from base64 import b64encode
 
 import pytest
 
-from simulation.hard_service import key_of
-from simulation.hard_stream import DAY, Liberties, refusal
-from simulation.migration_world import World
+from simulation.migration.hard_service import key_of
+from simulation.migration.hard_stream import DAY, Liberties, refusal
+from simulation.migration.migration_world import World
 from stator_node.cli.migration import actions
 from stator_node.cli.migration.actions import EARLIER_RUN, FAILED, NEEDS_DECISION, SAFE
-from support.modelled_migration import in_virtual_time, ready
+from support.migration.modelled_migration import in_virtual_time, ready
 
 NEVER = 10**9  # empty pages
 

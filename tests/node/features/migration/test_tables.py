@@ -4,10 +4,10 @@ from types import SimpleNamespace
 
 import pytest
 
-from simulation.hard_service import TABLE
-from simulation.hard_stream import refusal
+from simulation.migration.hard_service import TABLE
+from simulation.migration.hard_stream import refusal
 from stator_node.features.migration import tables
-from support.modelled_migration import endpoints, in_virtual_time
+from support.migration.modelled_migration import endpoints, in_virtual_time
 
 
 @pytest.mark.parametrize(

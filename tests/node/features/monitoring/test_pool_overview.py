@@ -11,7 +11,7 @@ from stator_core.engine.partitions.descriptor import Role
 from stator_core.errors import DynamoDBError
 from stator_node.features.monitoring.pool_overview import PAGE, REST_SECONDS_MIN, SLICE
 from support.blackbox import Connection
-from support.surveyed_pool import SurveyedPool
+from support.monitoring.surveyed_pool import SurveyedPool
 
 
 def described(pool, **members):

@@ -9,9 +9,9 @@ import pytest
 from stator_node.features.operator_api.backups import OperatorBackups
 from stator_node.features.operator_api.exports import OperatorExports
 from stator_node.features.operator_api.http_messages import OperatorRequest, Refused
-from support.file_rows import BOATS
+from support.backups.file_rows import BOATS
+from support.backups.transferring import in_a_harbour
 from support.one_node import CALLER, Node
-from support.transferring import in_a_harbour
 
 
 class Operator:

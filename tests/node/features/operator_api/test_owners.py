@@ -1,4 +1,4 @@
-"""StatorDescribeOwners. `tests/cluster/test_console_tables.py` asks it of a supervisor."""
+"""StatorDescribeOwners. `tests/cluster/features/test_console_tables.py` asks it of a supervisor."""
 
 import json
 

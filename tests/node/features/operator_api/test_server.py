@@ -14,7 +14,7 @@ import pytest
 from stator_node.engine.transport.tls_files import for_connecting, for_listening
 from stator_node.features.operator_api.http_messages import Members, OperatorRequest, Refused
 from stator_node.features.operator_api.server import CONNECTIONS_MAX, HEAD_BYTES_MAX, OperatorServer
-from support.certificates import Authority, laid
+from support.machine.certificates import Authority, laid
 
 
 async def send(port: int, content: bytes, tls: ssl.SSLContext | None = None) -> tuple[int, object]:

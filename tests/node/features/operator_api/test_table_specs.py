@@ -14,8 +14,8 @@ from stator_core.model.formats import log_format
 from stator_node.features.operator_api.change_requests import ChangeRequests
 from stator_node.features.operator_api.http_messages import Refused
 from stator_node.features.operator_api.table_specs import SPEC_PREFIX, TableSpec, TableSpecs
+from support.engine.scripted_links import LoopClock
 from support.one_node import CALLER, Node
-from support.scripted_links import LoopClock
 from support.table_bodies import attributes, create_body, index, keys, ranged_body
 from support.virtual_time import run
 

@@ -8,7 +8,7 @@ import pytest
 from stator_core.features.triggers.trigger import CONCURRENCY_MAX
 from stator_node.features.operator_api.http_messages import OperatorRequest, Refused
 from stator_node.features.operator_api.triggers import OperatorTriggers
-from support.triggering import AWAY, in_one_process
+from support.triggers.triggering import AWAY, in_one_process
 
 TARGET = {"url": "http://f", "protocol": "invoke", "timeout_seconds": 3, "headers": {}}
 SPEC = {"uid": "1", "table": "Music", "mapping": {"StartingPosition": "LATEST"}, "target": TARGET}

@@ -32,7 +32,7 @@ def schemas():
 
 
 def assert_fits(value, schema):
-    """But for the rules in CEL, which tests/kubernetes/test_examples.py has an API server check."""
+    """But for the rules in CEL, which without_nodes/test_examples.py has an API server check."""
     assert type(value) is TYPES[schema["type"]]
     assert value in schema.get("enum", [value])
     if "pattern" in schema:

@@ -16,9 +16,9 @@ from stator_node.features.monitoring.usage.history import History
 from stator_node.features.triggers import alarm_actions
 from stator_node.interfaces import StorageFailed
 from support import virtual_hosts
+from support.monitoring.past_minutes import alarm
 from support.one_node import Node
-from support.past_minutes import alarm
-from support.triggering import MovedClock, Triggering
+from support.triggers.triggering import MovedClock, Triggering
 
 TOPIC = "arn:aws:sns:us-east-1:111122223333:f"
 ALL = {name: [TOPIC] for name in ("AlarmActions", "OKActions", "InsufficientDataActions")}

@@ -12,10 +12,9 @@ from botocore.exceptions import ClientError
 from cluster.separate import ZONES, Pods
 from stator_node.cli import commands
 from support import blackbox
-from support.access_policies import allow, deny, document
+from support.access.access_policies import allow, deny, document
 from support.blackbox import wait_for
-from support.service_clients import client_of
-from support.two_regions import (
+from support.global_tables.two_regions import (
     ACCOUNT,
     ANN,
     HERE,
@@ -26,6 +25,7 @@ from support.two_regions import (
     is_denied,
     two_regions,
 )
+from support.service_clients import client_of
 
 pytestmark = pytest.mark.long
 

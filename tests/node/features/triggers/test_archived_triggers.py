@@ -7,9 +7,9 @@ import orjson
 from stator_core.features.triggers import dead_letters
 from stator_node.features.triggers import archived_triggers, destinations
 from support import virtual_hosts
-from support.kinesis_destination import ARN, TARGET, Kinesis
 from support.one_node import Node
-from support.triggering import Function, MovedClock, Triggering, poisoned
+from support.triggers.kinesis_destination import ARN, TARGET, Kinesis
+from support.triggers.triggering import Function, MovedClock, Triggering, poisoned
 
 LETTERS = dead_letters.table_name("Music")
 NAMED = {"TableName": "Music", "StreamArn": ARN}

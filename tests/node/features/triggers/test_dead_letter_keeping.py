@@ -6,7 +6,7 @@ import pytest
 
 from stator_core.features.triggers import dead_letters
 from stator_node.engine.tables import lifecycle
-from support.triggering import (
+from support.triggers.triggering import (
     backlog,
     in_one_process,
     poisoned,

@@ -10,7 +10,7 @@ from stator_core.features.triggers import dead_letters
 from stator_core.features.triggers.attempts import GivenUp
 from stator_core.features.triggers.outcomes import Outcome
 from stator_core.features.triggers.records import Record
-from support.triggering import in_a_cluster, in_one_process, number_of, poisoned
+from support.triggers.triggering import in_a_cluster, in_one_process, number_of, poisoned
 
 LIST, REDRIVE, DELETE = (f"Stator{verb}DeadLetters" for verb in ("List", "Redrive", "Delete"))
 

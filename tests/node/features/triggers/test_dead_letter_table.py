@@ -3,7 +3,7 @@
 import orjson
 
 from support.one_node import item
-from support.triggering import (
+from support.triggers.triggering import (
     in_one_process,
     poisoned,
 )

@@ -14,8 +14,8 @@ from stator_node.features.triggers import destinations
 from stator_node.features.triggers.targets.posts import Answer
 from stator_node.interfaces import StorageFailed
 from stator_node.pending import wait
-from support.kinesis_destination import ARN, story_of
 from support.one_node import item
+from support.triggers.kinesis_destination import ARN, story_of
 
 PRECISION = "ApproximateCreationDateTimePrecision"
 

@@ -2,7 +2,7 @@
 
 from stator_core.features.triggers.trigger import Target
 from stator_node.engine.storage.records import Records
-from support.triggering import in_one_process
+from support.triggers.triggering import in_one_process
 
 QUEUE = Target("http://queue", "sqs", headers={"AWS_SECRET_ACCESS_KEY": "hush"})
 

@@ -12,7 +12,7 @@ from stator_core.features.triggers.trigger import Target
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_node.features.triggers import node_requests
 from stator_node.features.triggers.leaders import TRIGGERS
-from support.triggering import AWAY, in_a_cluster, number_of, poisoned, split
+from support.triggers.triggering import AWAY, in_a_cluster, number_of, poisoned, split
 
 pytestmark = pytest.mark.long
 KEYS = [str(each) for each in range(8)]

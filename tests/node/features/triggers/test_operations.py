@@ -7,7 +7,7 @@ import pytest
 
 from stator_core.errors import DynamoDBError
 from stator_core.features.triggers.trigger import Target
-from support.triggering import in_a_cluster, in_one_process, poisoned, trigger_on
+from support.triggers.triggering import in_a_cluster, in_one_process, poisoned, trigger_on
 
 
 async def a_mapping_lives(music):

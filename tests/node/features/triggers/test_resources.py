@@ -7,8 +7,8 @@ from stator_core.features.access.authorization.lookups import Away, completed
 from stator_core.features.access.authorization.required import FUNCTION_TARGET, TableLookup
 from stator_core.features.access.authorization.triggers import READERS
 from stator_node.features.triggers.targets.binding import target_of
-from support.queueing import KEYS
-from support.triggering import in_one_process
+from support.triggers.queueing import KEYS
+from support.triggers.triggering import in_one_process
 
 ACCOUNT, REGION = "111122223333", "us-east-1"
 BOUND = {

@@ -7,7 +7,7 @@ import pytest
 from stator_core.errors import LimitExceededException
 from stator_core.features.triggers.progress import DELIVERED
 from stator_node.features.triggers import service
-from support.triggering import in_one_process
+from support.triggers.triggering import in_one_process
 
 
 @in_one_process

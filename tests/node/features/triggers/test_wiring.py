@@ -6,8 +6,8 @@ from stator_core.features.triggers.trigger import Target
 from stator_node.features.triggers import renewed_target
 from stator_node.features.triggers.flags import FunctionSettings, TargetSettings
 from stator_node.features.triggers.functions import on_failure_name
-from support import made_up_protocol
-from support.triggering import SETTINGS, in_one_process
+from support.triggers import made_up_protocol
+from support.triggers.triggering import SETTINGS, in_one_process
 
 
 def test_a_flags_target_follows_its_changed_password_and_keeps_its_limits(tmp_path, monkeypatch):

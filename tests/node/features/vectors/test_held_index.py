@@ -11,7 +11,7 @@ from stator_core.model.formats.item_format import Damaged
 from stator_node.features.vectors import held_index, threads
 from stator_node.features.vectors.graph_files import GraphFiles, Hashes
 from stator_node.features.vectors.memory import UNUSED_SECONDS
-from support.vector_replica import QUERY, Replica, by_hand
+from support.vector_indexes.vector_replica import QUERY, Replica, by_hand
 from support.vectors import random_vectors
 from support.virtual_hosts import in_virtual_time
 

@@ -20,7 +20,7 @@ from stator_node.features.vectors.graph_files import GraphFiles
 from stator_node.features.vectors.searches import CONDITIONS, Searches, in_partitions
 from stator_node.pending import wait
 from support import small_cluster, virtual_hosts
-from support.control_plane import attributes
+from support.api.control_plane import attributes
 from support.small_cluster import CALLER, CONFIGURATION, FAST, SmallCluster
 from support.vectors import keys_of, nearest_by_hand, random_vectors, search, vector, vector_index
 

@@ -9,7 +9,7 @@ import pytest
 
 from stator_node.features.vectors import loaded_range, threads
 from stator_node.features.vectors.arrays import graph
-from support.vector_replica import Replica, by_hand
+from support.vector_indexes.vector_replica import Replica, by_hand
 from support.vectors import random_vectors
 from support.virtual_hosts import in_virtual_time
 

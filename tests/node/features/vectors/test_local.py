@@ -16,7 +16,7 @@ from stator_node.features.vectors.local import LocalIndexes
 from stator_node.features.vectors.searches import Searches
 from stator_node.pending import wait
 from support import virtual_hosts
-from support.archived_pool import in_virtual_time
+from support.backups.archived_pool import in_virtual_time
 from support.one_node import CALLER, Node
 from support.table_bodies import create_body
 from support.vectors import keys_of, nearest_by_hand, random_vectors, search, vector, vector_index

@@ -9,10 +9,10 @@ from pathlib import Path
 import pytest
 
 from support import blackbox
-from support.access_policies import allow, deny, document
+from support.access.access_policies import allow, deny, document
 from support.encrypted_stores import files_showing
+from support.global_tables.two_regions import ANN, HERE, arn_of, endpoint, is_denied
 from support.table_bodies import attributes, create_body
-from support.two_regions import ANN, HERE, arn_of, endpoint, is_denied
 from support.vectors import keys_of, search, vector, vector_index
 
 pytestmark = pytest.mark.long

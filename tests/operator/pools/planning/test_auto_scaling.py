@@ -12,7 +12,7 @@ import pytest
 from pool_data import COPIES
 from pool_plans import reasons
 from pool_world import PoolWorld
-from sample_pool import a_pool, observed, with_claim, with_node, with_pod
+from samples.sample_pool import a_pool, observed, with_claim, with_node, with_pod
 from scaling_world import BEGIN, DAY, HOUR, MINUTE, ScalingWorld, scaling
 from stator_operator.pools.observation import ObservedPool
 from stator_operator.pools.planning.auto_scaling import START_SECONDS_MAX, Memory, scale

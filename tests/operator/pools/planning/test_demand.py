@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from sample_pool import GIBIBYTE, a_pool, observed
+from samples.sample_pool import GIBIBYTE, a_pool, observed
 from scaling_world import scaling
 from stator_operator.pools.planning.auto_scaling import Memory, scale
 from stator_operator.pools.planning.demand import (

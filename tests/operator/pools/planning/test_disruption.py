@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from sample_pool import a_pool, observed, with_claim, with_pod
+from samples.sample_pool import a_pool, observed, with_claim, with_pod
 from stator_operator import naming
 from stator_operator.pools.observation import ObservedPool
 from stator_operator.pools.planning.actions import Apply

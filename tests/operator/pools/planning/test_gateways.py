@@ -6,7 +6,7 @@ from dataclasses import astuple, replace
 
 import pytest
 
-from sample_pool import a_pool, observed
+from samples.sample_pool import a_pool, observed
 from stator_operator.pools.observation import ObservedAutoscaler
 from stator_operator.pools.planning.actions import Draft
 from stator_operator.pools.planning.gateways import gateway_conditions, plan_gateways

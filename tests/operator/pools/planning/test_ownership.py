@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from sample_pool import a_pool
+from samples.sample_pool import a_pool
 from stator_operator.objects.services import gateway_service
 from stator_operator.pools.planning.actions import Apply, GrowClaim
 from stator_operator.pools.planning.ownership import is_foreign, separate

@@ -12,8 +12,8 @@ from hypothesis import strategies as st
 from pool_data import COPIES
 from pool_plans import applied_sets, kinds, reasons
 from pool_world import PoolWorld
-from sample_pool import a_pool, observed, with_pod
-from sample_regions import REGION
+from samples.sample_pool import a_pool, observed, with_pod
+from samples.sample_regions import REGION
 from stator_operator.kubernetes.event_reasons import EVENTS
 from stator_operator.objects.services import region_service
 from stator_operator.pools.observation import Departure, ObservedPolicy, ObservedPool

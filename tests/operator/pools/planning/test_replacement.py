@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from sample_pool import a_pool, observed, outdated, with_claim, with_node, with_pod
+from samples.sample_pool import a_pool, observed, outdated, with_claim, with_node, with_pod
 from scaling_world import scaling
 from stator_core.problems import Cause
 from stator_operator.pools.observation import Departure, ObservedNode, ObservedPool

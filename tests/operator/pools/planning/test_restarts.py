@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 
 from pool_plans import applied_sets, kinds, reasons
-from sample_pool import a_pool, observed, outdated, with_node, with_pod
+from samples.sample_pool import a_pool, observed, outdated, with_node, with_pod
 from stator_operator.pools.planning.actions import RestartPod
 from stator_operator.pools.planning.plan import plan
 

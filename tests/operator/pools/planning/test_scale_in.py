@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 
 from pool_plans import applied_sets
-from sample_pool import GIBIBYTE, a_pool, observed, with_claim, with_node
+from samples.sample_pool import GIBIBYTE, a_pool, observed, with_claim, with_node
 from scaling_world import scaling
 from stator_operator.pools.observation import Departure, ObservedPool
 from stator_operator.pools.planning.actions import (

@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 
 from pool_plans import applied_sets, kinds, reasons
-from sample_pool import a_pool, observed, with_claim, with_node
+from samples.sample_pool import a_pool, observed, with_claim, with_node
 from stator_operator.objects.stateful_set import stateful_set
 from stator_operator.pools.observation import Departure, ObservedClaim, ObservedPool
 from stator_operator.pools.planning.actions import (

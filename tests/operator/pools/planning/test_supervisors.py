@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from sample_pool import a_pool, observed, with_claim, with_node, with_pod
+from samples.sample_pool import a_pool, observed, with_claim, with_node, with_pod
 from stator_core.problems import Cause
 from stator_operator.pools.observation import (
     ObservedClaim,

@@ -2,7 +2,7 @@
 
 import pytest
 
-from support.accounts import (
+from support.access.accounts import (
     Iam,
 )
 

@@ -5,7 +5,7 @@ import pytest
 
 from stator_core.features.access.accounts.account import Account
 from stator_core.features.access.accounts.entities import AccountPolicy, Key, User
-from support.accounts import ARN, NUMBER, document
+from support.access.accounts import ARN, NUMBER, document
 
 ANN = User(name="ann", id="1", path="/shop/", groups=("staff",))
 

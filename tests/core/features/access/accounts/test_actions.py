@@ -3,7 +3,7 @@
 import pytest
 
 from stator_core.features.access.accounts.actions import OPERATIONS, access_requests_of
-from support.accounts import ARN, Iam, trust
+from support.access.accounts import ARN, Iam, trust
 
 BOUND = f"{ARN}policy/reading"
 

@@ -4,7 +4,7 @@ from urllib.parse import unquote
 
 import pytest
 
-from support.accounts import (
+from support.access.accounts import (
     FULL_ACCESS,
     TITLES,
     create,

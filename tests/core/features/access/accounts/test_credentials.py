@@ -1,6 +1,6 @@
 """A user's access keys."""
 
-from support.accounts import (
+from support.access.accounts import (
     ARN,
     refused,
 )

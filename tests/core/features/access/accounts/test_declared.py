@@ -6,7 +6,7 @@ import pytest
 
 from stator_core.features.access.accounts.account import BYTES_MAX
 from stator_core.features.access.accounts.declared import DeclarationRefused
-from support.accounts import ARN, Iam, document, refused, trust
+from support.access.accounts import ARN, Iam, document, refused, trust
 
 FULL = "AmazonDynamoDBFullAccess"
 KEYS = {"KEY": {"user": "ann", "secret": "the-secret"}}

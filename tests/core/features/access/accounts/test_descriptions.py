@@ -3,7 +3,7 @@
 from urllib.parse import quote
 
 from stator_core.features.access.accounts.descriptions import encoded
-from support.accounts import create
+from support.access.accounts import create
 
 
 def test_a_document_is_encoded_as_rfc_3986_says():

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from support.accounts import (
+from support.access.accounts import (
     ARN,
     FULL_ACCESS,
     NOW,

@@ -2,7 +2,7 @@
 
 from stator_core.features.access.accounts.actions import SUBJECTS
 from stator_core.features.access.accounts.members import required_by
-from support.accounts import (
+from support.access.accounts import (
     iam_model,
 )
 

@@ -4,7 +4,7 @@ import pytest
 
 from stator_core.features.access.accounts.actions import SUBJECTS
 from stator_core.features.access.accounts.members import required_by
-from support.accounts import (
+from support.access.accounts import (
     ARN,
     create,
     document,

@@ -6,7 +6,7 @@ from stator_core.features.access.accounts.account import Account
 from stator_core.features.access.accounts.entities import AccountPolicy, Group, Role, User
 from stator_core.features.access.accounts.principals import principal_of, trust_of
 from stator_core.model.policies.decisions import AccessRequest, decide
-from support.accounts import NUMBER, TABLE, document
+from support.access.accounts import NUMBER, TABLE, document
 
 
 def may_read(*others, **members):

@@ -1,6 +1,6 @@
 """Issuers of OpenID Connect tokens."""
 
-from support.accounts import (
+from support.access.accounts import (
     ARN,
     refused,
 )

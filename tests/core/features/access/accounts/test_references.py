@@ -2,7 +2,7 @@
 
 from stator_core.features.access.accounts.entities import ManagedPolicy, Role, User
 from stator_core.features.access.accounts.references import References
-from support.accounts import trust
+from support.access.accounts import trust
 
 
 def test_a_declared_user_names_only_a_declared_policy():

@@ -1,7 +1,7 @@
 """IAM's quotas."""
 
 from stator_core.features.access.accounts import rules
-from support.accounts import FULL_ACCESS, create, document, refused
+from support.access.accounts import FULL_ACCESS, create, document, refused
 
 
 def test_counts_are_bounded(iam):

@@ -10,7 +10,7 @@ from stator_core.errors import DynamoDBError
 from stator_core.features.access.accounts.account import Account
 from stator_core.features.access.accounts.entities import Group, User
 from stator_core.features.access.accounts.simulations import OF_CUSTOM, OF_PRINCIPAL, simulate
-from support.policy_words import ACCOUNT, GET, OWN_ITEMS, TABLE, USER, allow, deny, document
+from support.access.policy_words import ACCOUNT, GET, OWN_ITEMS, TABLE, USER, allow, deny, document
 
 PUT = "dynamodb:PutItem"
 ALL = json.dumps(allow())

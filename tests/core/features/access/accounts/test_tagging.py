@@ -1,6 +1,6 @@
 """Tags are set and removed by their keys in any case."""
 
-from support.accounts import (
+from support.access.accounts import (
     create,
 )
 

@@ -1,6 +1,6 @@
 """Managed policies and their versions."""
 
-from support.accounts import (
+from support.access.accounts import (
     ARN,
     FULL_ACCESS,
     document,

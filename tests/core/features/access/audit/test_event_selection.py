@@ -5,7 +5,7 @@ from __future__ import annotations
 from stator_core.features.access.audit import event_selection
 from stator_core.features.access.audit.event_selection import EventSelector
 from stator_core.features.access.authorization.operations import OF_THE_ACCOUNT
-from support.readers import READERS
+from support.access.readers import READERS
 
 
 def test_the_choice_of_acts_on_data():

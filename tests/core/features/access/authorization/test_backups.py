@@ -3,7 +3,7 @@
 import pytest
 
 from stator_core.features.access.authorization.required import ON_ITEMS
-from support.required import TABLE, lookup_of, required
+from support.access.required import TABLE, lookup_of, required
 from support.table_bodies import REGION
 
 JOB = "01700000000000-0123abcd"

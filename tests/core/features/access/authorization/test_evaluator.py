@@ -19,7 +19,7 @@ from stator_core.features.access.authorization.required import Permission
 from stator_core.model.policies import context as keys
 from stator_core.model.policies.decisions import IN_DOUBT
 from stator_core.model.policies.principal import administrator
-from support.policy_words import (
+from support.access.policy_words import (
     ACCOUNT,
     GET,
     OWN_ITEMS,

@@ -6,9 +6,9 @@ from dataclasses import replace
 import pytest
 
 from stator_core.features.access.authorization.explain_access import answer
-from support.accounts import NUMBER, Iam, document, refused
-from support.readers import READERS
-from support.required import ON, lookup_of
+from support.access.accounts import NUMBER, Iam, document, refused
+from support.access.readers import READERS
+from support.access.required import ON, lookup_of
 
 
 def explained(*policies, **question):

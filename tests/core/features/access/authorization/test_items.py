@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 
 from stator_core.errors import DynamoDBError
 from stator_core.features.access.authorization import leading_keys
-from support.required import ALL, AT, KEY, ON, SOME, TABLE, TEN, P, Q, keys_of
+from support.access.required import ALL, AT, KEY, ON, SOME, TABLE, TEN, P, Q, keys_of
 
 
 def equals(value: Any, operator: str = "EQ") -> dict[str, Any]:

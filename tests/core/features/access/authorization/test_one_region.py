@@ -3,7 +3,7 @@
 import pytest
 
 from stator_core.features.access.authorization.one_region import denied_in, evaluated_in
-from support.policy_words import allow, deny, named, user
+from support.access.policy_words import allow, deny, named, user
 
 OWN, SIGNED = "us-east-1", "eu-west-2"
 

@@ -1,7 +1,7 @@
 """The permissions of IAM's operations, whose resources are the account's entities."""
 
 from stator_core.features.access.authorization.operations import permissions_in_account
-from support.accounts import ARN, FULL_ACCESS, Iam
+from support.access.accounts import ARN, FULL_ACCESS, Iam
 
 
 def test_a_permission_has_the_stored_users_arn_and_only_the_keys_that_have_values():

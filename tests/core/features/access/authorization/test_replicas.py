@@ -6,7 +6,7 @@ import pytest
 
 from stator_core.features.access.authorization.required import ON_ITEMS
 from stator_core.model.tables.replication import Peer, Replication, Strong
-from support.required import ON, TABLE, lookup_of, required
+from support.access.required import ON, TABLE, lookup_of, required
 from support.table_bodies import REGION
 
 EAST, WEST = "us-east-1", "us-west-1"

@@ -12,7 +12,7 @@ from stator_core.features.access.authorization.requester import (
     facts_of,
     with_requester,
 )
-from support.access_policies import allow, deny, user
+from support.access.access_policies import allow, deny, user
 
 ACCOUNT = "123456789012"
 THEIRS = "arn:aws:s3:::b/theirs/*"

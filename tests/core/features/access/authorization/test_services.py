@@ -4,8 +4,8 @@ import pytest
 
 from stator_core.model.tables.replication import Peer, Replication
 from stator_core.services import SCALING
-from support.required import TABLE, lookup_of, required
-from support.scaling import READS, WRITES, named
+from support.access.required import TABLE, lookup_of, required
+from support.capacity.scaling import READS, WRITES, named
 from support.table_bodies import ACCOUNT, REGION
 
 HEAD = f"arn:aws:cloudwatch:{REGION}:{ACCOUNT}:"

@@ -8,8 +8,8 @@ from hypothesis import strategies as st
 
 from stator_core.features.access.authorization.shapes import Shapes
 from stator_core.model.policies.context import LEADING_KEYS
-from support.readers import READERS
-from support.required import GROUND, KEY, TABLE, TEN, P
+from support.access.readers import READERS
+from support.access.required import GROUND, KEY, TABLE, TEN, P
 
 SHAPES = Shapes()
 NAMES = st.sampled_from("xy")

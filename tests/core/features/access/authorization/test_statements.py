@@ -4,8 +4,8 @@ from typing import Any
 
 import pytest
 
-from support.readers import READERS
-from support.required import ALL, GROUND, SOME, P, keys_of
+from support.access.readers import READERS
+from support.access.required import ALL, GROUND, SOME, P, keys_of
 
 WHERE = "WHERE pk = 'p' AND sk = 'q'"
 

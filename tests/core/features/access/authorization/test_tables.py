@@ -2,8 +2,8 @@
 
 import pytest
 
-from support.access_policies import allow, document
-from support.required import ON, TABLE, keys_of, lookup_of, required
+from support.access.access_policies import allow, document
+from support.access.required import ON, TABLE, keys_of, lookup_of, required
 from support.table_bodies import ACCOUNT, REGION, create_body
 
 KINESIS = f"arn:aws:kinesis:{REGION}:{ACCOUNT}:stream/changes"

@@ -4,8 +4,8 @@ import pytest
 
 from stator_core.features.access.authorization.required import TRIGGER_ITEMS, TRIGGER_STREAM
 from stator_core.features.triggers.members import CREATE, UPDATE
-from support.readers import READERS
-from support.required import GROUND, TABLE, required
+from support.access.readers import READERS
+from support.access.required import GROUND, TABLE, required
 
 STREAM = "stream/2026-01-01T00:00:00.000"
 NEW = {"EventSourceArn": f"{TABLE.arn}/{STREAM}", "FunctionName": "f"}

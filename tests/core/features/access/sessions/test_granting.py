@@ -10,7 +10,7 @@ from stator_core.features.access.sessions import granting, session_principals
 from stator_core.features.access.sessions.requests import RoleRequest
 from stator_core.features.access.sessions.session import Terms, WebIdentity
 from stator_core.model.policies.principal import administrator
-from support.web_identity import (
+from support.access.web_identity import (
     AUDIENCE,
     ISSUER,
     NUMBER,

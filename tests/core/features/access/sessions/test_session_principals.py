@@ -7,7 +7,7 @@ from stator_core.features.access.sessions.requests import RoleRequest
 from stator_core.features.access.sessions.session import Terms, WebIdentity
 from stator_core.model.policies.decisions import AccessRequest, decide
 from stator_core.model.policies.principal import administrator
-from support.web_identity import (
+from support.access.web_identity import (
     AUDIENCE,
     ISSUER,
     NUMBER,

@@ -9,7 +9,7 @@ from stator_core.engine.partitions.archive_coverage import Cover
 from stator_core.features.backups.archive import objects
 from stator_core.features.backups.archive.timelines import Moment, RetainedPoint, Timeline
 from stator_core.model.formats.object_format import NotRestorable
-from support.scripted_links import music
+from support.engine.scripted_links import music
 
 
 def summed(name, content):

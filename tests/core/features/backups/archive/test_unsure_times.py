@@ -20,7 +20,7 @@ from stator_core.features.backups.archive.unsure_times import (
 )
 from stator_core.features.backups.transfers import export_table
 from stator_core.features.capacity.strict.rules import STRICT
-from support.scripted_links import music
+from support.engine.scripted_links import music
 
 
 def at(seconds):

@@ -5,7 +5,7 @@ import pytest
 from stator_core.errors import TableNotFoundException
 from stator_core.features.backups.requests.members import in_milliseconds, source_table
 from stator_core.model.tables.replication import Replication, Strong
-from support.agreements import MUSIC
+from support.global_tables.agreements import MUSIC
 
 
 @pytest.mark.parametrize(

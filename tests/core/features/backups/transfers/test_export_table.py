@@ -8,7 +8,7 @@ from stator_core.features.backups.archive.timelines import Moment, Window
 from stator_core.features.backups.transfers import export_table
 from stator_core.features.backups.transfers.export_table import PERIOD
 from stator_core.features.backups.transfers.members import table_name_in
-from support.file_rows import TABLE
+from support.backups.file_rows import TABLE
 
 WINDOW = Window("line", stamp_at(2_000_500), stamp_at(99_000_000), 35)
 INVALID = "ValidationException: Invalid Request: "

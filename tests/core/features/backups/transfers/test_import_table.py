@@ -6,7 +6,7 @@ import pytest
 
 from stator_core.errors import ValidationException
 from stator_core.features.backups.transfers.import_table import TABLE, parse
-from support.file_rows import BOATS
+from support.backups.file_rows import BOATS
 
 ASKED = {"S3BucketSource": {"S3Bucket": "harbour"}, "InputFormat": "CSV", TABLE: BOATS}
 

@@ -5,7 +5,7 @@ import pytest
 from stator_core.errors import AccessDeniedException, ValidationException
 from stator_core.features.backups.transfers.lookups import described_arn, list_exports, list_imports
 from stator_core.model.tables.arn import dated_arn
-from support.file_rows import TABLE
+from support.backups.file_rows import TABLE
 
 ACCOUNT = "0" * 12
 ARNS = [dated_arn(TABLE.arn, "export", second, "5c1d90ae") for second in range(12)]

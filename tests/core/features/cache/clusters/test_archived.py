@@ -5,7 +5,7 @@ import orjson
 from stator_core.features.cache.clusters import archived
 from stator_core.features.cache.clusters.objects import Report, follow
 from stator_core.features.cache.clusters.records import Node, Spec
-from support.dax_clusters import ARN, POOL, Dax
+from support.cache.dax_clusters import ARN, POOL, Dax
 
 SPEC = Spec(3, 2**28, 300_000, 300_000, False)
 TAGS = [{"Key": "team", "Value": "a"}]

@@ -1,7 +1,7 @@
 """One process changes its cluster at once, and a pool leaves the change to the operator."""
 
 from stator_core.features.cache.clusters.changes import change
-from support.dax_clusters import POOL, Dax
+from support.cache.dax_clusters import POOL, Dax
 
 
 def changed(dax, *zones, **spec):

@@ -6,7 +6,7 @@ import botocore.session
 import pytest
 from botocore.validate import validate_parameters
 
-from support.dax_clusters import ARN, LOCAL, NEW, POOL, ROLE, Dax
+from support.cache.dax_clusters import ARN, LOCAL, NEW, POOL, ROLE, Dax
 
 SHOP = {"ClusterName": "shop"}
 INVALID, CONTRADICTORY = "InvalidParameterValueException", "InvalidParameterCombinationException"

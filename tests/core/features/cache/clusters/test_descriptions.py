@@ -7,7 +7,7 @@ import pytest
 from stator_core.features.cache.clusters.descriptions import described
 from stator_core.features.cache.clusters.records import Cluster, Node, Spec
 from stator_core.features.cache.clusters.site import Port
-from support.dax_clusters import ARN, LOCAL, POOL
+from support.cache.dax_clusters import ARN, LOCAL, POOL
 
 SHOP = Cluster("shop", ARN, "id", Spec(3, 2**26, 1, 1, is_tls=False))
 

@@ -3,7 +3,7 @@
 import pytest
 
 from stator_core.features.cache.clusters.records import EVENT_SECONDS_MAX, EVENTS_MAX
-from support.dax_clusters import Dax, ttl
+from support.cache.dax_clusters import Dax, ttl
 
 FAST, NEAR = {"ParameterGroupName": "fast"}, {"SubnetGroupName": "near"}
 INVALID = "InvalidParameterValueException"

@@ -5,7 +5,7 @@ import pytest
 
 from stator_core.errors import DynamoDBError
 from stator_core.features.cache.clusters import members
-from support.dax_clusters import NEW, OPERATIONS
+from support.cache.dax_clusters import NEW, OPERATIONS
 
 
 def test_every_operation_has_the_members_of_awss_model():

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 from stator_core.features.cache.clusters.objects import Report, follow
 from stator_core.features.cache.clusters.records import Spec
-from support.dax_clusters import POOL, Dax
+from support.cache.dax_clusters import POOL, Dax
 
 SPEC = Spec(3, 2**28, 300_000, 300_000, False)
 

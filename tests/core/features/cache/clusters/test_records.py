@@ -1,7 +1,7 @@
 """The stored form of what `aws dax` keeps. A change needs a new version."""
 
 from stator_core.features.cache.clusters.records import Draft
-from support.dax_clusters import ARN, ROLE, Dax, ttl
+from support.cache.dax_clusters import ARN, ROLE, Dax, ttl
 
 NOW = 1_800_000_000.0
 EVENT = {"SourceName": "shop", "SourceType": "CLUSTER", "Message": "Cluster created", "Date": NOW}

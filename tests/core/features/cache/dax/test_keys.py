@@ -11,7 +11,7 @@ from stator_core.errors import ValidationException
 from stator_core.features.cache.dax import keys
 from stator_core.model.tables.table import KeyAttribute, KeySchema
 from stator_core.model.values.item import validate_item
-from support.dax_calls import EXTREMES, KEY_TYPES, KEY_VALUES, NUMBERS, comparable
+from support.cache.dax_calls import EXTREMES, KEY_TYPES, KEY_VALUES, NUMBERS, comparable
 
 SENT = {
     "0": "80",

@@ -11,7 +11,7 @@ from stator_core.errors import ValidationException
 from stator_core.features.cache.dax.cbor import Malformed, Reader
 from stator_core.features.cache.dax.values import read_value, write_value
 from stator_core.model.values.item import validate_item
-from support.dax_calls import EVERY_TYPE, EXTREMES, NUMBERS, comparable
+from support.cache.dax_calls import EVERY_TYPE, EXTREMES, NUMBERS, comparable
 
 
 def read(value):

@@ -3,7 +3,7 @@
 from stator_core.features.capacity.scaling.alarms import alarms_of
 from stator_core.features.capacity.scaling.targets import Policy, Target, Tracking
 from stator_core.features.capacity.scaling.tracking import Reading
-from support.scaling import INDEX_WRITES
+from support.capacity.scaling import INDEX_WRITES
 
 SHOWN = (
     "MetricName",

@@ -6,7 +6,7 @@ import pytest
 
 from stator_core.features.capacity.scaling import changes
 from stator_core.services import ServiceError
-from support.scalable import GIVEN, KEY, TABLE, TARGET
+from support.capacity.scalable import GIVEN, KEY, TABLE, TARGET
 
 
 def after(change, target=TARGET, **body):

@@ -8,7 +8,7 @@ from stator_core.errors import ValidationException
 from stator_core.features.capacity.scaling.descriptions import activities, policies, targets
 from stator_core.features.capacity.scaling.targets import Activity, Key
 from stator_core.services import ServiceError
-from support.scalable import KEY, TARGET
+from support.capacity.scalable import KEY, TARGET
 
 ALL = {"ServiceNamespace": "dynamodb"}
 ELEVEN = [replace(TARGET, key=Key(f"t{number:02}", "", "read")) for number in range(11)]

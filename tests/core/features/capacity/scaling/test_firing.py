@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 from stator_core.features.capacity.scaling.firing import fired
 from stator_core.features.capacity.scaling.settings import with_plan
 from stator_core.features.capacity.scaling.targets import Plan, Target
-from support.scaling import WRITES, given_at
+from support.capacity.scaling import WRITES, given_at
 
 EIGHT, HOUR, DAY = 1_800_000_000, 3_600, 86_400
 # Each with the minutes since eight o'clock in which it is due.

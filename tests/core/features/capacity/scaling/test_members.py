@@ -13,7 +13,7 @@ from stator_core.features.capacity.scaling.members import (
     check_members,
     key_of,
 )
-from support.scaling import READS, named
+from support.capacity.scaling import READS, named
 
 VALID = named(READS) | {"PolicyName": "p", "ScheduledActionName": "a", "ResourceARN": "arn"}
 

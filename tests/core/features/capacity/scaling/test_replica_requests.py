@@ -14,8 +14,8 @@ from stator_core.features.capacity.scaling.replica_requests import (
 )
 from stator_core.features.capacity.scaling.settings import Setting
 from stator_core.features.capacity.scaling.targets import Key, Tracking
-from support.agreements import agreement_at
-from support.scalable import TABLE
+from support.capacity.scalable import TABLE
+from support.global_tables.agreements import agreement_at
 from support.table_bodies import NOW
 
 

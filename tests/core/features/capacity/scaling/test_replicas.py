@@ -5,7 +5,7 @@ import pytest
 from stator_core.features.capacity.scaling.replicas import agreed, offer
 from stator_core.features.capacity.scaling.targets import Change, Key
 from stator_core.model.replicas.agreement import Agreement, State
-from support.agreements import agreement_at
+from support.global_tables.agreements import agreement_at
 
 KEY = Key("Music", "", "write")
 

@@ -13,7 +13,7 @@ from stator_core.features.capacity.scaling.settings import (
 )
 from stator_core.features.capacity.scaling.targets import Action, Plan, Tracking
 from stator_core.limits import SCALING_ACTIONS_MAX
-from support.scalable import GIVEN, KEY, TABLE, TARGET
+from support.capacity.scalable import GIVEN, KEY, TABLE, TARGET
 
 
 @pytest.mark.parametrize("bounds, is_owed", [((1, 9), False), ((9, 9), True), ((1, 1), True)])

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from stator_core.features.capacity.scaling.targets import Key
-from support.scalable import POLICY, TARGET
+from support.capacity.scalable import POLICY, TARGET
 from support.table_bodies import UNITS, active, index, ranged_body
 
 FAR = index("far", "b", ProvisionedThroughput={"ReadCapacityUnits": 2, "WriteCapacityUnits": 3})

@@ -10,7 +10,7 @@ from stator_core.features.capacity.scaling.targets import Policy, Target, Tracki
 from stator_core.features.capacity.scaling.tracking import Watch
 from stator_core.model.tables.table import Throughput
 from stator_core.requests.tables.throughput import Units, changed_throughput
-from support.scaling import WRITES
+from support.capacity.scaling import WRITES
 
 START = 1_800_000_000 + 13 * 3_600  # three hours before midnight
 COOLDOWNS = st.sampled_from([None, 60, 200, 1_800])

@@ -5,7 +5,7 @@ import pytest
 from stator_core.features.global_tables.membership import copying
 from stator_core.features.global_tables.membership.copying import Duty
 from stator_core.model.replicas.agreement import Agreement, State
-from support.agreements import MUSIC, agreement_at, replica
+from support.global_tables.agreements import MUSIC, agreement_at, replica
 from support.table_bodies import NOW
 
 

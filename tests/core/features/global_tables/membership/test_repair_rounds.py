@@ -6,7 +6,7 @@ from stator_core.clock import stamp_at
 from stator_core.features.global_tables.membership import repair_rounds
 from stator_core.model.replicas.agreement import State
 from stator_core.model.tables.replication import Peer
-from support.agreements import agreement_at
+from support.global_tables.agreements import agreement_at
 from support.table_bodies import DAY, NOW
 
 

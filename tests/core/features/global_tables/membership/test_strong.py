@@ -4,7 +4,7 @@ import pytest
 
 from stator_core.features.global_tables.membership import strong
 from stator_core.model.replicas.agreement import State
-from support.agreements import MUSIC, agreement_at
+from support.global_tables.agreements import MUSIC, agreement_at
 from support.table_bodies import NOW
 
 

@@ -4,7 +4,7 @@ import pytest
 
 from stator_core.features.monitoring.cloudwatch import alarms
 from stator_core.model.samples import Point
-from support.past_minutes import BEGIN, alarm, finish, reads, refusal, stat
+from support.monitoring.past_minutes import BEGIN, alarm, finish, reads, refusal, stat
 
 _ = None
 NO_METRIC = dict.fromkeys(("Namespace", "MetricName", "Dimensions", "Statistic", "Period"))

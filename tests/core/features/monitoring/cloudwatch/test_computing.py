@@ -1,8 +1,8 @@
 """The work of one request is bounded."""
 
 from stator_core.model.samples import of_table
-from support.metric_requests import NOW, data
-from support.past_minutes import BEGIN, refusal, stat
+from support.monitoring.metric_requests import NOW, data
+from support.monitoring.past_minutes import BEGIN, refusal, stat
 
 
 def test_a_page_ends_where_its_work_does_and_one_query_over_the_bound_is_refused():

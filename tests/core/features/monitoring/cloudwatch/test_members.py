@@ -3,8 +3,8 @@
 import pytest
 
 from stator_core.features.monitoring.cloudwatch import members
-from support.metric_requests import data, statistics
-from support.past_minutes import BEGIN, refusal, stat
+from support.monitoring.metric_requests import data, statistics
+from support.monitoring.past_minutes import BEGIN, refusal, stat
 
 
 @pytest.mark.parametrize(

@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 from stator_core.errors import ValidationException
 from stator_core.features.monitoring.cloudwatch import metric_math, metric_operations
 from stator_core.model.samples import of_table
-from support.past_minutes import BEGIN, finish, minutes, reads, refusal, stat
+from support.monitoring.past_minutes import BEGIN, finish, minutes, reads, refusal, stat
 
 _ = None
 PAST = reads("Music", 1, 2, _, 8) | reads("Orders", _, 4, 0, 2, _)

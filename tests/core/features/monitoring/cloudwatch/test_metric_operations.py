@@ -5,8 +5,8 @@ from math import ceil
 import pytest
 
 from stator_core.model.samples import of_table
-from support.metric_requests import data, listed, statistics
-from support.past_minutes import BEGIN, metric, stat
+from support.monitoring.metric_requests import data, listed, statistics
+from support.monitoring.past_minutes import BEGIN, metric, stat
 
 
 @pytest.mark.parametrize(

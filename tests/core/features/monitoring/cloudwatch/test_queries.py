@@ -2,8 +2,8 @@
 
 import pytest
 
-from support.metric_requests import data
-from support.past_minutes import refusal, stat
+from support.monitoring.metric_requests import data
+from support.monitoring.past_minutes import refusal, stat
 
 
 @pytest.mark.parametrize(

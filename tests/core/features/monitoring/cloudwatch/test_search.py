@@ -1,8 +1,8 @@
 """The filters of ListMetrics. test_metric_math.py has SEARCH."""
 
 from stator_core.model.samples import of_table, series
-from support.metric_requests import listed
-from support.past_minutes import metric
+from support.monitoring.metric_requests import listed
+from support.monitoring.past_minutes import metric
 
 
 def test_metrics_are_listed_by_any_of_their_dimensions():

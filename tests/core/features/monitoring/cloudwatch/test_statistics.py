@@ -11,8 +11,8 @@ from hypothesis import strategies as st
 from stator_core.features.monitoring.cloudwatch import members
 from stator_core.features.monitoring.cloudwatch.statistics import statistic
 from stator_core.model.samples import LATENCY_MILLISECONDS, Point, of_table, value
-from support.metric_requests import statistics
-from support.past_minutes import BEGIN, minutes
+from support.monitoring.metric_requests import statistics
+from support.monitoring.past_minutes import BEGIN, minutes
 
 
 def latency(milliseconds):

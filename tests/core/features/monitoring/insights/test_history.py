@@ -7,7 +7,7 @@ from dataclasses import replace
 
 from stator_core.features.monitoring.insights.history import KEPT_SECONDS, History
 from stator_core.features.monitoring.insights.key_counter import ACCESSED
-from support.insight_tables import MINUTE, SONGS, count, stored
+from support.monitoring.insight_tables import MINUTE, SONGS, count, stored
 
 A = stored("a")
 

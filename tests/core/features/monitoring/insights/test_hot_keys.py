@@ -7,7 +7,7 @@ import pytest
 from stator_core.errors import SerializationException, ValidationException
 from stator_core.features.monitoring.insights.history import History
 from stator_core.features.monitoring.insights.hot_keys import hottest_shares, parse
-from support.insight_tables import BY_A, MINUTE, SONGS, count, stored
+from support.monitoring.insight_tables import BY_A, MINUTE, SONGS, count, stored
 
 HISTORY = count(History(), MINUTE - 600, (stored("old"), "throttled", 0))
 count(HISTORY, MINUTE, (stored("a"), "write", 1), (stored("a", "2"), "read", 3))

@@ -16,7 +16,7 @@ from stator_core.features.monitoring.insights.key_counter import (
 )
 from stator_core.model.keys import keys
 from stator_core.model.tables.table import THROTTLED_KEYS
-from support.insight_tables import MUSIC, SONGS, stored, switched_on
+from support.monitoring.insight_tables import MUSIC, SONGS, stored, switched_on
 from support.table_bodies import active, attributes, create_body, index
 from support.table_bodies import keys as schema
 

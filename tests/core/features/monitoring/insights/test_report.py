@@ -6,7 +6,7 @@ from stator_core.features.monitoring.insights.history import History
 from stator_core.features.monitoring.insights.report import Asked, Report
 from stator_core.features.monitoring.insights.rules import Rule, managed
 from stator_core.model.keys import keys
-from support.insight_tables import BY_A, MINUTE, MUSIC, SONGS, count, stored
+from support.monitoring.insight_tables import BY_A, MINUTE, MUSIC, SONGS, count, stored
 
 ENTRY = {"pk": {"S": "p"}, "sk": {"S": "s"}, "a": {"S": "red"}, "b": {"N": "7"}}
 HISTORY = count(

@@ -8,7 +8,7 @@ import pytest
 
 from stator_core.features.monitoring.insights.rules import SCHEMA, defined, managed
 from stator_core.services import ServiceError
-from support.insight_tables import BY_A, SONGS
+from support.monitoring.insight_tables import BY_A, SONGS
 
 RULE = {"Schema": SCHEMA, "Metrics": ["ThrottledRequests"], "GroupBy": ["partitionKey"]}
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from stator_core.features.monitoring.usage.by_table import OTHER, TABLES_MAX
 from stator_core.features.monitoring.usage.totals import LEVEL_SECONDS, Totals
 from stator_core.model.samples import Point, events, of_table, series, value
-from support.metrics_page import MetricsPage
+from support.monitoring.metrics_page import MetricsPage
 
 TABLES = {"Music"}
 READS = "aws_dynamodb_consumed_read_capacity_units_total"

@@ -5,7 +5,7 @@ import pytest
 from stator_core.features.operator_api.specs.replica_steps import creation, next_step
 from stator_core.model.replicas.agreement import State
 from stator_core.model.replicas.settings import form_of, settings_of
-from support.agreements import MUSIC, agreement_at
+from support.global_tables.agreements import MUSIC, agreement_at
 from support.table_bodies import (
     NOW,
     UNITS,

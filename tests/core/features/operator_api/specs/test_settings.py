@@ -11,7 +11,7 @@ from stator_core.features.operator_api.specs.desired_table import body_of, parse
 from stator_core.features.operator_api.specs.table_steps import next_step
 from stator_core.model.tables import status
 from stator_core.requests.tables import resource_policies, update_table
-from support.access_policies import deny, document
+from support.access.access_policies import deny, document
 from support.table_bodies import (
     NOW,
     active,

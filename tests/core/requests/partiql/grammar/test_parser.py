@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from support.statements import refusal
+from support.requests.statements import refusal
 
 WHERE = "SELECT * FROM Music WHERE "
 MALFORMED = {

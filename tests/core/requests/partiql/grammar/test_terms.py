@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from stator_core.requests.partiql.grammar.parser import parse
-from support.statements import refusal, request
+from support.requests.statements import refusal, request
 
 WHERE = "SELECT * FROM Music WHERE "
 

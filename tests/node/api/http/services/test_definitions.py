@@ -7,7 +7,7 @@ from stator_core.features.access.accounts.members import SHAPES as READ
 from stator_node.api.http.services.definitions import IAM_SHAPES
 from stator_node.api.http.services.definitions import MONITORING_SHAPES as SHAPES
 from stator_node.processes.features import Features
-from support.accounts import iam_model
+from support.access.accounts import iam_model
 
 # Kinds of alarms, and their settings, that are refused.
 NOT_SERVED = {

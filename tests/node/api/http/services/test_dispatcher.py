@@ -15,7 +15,7 @@ from stator_core.services import ServiceError
 from stator_node.api.access_keys import AccessKeys
 from stator_node.api.http.services.dispatcher import BODY_BYTES_MAX
 from stator_node.api.unauthenticated_limit import NOBODY
-from support.http_wire import ACCESS_KEY, SECRET, ScriptedExecutor, request, run, serving, sign
+from support.api.http_wire import ACCESS_KEY, SECRET, ScriptedExecutor, request, run, serving, sign
 from support.service_clients import PROTOCOLS, client_of
 
 KEYS = AccessKeys.from_environment(f"{ACCESS_KEY}:{SECRET}")

@@ -12,8 +12,8 @@ from stator_node.engine.storage.rocksdb import RocksItemStore
 from stator_node.engine.storage.staged_files.folder_staging import FolderPlace, FolderStaging
 from stator_node.engine.storage.table_files import damage_of, read_index
 from stator_node.interfaces import StorageFailed
-from support.table_files import write_table_file
-from support.worker_jobs import walker_in
+from support.storage.table_files import write_table_file
+from support.storage.worker_jobs import walker_in
 
 
 def table_file(place, *keys, name="1", family="items"):

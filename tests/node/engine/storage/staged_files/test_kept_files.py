@@ -7,7 +7,7 @@ import pytest
 from stator_node.engine.storage.staged_files import folder_staging
 from stator_node.engine.storage.staged_files.kept_files import FolderKeptFiles, ingest_kept
 from stator_node.interfaces import StorageDamaged
-from support.worker_jobs import walker_in
+from support.storage.worker_jobs import walker_in
 
 
 async def kept_file(staging, kept, name="1-2-3"):

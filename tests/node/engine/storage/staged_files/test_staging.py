@@ -9,7 +9,7 @@ from stator_core.engine.scheduling import Clients, WorkClass
 from stator_node.engine.storage.worker.range_walks import Walker
 from stator_node.interfaces import StorageFailed
 from stator_node.memory import MemoryItemStore
-from support.table_files import write_table_file
+from support.storage.table_files import write_table_file
 
 
 async def written(walker, place, *keys):

@@ -11,13 +11,13 @@ import uvloop
 
 from stator_node.engine.storage.worker.worker_walks import SCRATCH
 from support.blackbox import wait_for
-from support.worker_jobs import walker_in
+from support.storage.worker_jobs import walker_in
 
 # Its worker stops itself, so that only the kernel can end it. It ignores the SIGHUP that a stopped
 # orphan gets.
 NODE = """
 import pathlib, signal, sys, uvloop
-from support.worker_jobs import listing, walker_in
+from support.storage.worker_jobs import listing, walker_in
 async def main(folder):
     signal.signal(signal.SIGHUP, signal.SIG_IGN)
     with walker_in(folder / "data") as walker:

@@ -26,8 +26,8 @@ from stator_node.engine.storage.worker.worker_walks import (
 )
 from stator_node.engine.tables.range_count import CountedRange
 from stator_node.scheduler import running_scheduler
-from support.scripted_links import music
-from support.worker_jobs import applied_up_to, computing, listing, reading, walker_in
+from support.engine.scripted_links import music
+from support.storage.worker_jobs import applied_up_to, computing, listing, reading, walker_in
 
 ENTRIES = [(b"%04d" % number, b"old") for number in range(350)]
 

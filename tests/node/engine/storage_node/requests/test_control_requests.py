@@ -4,7 +4,7 @@ from dataclasses import astuple
 
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.transport.frame_format import Status
-from support.lone_pod import HALF, on_lone_pod, settled, status
+from support.engine.lone_pod import HALF, on_lone_pod, settled, status
 
 SPLIT = {"at_hash": f"{HALF:017x}", "child_id": 2}
 

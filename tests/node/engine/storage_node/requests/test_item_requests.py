@@ -6,7 +6,7 @@ from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.feeds.feed_reading import read_changes_body
 from stator_node.engine.transport.frame_format import EVENTUAL, Status
 from stator_node.pending import wait
-from support.lone_pod import LOW, STATE, TABLE, on_lone_pod, status, stored_key
+from support.engine.lone_pod import LOW, STATE, TABLE, on_lone_pod, status, stored_key
 
 
 @on_lone_pod

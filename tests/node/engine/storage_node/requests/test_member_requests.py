@@ -7,7 +7,7 @@ from stator_core.raft.messages import AppendEntriesResponse
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.storage_node.requests import member_requests
 from stator_node.engine.transport.frame_format import Status
-from support.lone_pod import on_lone_pod, status
+from support.engine.lone_pod import on_lone_pod, status
 
 
 @on_lone_pod

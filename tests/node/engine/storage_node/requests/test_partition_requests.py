@@ -34,8 +34,8 @@ from stator_node.engine.transport.frame_format import CURRENT, EVENTUAL, Status
 from stator_node.interfaces import StorageFailed
 from stator_node.pending import Pending, as_pending, wait
 from support import virtual_hosts
-from support.held_commit import lock_on
-from support.lone_pod import (
+from support.engine.held_commit import lock_on
+from support.engine.lone_pod import (
     HALF,
     HIGH,
     LEASE_SECONDS,
@@ -46,8 +46,8 @@ from support.lone_pod import (
     status,
     stored_key,
 )
-from support.partition_states import INDEXED
-from support.scripted_links import partition
+from support.engine.partition_states import INDEXED
+from support.engine.scripted_links import partition
 from support.small_cluster import SmallCluster
 
 PUT = {"TableName": "Music", "Item": {"pk": {"S": "a"}}}

@@ -10,7 +10,7 @@ from stator_core.model.tables import table
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.storage_node.requests import range_requests
 from stator_node.engine.transport.frame_format import Status
-from support.lone_pod import HALF, HIGH, TABLE, on_lone_pod, settled, status
+from support.engine.lone_pod import HALF, HIGH, TABLE, on_lone_pod, settled, status
 
 
 def is_refused(pod, code, body, partition_id=1):

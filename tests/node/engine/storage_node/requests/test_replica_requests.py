@@ -2,7 +2,7 @@
 
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.transport.frame_format import Status
-from support.lone_pod import TABLE, on_lone_pod, settled, status
+from support.engine.lone_pod import TABLE, on_lone_pod, settled, status
 
 
 @on_lone_pod

@@ -12,7 +12,7 @@ from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.storage_node.requests import system_requests
 from stator_node.engine.system_partition import messages
 from stator_node.pending import as_pending
-from support.held_commit import HeldCommit
+from support.engine.held_commit import HeldCommit
 
 
 class Leader:

@@ -16,9 +16,9 @@ from stator_node.engine.cluster_client.traced_call import ANNOUNCEMENT
 from stator_node.engine.transport.frame_format import Status
 from stator_node.pending import wait
 from stator_node.telemetry.log_lines import WithTraceIds
-from support.traced_cluster import Traced, written
+from support.engine.two_tables import AWAY, BOTH, HOME, at, on_two_tables, put
+from support.monitoring.traced_cluster import Traced, written
 from support.traces import CLIENT_SPAN
-from support.two_tables import AWAY, BOTH, HOME, at, on_two_tables, put
 
 PUT = put(HOME, "secret", value={"S": "secret"})["Put"]
 

@@ -8,7 +8,7 @@ from stator_core.model.formats.transaction_format import ANCHOR_BYTES, Attempt
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.transport.frame_format import Status
 from stator_node.pending import wait
-from support.lone_pod import LEASE_SECONDS, LOW, on_lone_pod, settled, status, stored_key
+from support.engine.lone_pod import LEASE_SECONDS, LOW, on_lone_pod, settled, status, stored_key
 
 ATTEMPT = step_body(Attempt(b"a" * 16, stored_key(LOW)[:ANCHOR_BYTES]))
 

@@ -8,8 +8,8 @@ from stator_node.api.access_keys import AccessKey, AccessKeys
 from stator_node.api.grpc import signature
 from stator_node.api.sigv4 import SignatureVerifier
 from stator_node.features.access.accounts.account_cache import AccountCache
-from support.accounts import ARN, NOW, NUMBER, Iam, refused
-from support.http_wire import received, sign
+from support.access.accounts import ARN, NOW, NUMBER, Iam, refused
+from support.api.http_wire import received, sign
 
 ADMINISTRATORS = {"ADMIN": AccessKey("ADMIN", "secret")}
 UNKNOWN = "UnrecognizedClientException"

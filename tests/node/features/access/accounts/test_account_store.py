@@ -8,7 +8,7 @@ from botocore.exceptions import ClientError
 
 from stator_core.features.access.accounts.account import BYTES_MAX, Account
 from stator_core.model.formats import item_format
-from support.accounts import NOW, Iam, document, refused, trust
+from support.access.accounts import NOW, Iam, document, refused, trust
 from support.blackbox import boto3_client
 from support.service_clients import client_of
 

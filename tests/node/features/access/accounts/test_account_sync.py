@@ -11,7 +11,7 @@ from stator_node.features.access.accounts.account_cache import AccountCache
 from stator_node.features.access.accounts.account_sync import AccountSync
 from stator_node.interfaces import Caller
 from stator_node.pending import wait
-from support.accounts import NUMBER, Iam, refused
+from support.access.accounts import NUMBER, Iam, refused
 from support.virtual_time import run
 
 AWAY = Answer(Status.UNAVAILABLE, b"")

@@ -12,7 +12,7 @@ from stator_node.features.access.accounts import account_store
 from stator_node.features.access.accounts.account_cache import AccountCache
 from stator_node.features.access.accounts.account_sync import AccountSync
 from stator_node.interfaces import Caller
-from support.accounts import ARN, NUMBER, Iam, document, trust
+from support.access.accounts import ARN, NUMBER, Iam, document, trust
 from support.virtual_time import run
 
 POLICY = f"{ARN}policy/reading"

@@ -10,7 +10,7 @@ from stator_core.features.access.accounts.entities import User
 from stator_node.engine.storage.pool_key import PoolKey
 from stator_node.engine.system_partition.client import AWAY, Page, StoreAway
 from stator_node.features.access.accounts.replica_account import ReplicaAccount
-from support.accounts import NUMBER, Iam
+from support.access.accounts import NUMBER, Iam
 from support.virtual_time import run
 
 HEAD = Head(1, "first", revision=7, account_revision=5, is_whole=True)

@@ -11,8 +11,8 @@ from botocore.exceptions import ClientError
 
 from stator_core.features.access.audit import event_selection
 from stator_node.client import Client
-from support.accounts import document, trust
-from support.audits import client, create, id_of, records_in
+from support.access.accounts import document, trust
+from support.access.audits import client, create, id_of, records_in
 from support.blackbox import Connection, Stator, wait_for
 from support.linked_regions import regions_flag, signed_for
 from support.vectors import search

@@ -8,7 +8,7 @@ import pytest
 
 from stator_core.features.access.audit.records import Record
 from stator_node.features.access.audit.record_queue import QUEUE_BYTES_MAX, NotRecorded, RecordQueue
-from support.metrics_page import MetricsPage
+from support.monitoring.metrics_page import MetricsPage
 from support.virtual_time import run
 
 

@@ -7,8 +7,8 @@ import json
 import pytest
 from botocore.exceptions import ClientError
 
-from support.accounts import document
-from support.audits import client, create, id_of
+from support.access.accounts import document
+from support.access.audits import client, create, id_of
 from support.blackbox import surely, wait_for
 
 

@@ -37,8 +37,8 @@ from stator_node.memory import ManualClock, MemoryItemStore
 from stator_node.pending import as_pending, wait
 from stator_node.processes.features import Features
 from support import table_bodies, virtual_time
-from support.access_policies import WATCHFUL, allow, deny, document, only_keys, user
-from support.readers import READERS
+from support.access.access_policies import WATCHFUL, allow, deny, document, only_keys, user
+from support.access.readers import READERS
 
 MUSIC = table_bodies.active(table_bodies.create_body()).changed(arn=seeds.ARN)
 

@@ -8,10 +8,18 @@ import re
 
 import pytest
 
-from support.access_policies import allow, deny, document
+from support.access.access_policies import allow, deny, document
+from support.access.every_request import OPERATIONS, request_for, values_for
 from support.blackbox import wait_for
-from support.every_request import OPERATIONS, request_for, values_for
-from support.two_regions import ANN, HERE, THERE, arn_of, endpoint, is_denied, two_regions
+from support.global_tables.two_regions import (
+    ANN,
+    HERE,
+    THERE,
+    arn_of,
+    endpoint,
+    is_denied,
+    two_regions,
+)
 
 pytestmark = pytest.mark.long
 

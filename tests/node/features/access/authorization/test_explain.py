@@ -10,7 +10,7 @@ import pytest
 
 from stator_node.cli import commands
 from support import blackbox
-from support.access_policies import allow, deny, document, only_keys
+from support.access.access_policies import allow, deny, document, only_keys
 from support.service_clients import client_of
 from support.table_bodies import attributes, create_body, index
 

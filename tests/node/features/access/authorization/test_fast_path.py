@@ -8,8 +8,8 @@ from stator_core.model.policies.plans import plan
 from stator_node.features.access.authorization.fast_path import fast_path_of
 from stator_node.interfaces import Caller
 from stator_node.memory import ManualClock
-from support import policy_words
-from support.policy_words import ACCOUNT, OWN_ITEMS, allow, user
+from support.access import policy_words
+from support.access.policy_words import ACCOUNT, OWN_ITEMS, allow, user
 from support.table_bodies import REGION, active, create_body
 
 TABLE = active(create_body())

@@ -15,9 +15,9 @@ from stator_core.errors import AccessDeniedException, InvalidSignatureException
 from stator_core.features.access.authorization.required import ON_ITEMS
 from stator_node.client import Client
 from support import blackbox, bulk_putting
-from support.access_policies import allow, deny, document, only_keys
-from support.metrics_page import scraped
-from support.readers import READERS
+from support.access.access_policies import allow, deny, document, only_keys
+from support.access.readers import READERS
+from support.monitoring.metrics_page import scraped
 from support.service_clients import client_of
 from support.table_bodies import attributes, create_body, index
 

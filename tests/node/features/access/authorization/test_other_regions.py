@@ -4,9 +4,9 @@ import itertools
 
 import pytest
 
-from support.access_policies import allow, deny, document
+from support.access.access_policies import allow, deny, document
 from support.blackbox import wait_for
-from support.two_regions import ANN, HERE, THERE, arn_of, is_denied, two_regions
+from support.global_tables.two_regions import ANN, HERE, THERE, arn_of, is_denied, two_regions
 
 pytestmark = pytest.mark.long
 

@@ -4,10 +4,10 @@ import json
 
 import pytest
 
-from support.access_policies import allow, deny, document
+from support.access.access_policies import allow, deny, document
 from support.blackbox import ACCESS_KEY, SECRET, wait_for
+from support.global_tables.two_regions import ANN, THERE, arn_of, endpoint
 from support.table_bodies import create_body
-from support.two_regions import ANN, THERE, arn_of, endpoint
 
 pytestmark = pytest.mark.long
 

@@ -2,9 +2,9 @@
 
 import pytest
 
-from support.access_policies import allow, deny
+from support.access.access_policies import allow, deny
+from support.global_tables.two_regions import HERE, THERE, arn_of, endpoint, is_denied
 from support.table_bodies import create_body
-from support.two_regions import HERE, THERE, arn_of, endpoint, is_denied
 
 pytestmark = pytest.mark.long
 

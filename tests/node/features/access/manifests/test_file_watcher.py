@@ -7,7 +7,7 @@ import pytest
 from stator_node.features.access.accounts.account_store import AccountStore
 from stator_node.features.access.manifests.file_watcher import AccessFiles
 from stator_node.memory import ManualClock, MemoryItemStore
-from support.file_descriptors import no_descriptor_left
+from support.machine.file_descriptors import no_descriptor_left
 
 NUMBER = "111122223333"
 ANN = "users:\n  ann:\n    keys: [{id: ID, secret: hush}]\n"

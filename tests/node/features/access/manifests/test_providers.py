@@ -6,7 +6,7 @@ import pytest
 
 from stator_core.located import FileRefused
 from stator_node.features.access.manifests.files import read
-from support.web_identity import NUMBER, Issuer
+from support.access.web_identity import NUMBER, Issuer
 
 JWKS = Issuer().provider()["jwks"]
 

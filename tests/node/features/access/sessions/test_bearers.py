@@ -13,9 +13,9 @@ from stator_core.errors import (
 )
 from stator_node.features.access.sessions.bearers import Bearers
 from stator_node.interfaces import Caller, Origin
-from support.session_gateway import Gateway
-from support.small_table import SmallTable, running_endpoint
-from support.web_identity import ISSUER, NUMBER, Issuer, role, role_arn, trusting_token
+from support.access.session_gateway import Gateway
+from support.access.web_identity import ISSUER, NUMBER, Issuer, role, role_arn, trusting_token
+from support.api.small_table import SmallTable, running_endpoint
 
 OURS = Issuer()
 WEB = role(trusting_token())

@@ -14,8 +14,8 @@ from stator_node.api.access_keys import AccessKeys
 from stator_node.engine.cluster_client.agreed_clock import AgreedClock
 from stator_node.features.access.sessions.keys import KNOWN_MAX
 from stator_node.memory import ManualClock
-from support.session_gateway import ADMINISTRATOR, Gateway
-from support.web_identity import role
+from support.access.session_gateway import ADMINISTRATOR, Gateway
+from support.access.web_identity import role
 
 ROLES = {"r": role(action="dynamodb:GetItem", uid="first")}
 

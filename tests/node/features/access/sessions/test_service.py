@@ -1,11 +1,11 @@
-"""STS's operations for keys; tests/conformance/test_sessions.py asks them through boto3."""
+"""STS's operations for keys; conformance/features/test_sessions.py asks them through boto3."""
 
 import pytest
 
 from stator_core.errors import AccessDeniedException, UnrecognizedClientException
 from stator_node.api.access_keys import AccessKey, AccessKeys
-from support.session_gateway import ADMINISTRATOR, Gateway, key_of
-from support.web_identity import NUMBER, ROOT_ARN, allow
+from support.access.session_gateway import ADMINISTRATOR, Gateway, key_of
+from support.access.web_identity import NUMBER, ROOT_ARN, allow
 
 ANN = AccessKey("AKIAANN0000000000000", "anns-secret-of-some-length")
 USERS = {"ann": {"inline": {"own": allow(["dynamodb:GetItem", "iam:*"], Resource="*")}}}

@@ -10,7 +10,7 @@ from stator_core.features.access.accounts.entities import Provider
 from stator_core.features.access.sessions.session import WebIdentity
 from stator_core.services import ServiceError
 from stator_node.features.access.sessions.web_tokens import verified
-from support.web_identity import AUDIENCE, ISSUER, SUBJECT, Issuer
+from support.access.web_identity import AUDIENCE, ISSUER, SUBJECT, Issuer
 
 NOW = 1_800_000_000
 OURS = Issuer()

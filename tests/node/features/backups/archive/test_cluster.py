@@ -22,8 +22,8 @@ from stator_node.engine.transport.frame_format import Status
 from stator_node.features.backups.archive.cluster import ARCHIVE
 from stator_node.features.backups.archive.writing.archivers import Archivers
 from stator_node.features.backups.archive.writing.timeline_feed import TimelineFeed
-from support.archived_table import ArchivedTable
-from support.memory_store import at_once
+from support.backups.archived_table import ArchivedTable
+from support.backups.memory_store import at_once
 from support.small_cluster import SmallCluster
 from support.virtual_hosts import run
 

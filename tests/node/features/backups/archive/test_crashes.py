@@ -7,9 +7,9 @@ import pytest
 
 from stator_node.features.backups.archive.reading.reader import Reader
 from support import virtual_hosts, virtual_time
-from support.archived_node import hours_pass, music, restart
-from support.archived_table import ArchivedTable
-from support.memory_store import MemoryBucket, MemoryStore
+from support.backups.archived_node import hours_pass, music, restart
+from support.backups.archived_table import ArchivedTable
+from support.backups.memory_store import MemoryBucket, MemoryStore
 from support.small_cluster import SmallCluster
 
 pytestmark = pytest.mark.long

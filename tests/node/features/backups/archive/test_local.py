@@ -4,7 +4,7 @@ import pytest
 
 from stator_core.engine.partitions.state import place_key
 from stator_core.model.formats.object_format import NotRestorable
-from support.archived_node import music
+from support.backups.archived_node import music
 from support.virtual_time import run
 
 

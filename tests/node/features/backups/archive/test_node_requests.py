@@ -7,9 +7,9 @@ from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.transport.frame_format import Status
 from stator_node.features.backups.archive.cluster import ARCHIVE
 from stator_node.pending import wait
-from support.archived_table import ArchivedTable
-from support.lone_pod import HALF, on_lone_pod
-from support.memory_store import MemoryStore
+from support.backups.archived_table import ArchivedTable
+from support.backups.memory_store import MemoryStore
+from support.engine.lone_pod import HALF, on_lone_pod
 from support.small_cluster import SmallCluster
 from support.virtual_hosts import run
 

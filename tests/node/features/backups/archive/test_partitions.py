@@ -6,8 +6,8 @@ import pytest
 
 from stator_core.engine.partitions.state import place_key
 from stator_core.model.formats import item_format
-from support.archived_node import music
-from support.archived_table import ArchivedTable
+from support.backups.archived_node import music
+from support.backups.archived_table import ArchivedTable
 from support.small_cluster import SmallCluster
 from support.virtual_hosts import run
 

@@ -10,8 +10,8 @@ from stator_node.engine.object_store.bucket import AccessRefused, NoSuchObject, 
 from stator_node.engine.supervisor.pool_problems import pool_problems
 from stator_node.features.backups.archive.problems import WatchedObjects
 from stator_node.problems import Problems
-from support.archived_table import ArchivedTable
-from support.memory_store import MemoryBucket, MemoryStore, at_once
+from support.backups.archived_table import ArchivedTable
+from support.backups.memory_store import MemoryBucket, MemoryStore, at_once
 from support.small_cluster import SmallCluster
 from support.virtual_hosts import run
 

@@ -16,7 +16,7 @@ from stator_node.features.backups.files.export_lines import Asked, of_items
 from stator_node.features.backups.files.writing import DataFile
 from stator_node.memory import MemoryItemStore
 from support import virtual_time
-from support.scripted_links import music
+from support.engine.scripted_links import music
 
 
 def test_a_filter_may_keep_all_some_or_nothing_of_a_portion():

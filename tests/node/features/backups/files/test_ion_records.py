@@ -6,7 +6,7 @@ from stator_core.features.backups.bulk_put import records
 from stator_node.features.backups.files.ion_records import IonRecords
 from stator_node.features.backups.files.writing import item_line
 from stator_node.item_files.rows import Unreadable
-from support.file_rows import EVERY_TYPE
+from support.backups.file_rows import EVERY_TYPE
 
 
 def read(text):

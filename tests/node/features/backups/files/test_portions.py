@@ -11,7 +11,7 @@ from stator_core.model.tables.table import to_json
 from stator_core.model.values.item import item_size
 from stator_node.features.backups.files import portions
 from stator_node.features.backups.files.reading import Text, format_of
-from support.file_rows import TABLE, read_chunks
+from support.backups.file_rows import TABLE, read_chunks
 
 FILES = {
     "DYNAMODB_JSON": '{"Item":{"name":{"S":"Pip"},"n":{"N":"1.50"}}}\n[]\n'

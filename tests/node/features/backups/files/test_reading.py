@@ -10,7 +10,7 @@ import zstandard
 from stator_node.features.backups.files import reading
 from stator_node.item_files import unpacking
 from stator_node.item_files.rows import TOO_LONG, TOO_MANY_VALUES
-from support.file_rows import boat, read, read_chunks
+from support.backups.file_rows import boat, read, read_chunks
 
 JSON = "DYNAMODB_JSON"
 PIP = b'{"Item":{"name":{"S":"Pip"}}}\n'

@@ -16,7 +16,7 @@ from stator_node.features.backups.files.writing import (
     change_line,
     item_line,
 )
-from support.file_rows import boat
+from support.backups.file_rows import boat
 
 EXPORT = {
     "ExportArn": "table/boats/export/017-5c",

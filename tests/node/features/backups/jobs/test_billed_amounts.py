@@ -1,8 +1,8 @@
 """Real backups and jobs, as a bill counts them."""
 
 from stator_core.model.values.item import item_size
-from support.file_rows import BOATS, boat
-from support.transferring import in_a_harbour
+from support.backups.file_rows import BOATS, boat
+from support.backups.transferring import in_a_harbour
 
 CSV = b"name,berth\nPip,1\n"
 

@@ -5,7 +5,7 @@ import asyncio
 import pytest
 
 from stator_node.features.backups.jobs.jobs import FOR_ARCHIVE, Job
-from support.archived_node import music
+from support.backups.archived_node import music
 from support.virtual_time import run
 
 

@@ -10,7 +10,7 @@ from stator_core.model.tables.table import Fill
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.transport.frame_format import Status
 from stator_node.pending import wait
-from support.lone_pod import HALF, HIGH, LOW, TABLE, on_lone_pod, stored_key
+from support.engine.lone_pod import HALF, HIGH, LOW, TABLE, on_lone_pod, stored_key
 
 
 def load(pod, *names):

@@ -8,8 +8,8 @@ import pytest
 
 from stator_core.errors import ResourceNotFoundException
 from stator_node.features.backups.jobs.item_sinks import LocalSink
+from support.backups.restoring import LATEST, MUSIC, with_music
 from support.one_node import Node, item, key, table_body
-from support.restoring import LATEST, MUSIC, with_music
 from support.virtual_time import run
 
 

@@ -9,8 +9,8 @@ from stator_node.engine.local.router import Router
 from stator_node.engine.operations.streams import StreamOperations
 from stator_node.features.backups.jobs.service import BackupService
 from support import virtual_time
+from support.backups.restoring import Restoring
 from support.one_node import Node, table_body
-from support.restoring import Restoring
 
 
 def test_reading_and_switching_off_work_and_keeping_is_refused():

@@ -11,9 +11,9 @@ from stator_node.engine.ingestion import file_maker, file_receiver, file_sinks, 
 from stator_node.engine.storage.staged_files.staging import MemoryStaging
 from stator_node.features.backups.archive.reading import state
 from stator_node.features.backups.jobs.transfer import import_run
-from support.ingesting import FEW, PLAIN, filling
+from support.backups.ingesting import FEW, PLAIN, filling
+from support.backups.restoring import LATEST
 from support.one_node import item, key, table_body
-from support.restoring import LATEST
 
 
 async def with_changes_after_the_base(fill):

@@ -7,9 +7,9 @@ import asyncio
 import pytest
 
 from stator_node.features.backups.jobs.item_sinks import LocalSink
-from support.archived_table import away
+from support.backups.archived_table import away
+from support.backups.restoring import ITEMS, LATEST, in_small_steps, with_music
 from support.one_node import item, table_body
-from support.restoring import ITEMS, LATEST, in_small_steps, with_music
 
 
 @with_music

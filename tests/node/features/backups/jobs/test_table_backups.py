@@ -7,11 +7,11 @@ import asyncio
 import pytest
 
 from stator_node.features.backups.jobs import table_backups
-from support import archived_node
-from support.archived_table import away
-from support.memory_store import at_once
+from support.backups import archived_node
+from support.backups.archived_table import away
+from support.backups.memory_store import at_once
+from support.backups.restoring import ITEMS, with_music
 from support.one_node import item, table_body
-from support.restoring import ITEMS, with_music
 from support.virtual_hosts import in_virtual_time
 
 

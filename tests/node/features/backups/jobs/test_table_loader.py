@@ -12,10 +12,10 @@ from stator_core.errors import ResourceNotFoundException
 from stator_node.features.backups.jobs import table_loader
 from stator_node.features.backups.jobs.item_sinks import ClusterSink
 from support import virtual_hosts
-from support.archived_table import away
-from support.memory_store import MemoryStore
+from support.backups.archived_table import away
+from support.backups.memory_store import MemoryStore
+from support.backups.restoring import ITEMS, Restoring, in_small_steps
 from support.one_node import key, table_body
-from support.restoring import ITEMS, Restoring, in_small_steps
 from support.small_cluster import SmallCluster
 
 

@@ -12,8 +12,8 @@ from stator_node.features.backups.jobs import task_requests
 from stator_node.features.backups.jobs.item_sinks import TASKS
 from stator_node.features.backups.jobs.tasks import Step
 from stator_node.pending import wait
-from support.lone_pod import on_lone_pod
-from support.memory_store import MemoryStore
+from support.backups.memory_store import MemoryStore
+from support.engine.lone_pod import on_lone_pod
 
 
 @on_lone_pod

@@ -20,11 +20,11 @@ from stator_node.features.backups.jobs.item_sinks import PASSES_KMS_KEYS, TASKS,
 from stator_node.features.backups.jobs.transfer import export_task
 from stator_node.features.backups.jobs.transfer.import_run import LOGS
 from support import small_cluster, virtual_hosts
-from support.memory_store import MemoryBucket, MemoryStore
+from support.backups.memory_store import MemoryBucket, MemoryStore
+from support.backups.restoring import ITEMS, LATEST, Restoring, in_small_steps
 from support.one_node import table_body
-from support.restoring import ITEMS, LATEST, Restoring, in_small_steps
-from support.slow_syncs import SlowSyncs
 from support.small_cluster import SmallCluster
+from support.storage.slow_syncs import SlowSyncs
 
 pytestmark = pytest.mark.long
 

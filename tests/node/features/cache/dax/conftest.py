@@ -6,7 +6,7 @@ from contextlib import ExitStack, closing
 
 import pytest
 
-from support.dax_gateway import Gateway
+from support.cache.dax_gateway import Gateway
 
 
 @pytest.fixture

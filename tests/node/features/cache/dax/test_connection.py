@@ -6,7 +6,7 @@ import pytest
 
 from stator_core.features.cache.dax.stream import Method
 from stator_node.pending import Pending
-from support.dax_gateway import Connection
+from support.cache.dax_gateway import Connection
 from support.dax_wire import FILTER, STRONG, greeting, joined, request, split
 
 TABLE = b"Simple"

@@ -7,7 +7,7 @@ from contextlib import ExitStack, closing
 import pytest
 
 from stator_core.features.cache.dax.stream import Method
-from support.access_policies import allow, document
+from support.access.access_policies import allow, document
 from support.blackbox import ACCESS_KEY, SECRET, Connection, wait_for
 from support.dax_wire import Client, dax_url
 from support.service_clients import client_of

@@ -7,7 +7,7 @@ import pytest
 from stator_core.features.cache.dax.stream import Method
 from stator_node.api.access_keys import AccessKey, AccessKeys
 from stator_node.memory import ManualClock
-from support.dax_gateway import KEY
+from support.cache.dax_gateway import KEY
 from support.dax_wire import authorization, request
 
 NOW = ManualClock().now()

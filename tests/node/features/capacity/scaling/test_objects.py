@@ -10,8 +10,8 @@ from stator_core.errors import ValidationException
 from stator_core.features.capacity.scaling.targets import Key
 from stator_core.features.operator_api.specs import desired_table
 from stator_node.features.capacity.scaling.objects import ObjectScaling
-from support.scaling import MUSIC, WRITES, scaling_of
-from support.virtual_regions import in_regions, together
+from support.capacity.scaling import MUSIC, WRITES, scaling_of
+from support.global_tables.virtual_regions import in_regions, together
 from table_specs import index
 
 READS, OWN_WRITES, BY_A = (

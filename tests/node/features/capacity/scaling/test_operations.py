@@ -10,7 +10,16 @@ from stator_core.errors import DynamoDBError
 from stator_core.features.capacity.scaling.targets import Key
 from stator_core.limits import SCALING_ACTIONS_MAX
 from stator_node.features.capacity.feature import AUTO_SCALING
-from support.scaling import INDEX_WRITES, READS, TRACKING, WRITES, minutes, music, named, policy
+from support.capacity.scaling import (
+    INDEX_WRITES,
+    READS,
+    TRACKING,
+    WRITES,
+    minutes,
+    music,
+    named,
+    policy,
+)
 from support.table_bodies import create_body
 from support.virtual_time import run
 

@@ -7,8 +7,16 @@ import pytest
 from stator_core.errors import DynamoDBError
 from stator_core.features.capacity.scaling import replicas
 from stator_core.model.replicas.agreement import Agreement
-from support.scaling import INDEX_WRITES, MUSIC, READS, TRACKING, WRITES, minutes, scaling_of
-from support.virtual_regions import in_regions, linked, strongly_linked, together
+from support.capacity.scaling import (
+    INDEX_WRITES,
+    MUSIC,
+    READS,
+    TRACKING,
+    WRITES,
+    minutes,
+    scaling_of,
+)
+from support.global_tables.virtual_regions import in_regions, linked, strongly_linked, together
 
 WRITE, READ = (f"Provisioned{each}CapacityAutoScaling" for each in ("Write", "Read"))
 OFF = {"AutoScalingDisabled": True}

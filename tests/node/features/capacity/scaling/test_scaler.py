@@ -6,7 +6,15 @@ from stator_core.errors import ServiceUnavailable
 from stator_node.features.monitoring.cloudwatch.alarms import Alarms
 from stator_node.movable_clock import MovableClock
 from stator_node.pending import Pending
-from support.scaling import INDEX_WRITES, READS, WRITES, SkewedClock, crashed, minutes, music
+from support.capacity.scaling import (
+    INDEX_WRITES,
+    READS,
+    WRITES,
+    SkewedClock,
+    crashed,
+    minutes,
+    music,
+)
 from support.virtual_time import run
 
 

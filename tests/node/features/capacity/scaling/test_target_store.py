@@ -17,7 +17,7 @@ from stator_core.features.capacity.scaling.targets import (
 )
 from stator_core.model.formats import item_format
 from stator_node.features.capacity.scaling.target_store import ACTIVITIES_MAX, ACTIVITY_SECONDS
-from support.scaling import INDEX_WRITES, READS, WRITES, crashed, music
+from support.capacity.scaling import INDEX_WRITES, READS, WRITES, crashed, music
 from support.virtual_time import run
 
 TARGET = Target(

@@ -8,9 +8,9 @@ import pytest
 from stator_core.errors import ThrottlingException
 from stator_node.features.capacity.strict.executor import StrictExecutor
 from stator_node.memory import ManualClock
+from support.api.strict_server import AWAY, HOME, QUICK, refusal, serving
 from support.blackbox import free_port, surely, wait_for
 from support.one_node import CALLER
-from support.strict_server import AWAY, HOME, QUICK, refusal, serving
 from support.table_bodies import attributes, index, keys
 
 RECOVERY = {"PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": True}}

@@ -6,8 +6,8 @@ import copy
 import pytest
 from botocore.exceptions import ClientError
 
+from support.api.strict_server import AWAY, HOME, QUICK, refusal, serving
 from support.blackbox import Connection
-from support.strict_server import AWAY, HOME, QUICK, refusal, serving
 
 KEY = {"pk": {"S": "a"}}
 STREAM = {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}

@@ -10,8 +10,8 @@ from stator_node.features.capacity.throttling.fairness import FairExecutor, tabl
 from stator_node.features.capacity.throttling.window import UNDER_WAY
 from stator_node.pending import Pending, as_pending, wait
 from support import virtual_time
+from support.engine.scripted_links import LoopClock
 from support.one_node import CALLER
-from support.scripted_links import LoopClock
 
 
 class Work:

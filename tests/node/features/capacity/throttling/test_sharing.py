@@ -7,7 +7,7 @@ import pytest
 
 from stator_core.engine.throttling.sharing import UNSUPERVISED_SECONDS
 from stator_core.errors import DynamoDBError
-from support.metered import TABLE, Cluster, on, provisioned, sized
+from support.capacity.metered import TABLE, Cluster, on, provisioned, sized
 
 UNITS, COST = 10, 2
 

@@ -11,7 +11,7 @@ from aiohttp.test_utils import RawTestServer
 from stator_node.api.access_key_forms import AccessKey
 from stator_node.features.console.client.api import Api, Away
 from stator_node.features.console.client.trust import Trust, TrustRefused
-from support.certificates import Authority
+from support.machine.certificates import Authority
 
 
 def ask(trust, shown, host="localhost"):

@@ -4,7 +4,7 @@ from multidict import MultiDict
 
 from stator_node.features.console.items.attributes import PATHS_MAX, attributes_of
 from stator_node.features.console.items.searches import Search
-from support.console_items import SCHEMA
+from support.console.console_items import SCHEMA
 
 ONE = {"N": "1"}
 

@@ -6,7 +6,7 @@ import pytest
 
 from stator_node.features.console.client.api import Away, Refused
 from stator_node.features.console.items.bulk import REQUESTS_AT_ONCE, Bulk
-from support.console_items import SCHEMA, named
+from support.console.console_items import SCHEMA, named
 
 
 def test_what_is_throttled_or_left_over_is_sent_again():

@@ -8,7 +8,7 @@ from types import SimpleNamespace
 import pytest
 
 from stator_node.features.console.items.code import code_of
-from support.console_items import HOSTILE
+from support.console.console_items import HOSTILE
 
 PLACE = "http://127.0.0.1:1", "us-east-1"
 

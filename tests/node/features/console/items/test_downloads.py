@@ -11,8 +11,8 @@ from stator_node.features.console.client.api import Problem
 from stator_node.features.console.items.downloads import broken_off, csv_pieces, json_pieces
 from stator_node.item_files.schemas import Key, Schema
 from support import sample_values
-from support.console_items import AWKWARD, DIGITS, SCHEMA, canonical
-from support.item_files import checked, items_in
+from support.backups.item_files import checked, items_in
+from support.console.console_items import AWKWARD, DIGITS, SCHEMA, canonical
 
 
 def file_of(write, option, *readings):

@@ -1,7 +1,7 @@
 """Rows, columns and cells."""
 
 from stator_node.features.console.items.grids import cell_of, grid_of, grid_url
-from support.console_items import AWKWARD, SCHEMA
+from support.console.console_items import AWKWARD, SCHEMA
 
 
 def test_the_key_and_the_commonest_attributes_are_the_columns():

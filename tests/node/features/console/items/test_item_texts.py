@@ -6,7 +6,7 @@ from hypothesis import example, given, settings
 from stator_node.features.console.items.item_texts import read_edit, text_of
 from stator_node.item_files.json_text import WrongText
 from stator_node.item_files.schemas import Key, Schema
-from support.console_items import AWKWARD, SCHEMA, items
+from support.console.console_items import AWKWARD, SCHEMA, items
 
 
 @settings(max_examples=settings().max_examples // 4 + 1)

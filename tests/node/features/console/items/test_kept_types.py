@@ -7,7 +7,7 @@ from hypothesis import strategies as st
 from stator_node.features.console.items.kept_types import with_kept_types
 from stator_node.item_files.json_text import read
 from stator_node.item_files.values import WrongValue, from_plain, plain
-from support.console_items import items
+from support.console.console_items import items
 
 SET, LIST, BYTES = {"SS": ["a"]}, {"L": [{"S": "a"}]}, {"B": "AA=="}
 

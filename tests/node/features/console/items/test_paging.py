@@ -3,7 +3,7 @@
 import asyncio
 
 from stator_node.features.console.items.paging import read_page, shortened
-from support.console_items import SCHEMA
+from support.console.console_items import SCHEMA
 
 
 def test_a_filter_that_matches_nothing_gives_up_and_says_where():

@@ -7,7 +7,7 @@ import pytest
 from stator_node.features.console.client.api import Problem, Refused
 from stator_node.features.console.items import saving
 from stator_node.item_files.schemas import Schema
-from support.console_items import SCHEMA, put, stored
+from support.console.console_items import SCHEMA, put, stored
 
 ONE, TWO = {"N": "1"}, {"N": "2"}
 OLD = {"pk": {"S": "a"}, "mine": ONE, "theirs": ONE}

@@ -1,7 +1,7 @@
 """What an upload would do to stored types."""
 
 from stator_node.features.console.items.type_changes import TypeChanges
-from support.item_files import SCHEMA, thing
+from support.backups.item_files import SCHEMA, thing
 
 STORED = thing("a", n=12.5, e="") | {
     "on": {"BOOL": True},

@@ -1,4 +1,4 @@
-"""Rounds over a scripted stream. `tests/cluster/test_console_tables.py` splits a real one."""
+"""Rounds over a scripted stream. `cluster/features/test_console_tables.py` splits a real one."""
 
 import asyncio
 

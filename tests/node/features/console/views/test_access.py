@@ -3,9 +3,9 @@
 import pytest
 
 from stator_node.features.console.views.access import PAGE
-from support.access_policies import allow, deny, document
+from support.access.access_policies import allow, deny, document
 from support.blackbox import ACCESS_KEY, SECRET
-from support.console_visitor import Visitor
+from support.console.console_visitor import Visitor
 
 READING = "arn:aws:iam::aws:policy/AmazonDynamoDBReadOnlyAccess"
 

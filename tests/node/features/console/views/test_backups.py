@@ -1,7 +1,7 @@
 """Backups and recovery. `test_table_walks.py` restores to a second, and exports."""
 
 from support.blackbox import wait_for
-from support.console_tables import page_of
+from support.console.console_tables import page_of
 
 
 def test_a_backup_outlives_its_table_and_goes_by_that_name(visitor, client, create_table):

@@ -3,7 +3,7 @@
 from contextlib import closing
 
 from support.blackbox import wait_until_active
-from support.console_tables import described, page_of
+from support.console.console_tables import described, page_of
 from support.service_clients import client_of
 from support.table_bodies import keys
 

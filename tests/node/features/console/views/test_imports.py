@@ -2,10 +2,10 @@
 
 import gzip
 
-from support.access_policies import allow
+from support.access.access_policies import allow
 from support.blackbox import wait_for
-from support.console_items import signed_in, stored
-from support.console_tables import HOSTILE, page_of
+from support.console.console_items import signed_in, stored
+from support.console.console_tables import HOSTILE, page_of
 
 TABLE = {"name": "ConsoleBoats", "partition": "pk"}
 

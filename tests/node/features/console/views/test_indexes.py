@@ -1,7 +1,7 @@
 """Adding and deleting an index."""
 
 from support.blackbox import wait_for, wait_until_active
-from support.console_tables import HOSTILE, described, page_of
+from support.console.console_tables import HOSTILE, described, page_of
 
 
 def test_an_index_is_added_with_units_and_deleted_by_the_tables_name(visitor, client, create_table):

@@ -4,8 +4,16 @@ import json
 
 import pytest
 
-from support.access_policies import allow
-from support.console_items import AWKWARD, HOSTILE, button_of, fields_of, put, signed_in, stored
+from support.access.access_policies import allow
+from support.console.console_items import (
+    AWKWARD,
+    HOSTILE,
+    button_of,
+    fields_of,
+    put,
+    signed_in,
+    stored,
+)
 
 ONE, TWO = {"N": "1"}, {"N": "2"}
 ITEM = {"pk": {"S": "a"}, "n": ONE}

@@ -15,9 +15,9 @@ import pytest
 
 from clients.programs import command_of
 from support import blackbox
-from support.access_policies import allow
-from support.console import ConsoleProcess
-from support.console_items import AWKWARD, HOSTILE, keys_of, named, put, signed_in, stored
+from support.access.access_policies import allow
+from support.console.console import ConsoleProcess
+from support.console.console_items import AWKWARD, HOSTILE, keys_of, named, put, signed_in, stored
 
 RANKS = {
     "IndexName": "ranks",

@@ -8,10 +8,18 @@ from pathlib import Path
 import pytest
 
 from support import blackbox
-from support.access_policies import allow, document
-from support.console import PHONE, ConsoleProcess
-from support.console_items import AWKWARD, DIGITS, HOSTILE, key_of_new_user, named, put, stored
-from support.item_files import thing
+from support.access.access_policies import allow, document
+from support.backups.item_files import thing
+from support.console.console import PHONE, ConsoleProcess
+from support.console.console_items import (
+    AWKWARD,
+    DIGITS,
+    HOSTILE,
+    key_of_new_user,
+    named,
+    put,
+    stored,
+)
 from support.service_clients import client_of
 
 pytestmark = pytest.mark.long

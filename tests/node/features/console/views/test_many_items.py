@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from support.console_items import (
+from support.console.console_items import (
     AWKWARD,
     HOSTILE,
     deleting_form_of,

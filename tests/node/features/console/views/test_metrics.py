@@ -1,7 +1,7 @@
 """Hot keys and alarms. `test_table_walks.py` waits for the charts' points."""
 
 from support.blackbox import wait_for
-from support.console_tables import HOSTILE, page_of
+from support.console.console_tables import HOSTILE, page_of
 from support.table_bodies import keys
 
 

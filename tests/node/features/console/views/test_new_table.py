@@ -3,7 +3,7 @@
 import pytest
 
 from support.blackbox import wait_until_active
-from support.console_tables import HOSTILE, described, page_of
+from support.console.console_tables import HOSTILE, described, page_of
 
 FORM = {"name": "new-table", "partition": HOSTILE, "sort": "at", "sort-type": "N"}
 

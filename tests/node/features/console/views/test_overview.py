@@ -1,7 +1,7 @@
 """A table's overview and its settings."""
 
 from support.blackbox import wait_until_active
-from support.console_tables import HOSTILE, described, forbid, page_of
+from support.console.console_tables import HOSTILE, described, forbid, page_of
 
 
 def test_settings_are_changed_and_shown(visitor, client, create_table):

@@ -5,8 +5,8 @@ import re
 
 import pytest
 
-from support.access_policies import allow
-from support.console_items import (
+from support.access.access_policies import allow
+from support.console.console_items import (
     DIGITS,
     HOSTILE,
     button_of,

@@ -1,7 +1,7 @@
 """A table's policy."""
 
-from support.access_policies import deny, document
-from support.console_tables import HOSTILE, described, forbid, page_of
+from support.access.access_policies import deny, document
+from support.console.console_tables import HOSTILE, described, forbid, page_of
 
 
 def test_a_policy_is_saved_unless_it_is_wrong_or_another_came_first(visitor, client, create_table):

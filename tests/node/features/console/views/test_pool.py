@@ -10,9 +10,9 @@ from aiohttp import test_utils, web
 from cluster.zones import Zones
 from stator_node.features.console.views import pool
 from stator_node.features.console.web.console import Console
-from support.closed_console import console_of
-from support.console_visitor import Shown
-from support.surveyed_pool import SurveyedPool
+from support.console.closed_console import console_of
+from support.console.console_visitor import Shown
+from support.monitoring.surveyed_pool import SurveyedPool
 
 WHOLE = "Every partition has a leader and three copies"
 

@@ -6,8 +6,8 @@ import pytest
 
 from stator_node.cli import commands
 from stator_node.features.console.views.refusals import Question
-from support.access_policies import allow, deny, only_keys
-from support.console_visitor import Visitor
+from support.access.access_policies import allow, deny, only_keys
+from support.console.console_visitor import Visitor
 
 WHY = "Why was this refused?"
 EXPLAINING = allow(["dynamodb:StatorExplainAccess", "iam:SimulatePrincipalPolicy"])

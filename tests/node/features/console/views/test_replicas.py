@@ -1,6 +1,6 @@
 """Replicas where the server has no Regions. `test_table_walks.py` has them."""
 
-from support.console_tables import page_of
+from support.console.console_tables import page_of
 
 
 def test_the_page_says_how_to_get_regions(visitor, create_table):

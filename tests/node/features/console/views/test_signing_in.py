@@ -2,7 +2,7 @@
 
 import pytest
 
-from support.console import ConsoleProcess
+from support.console.console import ConsoleProcess
 
 pytestmark = pytest.mark.long
 

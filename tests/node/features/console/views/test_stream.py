@@ -4,8 +4,8 @@ import html
 import re
 
 from support.blackbox import wait_until_active
-from support.console_items import named, put
-from support.console_tables import HOSTILE, described, page_of
+from support.console.console_items import named, put
+from support.console.console_tables import HOSTILE, described, page_of
 
 DIGITS = "1234567890" * 3 + "12345678"
 

@@ -5,9 +5,9 @@ import re
 import pytest
 
 from support.blackbox import Connection
-from support.console import ConsoleProcess
-from support.console_tables import HOSTILE, forbid, page_of
-from support.console_visitor import Visitor
+from support.console.console import ConsoleProcess
+from support.console.console_tables import HOSTILE, forbid, page_of
+from support.console.console_visitor import Visitor
 from support.table_bodies import create_body
 
 

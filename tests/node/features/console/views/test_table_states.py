@@ -16,8 +16,8 @@ from stator_node.features.console.views import (
 )
 from stator_node.features.console.web import rendering
 from stator_node.features.console.web.visit import Visit
-from support.console_tables import HOSTILE
-from support.console_visitor import Shown
+from support.console.console_tables import HOSTILE
+from support.console.console_visitor import Shown
 from support.table_bodies import create_body, keys
 
 TEMPLATES = rendering.environment()

@@ -11,8 +11,8 @@ from types import SimpleNamespace
 import pytest
 
 from support.blackbox import Stator, boto3_client, wait_for, wait_until_active
-from support.console import ConsoleProcess
-from support.console_tables import HOSTILE, described, forbid
+from support.console.console import ConsoleProcess
+from support.console.console_tables import HOSTILE, described, forbid
 from support.linked_regions import regions_flag
 from support.service_clients import client_of
 from support.table_bodies import create_body

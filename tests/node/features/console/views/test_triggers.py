@@ -1,6 +1,6 @@
 """Triggers where the server has no function. `test_table_walks.py` has one."""
 
-from support.console_tables import page_of
+from support.console.console_tables import page_of
 
 
 def test_the_page_says_how_to_get_a_function_and_a_stream(visitor, create_table):

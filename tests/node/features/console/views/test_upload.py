@@ -6,9 +6,9 @@ import re
 
 import pytest
 
-from support.access_policies import allow, only_keys
-from support.console_items import AWKWARD, named, outcome, put, signed_in, stored, upload
-from support.item_files import thing
+from support.access.access_policies import allow, only_keys
+from support.backups.item_files import thing
+from support.console.console_items import AWKWARD, named, outcome, put, signed_in, stored, upload
 
 LENA = thing("lena", zip="01067", age=34, note="") | {
     "on": {"BOOL": True},

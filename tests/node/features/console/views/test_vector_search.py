@@ -12,8 +12,8 @@ import botocore.session
 import pytest
 
 from support.blackbox import ACCESS_KEY, SECRET, wait_for, wait_until_active
-from support.console_items import put, stored, upload
-from support.console_tables import HOSTILE, described, forbid, page_of
+from support.console.console_items import put, stored, upload
+from support.console.console_tables import HOSTILE, described, forbid, page_of
 from support.table_bodies import attributes
 from support.vectors import random_vectors, vector, vector_index
 

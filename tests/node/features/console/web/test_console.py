@@ -9,7 +9,7 @@ from aiohttp import test_utils
 from stator_node.features.console.web.console import Console
 from stator_node.features.console.web.visit import Routes
 from support.blackbox import ACCESS_KEY, SECRET, free_port
-from support.console_visitor import Visitor
+from support.console.console_visitor import Visitor
 
 
 def test_a_closed_server_s_console_asks_for_a_key_and_leads_back(closed):

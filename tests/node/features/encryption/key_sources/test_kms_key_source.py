@@ -22,7 +22,7 @@ from stator_node.features.encryption.key_sources.kms_key_source import (
     PATIENCE_SECONDS,
     KmsKeySource,
 )
-from support.kms_server import KmsServer, running_kms
+from support.encryption.kms_server import KmsServer, running_kms
 
 SECRET = b"thirty-two bytes of a secret key"
 

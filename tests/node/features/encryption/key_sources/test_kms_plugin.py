@@ -17,8 +17,8 @@ from stator_node.features.encryption.store import EncryptedStore
 from stator_node.interfaces import StorageLocked
 from stator_node.memory import MemoryItemStore
 from support.encrypted_stores import MemoryKeyFiles
-from support.kms_server import Aws, Azure, Google, running_kms
-from support.partition_states import table_of
+from support.encryption.kms_server import Aws, Azure, Google, running_kms
+from support.engine.partition_states import table_of
 
 USUAL, OWN = table_of(3), table_of(9).changed(name="Own", key_name="own")
 OWN_KEY = keys.item_key(OWN, {"pk": {"S": "a"}})

@@ -9,7 +9,7 @@ from stator_node.features.encryption.key_sources.file_key_source import FileKeyS
 from stator_node.features.encryption.key_sources.key_source import KeyUnavailable, KeyUnknown
 from stator_node.features.encryption.key_sources.kms_key_source import KmsKeySource
 from stator_node.features.encryption.key_sources.migrating_key_source import MigratingKeySource
-from support.kms_server import running_kms
+from support.encryption.kms_server import running_kms
 
 
 def test_the_kms_wraps_and_the_file_keeps_what_only_it_has(tmp_path):

@@ -12,7 +12,7 @@ from stator_node.features.global_tables.links.callers import (
     is_stand_in,
 )
 from stator_node.interfaces import Caller
-from support.policy_words import ACCOUNT, allow, session
+from support.access.policy_words import ACCOUNT, allow, session
 
 CALLER = Caller("key", ACCOUNT, "eu-west-2")
 

@@ -9,7 +9,7 @@ from stator_node.features.global_tables.links.calls import (
     ANSWER_SECONDS,
 )
 from stator_node.features.global_tables.links.protocol import hello_of
-from support.region_link import HOST, LoopClock, open_link
+from support.global_tables.region_link import HOST, LoopClock, open_link
 from support.virtual_hosts import run
 
 now = LoopClock().monotonic

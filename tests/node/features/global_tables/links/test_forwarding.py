@@ -11,7 +11,7 @@ from stator_node.features.global_tables.links.forwarding import Forwarding
 from stator_node.features.global_tables.links.protocol import Call
 from stator_node.interfaces import Caller
 from stator_node.pending import as_pending, wait
-from support.region_link import HOST, open_link
+from support.global_tables.region_link import HOST, open_link
 from support.virtual_hosts import run
 
 

@@ -8,9 +8,9 @@ import pytest
 from stator_core.errors import ValidationException
 from stator_node.features.global_tables.links.calls import RegionUnreachable
 from stator_node.features.global_tables.links.protocol import Call
-from support import frame_peers
-from support.certificates import Authority, region_folder
-from support.region_link import open_link
+from support.engine import frame_peers
+from support.global_tables.region_link import open_link
+from support.machine.certificates import Authority, region_folder
 from support.virtual_hosts import run
 
 

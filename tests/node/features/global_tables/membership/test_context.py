@@ -5,7 +5,7 @@ import pytest
 from stator_core.errors import InternalServerError
 from stator_core.model.replicas.agreement import Agreement
 from stator_node.features.global_tables.membership.context import RegionsContext, answering
-from support.virtual_regions import in_regions, linked
+from support.global_tables.virtual_regions import in_regions, linked
 
 
 @in_regions

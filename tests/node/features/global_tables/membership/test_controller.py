@@ -5,10 +5,10 @@ import asyncio
 from stator_core.clock import milliseconds_of
 from stator_core.model.replicas.settings import likeness_of, settings_of
 from stator_node.features.operator_api.change_requests import ChangeRequests
+from support.global_tables.virtual_regions import DAY, in_regions, linked, together, until
 from support.one_node import table_body
 from support.table_bodies import attributes, index, new_index
 from support.vectors import vector_index
-from support.virtual_regions import DAY, in_regions, linked, together, until
 
 EXPIRES = {"TimeToLiveSpecification": {"Enabled": True, "AttributeName": "until"}}
 RARE = "STANDARD_INFREQUENT_ACCESS"

@@ -6,8 +6,8 @@ import pytest
 
 from stator_core.model.replicas.agreement import Agreement
 from stator_core.sdk_metrics import page
-from support.slow_disk import SlowDisk
-from support.virtual_regions import in_regions, linked, refusal, together
+from support.global_tables.virtual_regions import in_regions, linked, refusal, together
+from support.storage.slow_disk import SlowDisk
 
 
 def adding(region, facts):

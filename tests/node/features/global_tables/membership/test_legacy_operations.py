@@ -1,7 +1,7 @@
 """The operations of 2017 make and steer a global table of today's kind."""
 
+from support.global_tables.virtual_regions import in_regions, linked, refusal, together
 from support.table_bodies import new_index
-from support.virtual_regions import in_regions, linked, refusal, together
 
 
 def group(*names):

@@ -7,9 +7,17 @@ import pytest
 
 from stator_core.features.capacity.strict.rules import EASY
 from stator_node.features.global_tables.replication.cluster import ClusterReplication
+from support.global_tables.virtual_regions import (
+    DAY,
+    Region,
+    in_regions,
+    linked,
+    refusal,
+    together,
+    until,
+)
 from support.small_cluster import SmallCluster
 from support.table_bodies import new_index
-from support.virtual_regions import DAY, Region, in_regions, linked, refusal, together, until
 
 IN_USE = "ResourceInUseException: The resource which you are attempting to change is in use."
 CLOSED = "ResourceNotFoundException: Requested resource not found"

@@ -4,7 +4,7 @@ import asyncio
 
 from stator_core.model.samples import series, value
 from stator_core.sdk_metrics import page
-from support.virtual_regions import in_regions, linked
+from support.global_tables.virtual_regions import in_regions, linked
 
 
 @in_regions

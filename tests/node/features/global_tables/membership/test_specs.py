@@ -2,9 +2,9 @@
 
 import asyncio
 
-from support.slow_disk import SlowDisk
+from support.global_tables.virtual_regions import in_regions, together, until
+from support.storage.slow_disk import SlowDisk
 from support.table_bodies import attributes
-from support.virtual_regions import in_regions, together, until
 
 
 def want(region, *wanted, paused=None, **members):

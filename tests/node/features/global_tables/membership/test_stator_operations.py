@@ -10,7 +10,7 @@ from stator_core.errors import DynamoDBError
 from stator_node.cli import commands
 from stator_node.cli.endpoint import Refused
 from stator_node.cli.global_tables.actions import carry_out
-from support.virtual_regions import in_regions, linked, strongly_linked, together
+from support.global_tables.virtual_regions import in_regions, linked, strongly_linked, together
 
 
 async def command(region, capsys, words):

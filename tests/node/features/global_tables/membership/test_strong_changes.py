@@ -6,8 +6,7 @@ import pytest
 
 from stator_core.errors import TableNotFoundException
 from stator_core.features.backups.requests.members import source_table
-from support.one_node import item, key
-from support.virtual_regions import (
+from support.global_tables.virtual_regions import (
     change_strong,
     in_regions,
     make_strong,
@@ -16,6 +15,7 @@ from support.virtual_regions import (
     together,
     until,
 )
+from support.one_node import item, key
 
 EXPIRY = {"TimeToLiveSpecification": {"Enabled": True, "AttributeName": "until"}}
 INDEX = {

@@ -7,7 +7,7 @@ import pytest
 from stator_core.clock import stamp_at
 from stator_core.model.replicas.agreement import Agreement
 from stator_node.features.global_tables.links.calls import RegionUnreachable
-from support.virtual_regions import (
+from support.global_tables.virtual_regions import (
     DAY,
     change_strong,
     in_regions,

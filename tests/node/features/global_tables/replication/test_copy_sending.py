@@ -25,10 +25,17 @@ from stator_node.features.global_tables.replication.copy_reading import Sizes
 from stator_node.features.global_tables.replication.sender import Sender
 from stator_node.pending import wait
 from stator_node.scheduler import Batches
+from support.global_tables.virtual_regions import (
+    Region,
+    in_regions,
+    linked,
+    refusal,
+    together,
+    until,
+)
 from support.one_node import key, table_body
 from support.small_cluster import SmallCluster
 from support.table_bodies import index
-from support.virtual_regions import Region, in_regions, linked, refusal, together, until
 
 NAMES = "abcdefghijkl"
 BY_V = table_body(GlobalSecondaryIndexes=[index("by-v", "v")])

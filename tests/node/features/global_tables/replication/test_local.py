@@ -5,7 +5,7 @@ import asyncio
 import pytest
 
 from stator_node.engine.disk_reads import background
-from support.replicating import between_two, settled
+from support.global_tables.replicating import between_two, settled
 
 
 @between_two

@@ -5,7 +5,7 @@ import pytest
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.replication import Peer
 from stator_node.features.global_tables.replication.progress import Progress, link_state
-from support.agreements import MUSIC
+from support.global_tables.agreements import MUSIC
 
 PEER = Peer("east", "east:1", "id", round=2)
 LOW = Progress(MUSIC.identifier, PEER.consumer_name, 0, 99, True, 5.0, 1, None)

@@ -3,7 +3,7 @@
 import asyncio
 
 from stator_core.model.samples import series
-from support.replicating import between_two, cut, settled
+from support.global_tables.replicating import between_two, cut, settled
 
 
 @between_two

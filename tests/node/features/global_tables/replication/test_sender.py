@@ -3,8 +3,8 @@
 import asyncio
 
 from stator_core.sdk_metrics import page
+from support.global_tables.replicating import between_two, cut, settled
 from support.one_node import item
-from support.replicating import between_two, cut, settled
 
 
 @between_two

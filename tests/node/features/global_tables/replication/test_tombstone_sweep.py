@@ -1,7 +1,7 @@
 """Tombstones that no Region needs are deleted for good."""
 
 from stator_node.features.global_tables.replication import tombstone_sweep
-from support.replicating import between_two, settled
+from support.global_tables.replicating import between_two, settled
 
 
 @between_two

@@ -4,7 +4,7 @@ import asyncio
 
 from stator_node.features.global_tables.replication.receiver import BatchReceiver
 from stator_node.features.global_tables.strong import hosted_member
-from support.virtual_regions import in_regions, refusal, strongly_linked
+from support.global_tables.virtual_regions import in_regions, refusal, strongly_linked
 
 
 @in_regions

@@ -13,8 +13,8 @@ from stator_node.features.global_tables.replication import tombstone_sweep
 from stator_node.features.global_tables.replication.receiver import packed
 from stator_node.features.global_tables.strong.hosted_member import LOST, NO_QUORUM, UNKNOWN
 from stator_node.features.global_tables.strong.items import SEALED
+from support.global_tables.virtual_regions import NAMES, in_regions, refusal
 from support.one_node import item, key
-from support.virtual_regions import NAMES, in_regions, refusal
 
 STREAM = {"StreamSpecification": {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}}
 ADD = {"UpdateExpression": "ADD n :one", "ExpressionAttributeValues": {":one": {"N": "1"}}}

@@ -2,7 +2,7 @@
 
 import pytest
 
-from support.cloudwatch_world import World
+from support.monitoring.cloudwatch_world import World
 
 
 @pytest.fixture

@@ -6,8 +6,8 @@ import orjson
 import pytest
 
 from stator_node.interfaces import StorageFailed
-from support.cloudwatch_world import in_a_world
-from support.past_minutes import BEGIN, alarm, metric
+from support.monitoring.cloudwatch_world import in_a_world
+from support.monitoring.past_minutes import BEGIN, alarm, metric
 
 ARN = "arn:aws:cloudwatch:eu-west-2:111122223333:alarm:"
 TOPIC = "arn:aws:sns:eu-west-2:111122223333:ops"

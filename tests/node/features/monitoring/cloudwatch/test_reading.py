@@ -8,7 +8,7 @@ import pytest
 from stator_core.features.monitoring.cloudwatch.computing import Find
 from stator_core.model.samples import of_table, to_json, value
 from stator_node.features.monitoring.cloudwatch.reading import done
-from support.cloudwatch_world import in_a_world
+from support.monitoring.cloudwatch_world import in_a_world
 
 SERIES = [of_table(metric, table) for metric in ("Reads", "ReadsToo") for table in "abc"]
 

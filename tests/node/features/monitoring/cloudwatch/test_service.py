@@ -7,8 +7,8 @@ from stator_node.engine.storage.records import Records
 from stator_node.features.monitoring.cloudwatch.service import READING_MAX, WAITING_MAX
 from stator_node.features.monitoring.feature import ALARMS, METRICS
 from stator_node.pending import wait
-from support.cloudwatch_world import in_a_world
-from support.past_minutes import alarm
+from support.monitoring.cloudwatch_world import in_a_world
+from support.monitoring.past_minutes import alarm
 
 
 def test_gateways_know_every_operation(world):

@@ -11,7 +11,7 @@ from stator_node.features.monitoring.insights.key_counters import KeyCounters
 from stator_node.memory import ManualClock
 from stator_node.pending import wait
 from support import virtual_time
-from support.insight_tables import MUSIC, stored
+from support.monitoring.insight_tables import MUSIC, stored
 from support.one_node import CALLER
 
 

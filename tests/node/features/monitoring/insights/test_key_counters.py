@@ -6,7 +6,7 @@ from stator_core.features.monitoring.insights.key_counter import from_json
 from stator_core.model.keys import keys
 from stator_core.model.tables.table import ALL_KEYS, Insight
 from stator_node.features.monitoring.insights.key_counters import DELTA_BYTES_MAX, KeyCounters
-from support.insight_tables import BY_A, MUSIC, stored
+from support.monitoring.insight_tables import BY_A, MUSIC, stored
 
 ENTRY = keys.entry_key(
     MUSIC, BY_A.index, {name: {"S": "x"} for name in ("pk", "sk", "a")} | {"b": {"N": "1"}}

@@ -11,8 +11,8 @@ from stator_core.errors import ResourceNotFoundException
 from stator_node.features.monitoring.insights.settings import InsightSettings
 from stator_node.roles.control import NoStorageNodes
 from support import virtual_time
+from support.global_tables.virtual_regions import in_regions, linked, together
 from support.one_node import CALLER, Node, table_body
-from support.virtual_regions import in_regions, linked, together
 
 ENABLE = {"ContributorInsightsAction": "ENABLE"}
 

@@ -8,7 +8,7 @@ import pytest
 
 from stator_node.engine.usage.deltas import SAMPLES, SAMPLES_AT_ONCE, Sinks, Sources
 from stator_node.features.monitoring.usage.collector import Collector
-from support.scripted_links import LoopClock
+from support.engine.scripted_links import LoopClock
 from support.virtual_hosts import in_virtual_time
 
 MANY = [*range(2 * SAMPLES_AT_ONCE + 1)]

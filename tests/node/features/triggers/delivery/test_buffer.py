@@ -14,10 +14,10 @@ from stator_node.engine.object_store.bucket import NoSuchBucket, StoreFailed
 from stator_node.features.triggers.delivery import context
 from stator_node.features.triggers.targets import binding
 from stator_node.features.triggers.targets.calls import TargetCalls
-from support import lake
-from support.memory_store import MemoryStore, at_once
+from support.backups.memory_store import MemoryStore, at_once
 from support.one_node import item, key
-from support.triggering import in_a_cluster, in_one_process, number_of, split
+from support.triggers import lake
+from support.triggers.triggering import in_a_cluster, in_one_process, number_of, split
 
 PAD = "x" * 100_000
 

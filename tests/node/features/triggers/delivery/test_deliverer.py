@@ -6,7 +6,7 @@ from dataclasses import replace
 import pytest
 
 from support.one_node import item
-from support.triggering import (
+from support.triggers.triggering import (
     AWAY,
     DAY,
     backlog,

@@ -3,8 +3,8 @@
 import asyncio
 
 from stator_core.features.triggers.progress import DELIVERED
-from support.metrics_page import MetricsPage
-from support.triggering import AWAY, in_one_process
+from support.monitoring.metrics_page import MetricsPage
+from support.triggers.triggering import AWAY, in_one_process
 
 
 def metric(music, name):

@@ -15,8 +15,8 @@ from stator_node.features.triggers.leaders import TRIGGERS, ClusterLeaders
 from stator_node.features.triggers.targets import queues
 from stator_node.pending import as_pending
 from support import virtual_time
-from support.queueing import KEYS
-from support.triggering import in_a_cluster, in_one_process, poisoned
+from support.triggers.queueing import KEYS
+from support.triggers.triggering import in_a_cluster, in_one_process, poisoned
 
 ARN = "arn:aws:sqs:us-east-1:111122223333:q"
 QUEUE = queues.target_of("sqs+http://queue/111122223333/q", KEYS)

@@ -6,7 +6,7 @@ import pytest
 
 from stator_node.engine.feeds import consumer
 from support.one_node import key
-from support.triggering import (
+from support.triggers.triggering import (
     DAY,
     STREAM,
     feed_of,

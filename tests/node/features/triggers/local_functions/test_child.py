@@ -18,7 +18,7 @@ from stator_node.features.triggers.local_functions.listener import Listener
 from stator_node.features.triggers.local_functions.runtime_api import Runtimes
 from stator_node.features.triggers.local_functions.serving import of_lambda
 from support.blackbox import free_port, wait_for
-from support.local_functions import ARN
+from support.triggers.local_functions import ARN
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="awslambdaric is made for Linux")
 

@@ -24,7 +24,7 @@ from stator_node.features.triggers.local_functions.listener import Listener
 from stator_node.features.triggers.local_functions.serving import of_lambda
 from stator_node.roles.role import CannotStart
 from support.blackbox import wait_for
-from support.local_functions import ARN, Caller, calling
+from support.triggers.local_functions import ARN, Caller, calling
 
 # Each record is an expression, whose value is the answer's state.
 APP = """

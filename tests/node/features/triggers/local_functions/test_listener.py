@@ -10,7 +10,7 @@ import uvloop
 
 from stator_node.roles.role import CannotStart
 from support.blackbox import free_port
-from support.local_functions import NEXT, listening
+from support.triggers.local_functions import NEXT, listening
 
 
 def test_browsers_and_callers_without_the_secret_are_refused() -> None:

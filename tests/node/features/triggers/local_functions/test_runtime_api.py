@@ -12,7 +12,7 @@ import pytest
 import uvloop
 
 from support.blackbox import free_port
-from support.local_functions import ARN, NEXT, listening
+from support.triggers.local_functions import ARN, NEXT, listening
 
 APP = """
 def handler(event, context):

@@ -4,7 +4,7 @@ import pytest
 
 from stator_node.features.triggers.targets import binding
 from stator_node.features.triggers.targets.credentials import KEY_ID, SECRET
-from support import made_up_protocol
+from support.triggers import made_up_protocol
 
 
 @pytest.fixture(autouse=True)

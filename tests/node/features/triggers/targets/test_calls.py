@@ -13,7 +13,7 @@ import uvloop
 from stator_core.features.triggers.outcomes import Outcome
 from stator_core.features.triggers.trigger import Definition, Settings
 from stator_node.engine.commit.raft_commit import NotLeading
-from support.scripted_targets import (
+from support.triggers.scripted_targets import (
     EVENT,
     Reply,
     answer,

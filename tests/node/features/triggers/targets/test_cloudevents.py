@@ -12,7 +12,7 @@ from stator_core.features.triggers.outcomes import Outcome
 from stator_core.features.triggers.trigger import Settings, Target
 from stator_node.features.triggers.targets import cloudevents
 from stator_node.features.triggers.targets.posts import Answer
-from support.scripted_targets import (
+from support.triggers.scripted_targets import (
     EVENT,
     SHOWN,
     STREAM,

@@ -12,9 +12,9 @@ import uvloop
 
 from stator_core.features.triggers.outcomes import Outcome
 from stator_node.features.triggers.targets import binding
-from support import made_up_protocol
-from support.certificates import Authority
-from support.scripted_targets import (
+from support.machine.certificates import Authority
+from support.triggers import made_up_protocol
+from support.triggers.scripted_targets import (
     Reply,
     answer,
     cut_off,

@@ -8,7 +8,7 @@ from stator_core.features.triggers.batches import Event
 from stator_core.features.triggers.outcomes import Outcome
 from stator_core.features.triggers.records import Record
 from stator_node.features.triggers.targets import invoke
-from support.scripted_targets import (
+from support.triggers.scripted_targets import (
     SHOWN,
     answer,
     outcomes,

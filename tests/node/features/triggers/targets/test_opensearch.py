@@ -1,4 +1,4 @@
-"""What triggers do for a search index. tests/cluster/test_search_index.py has a real one."""
+"""What triggers do for a search index. cluster/features/test_search_index.py has a real one."""
 
 import asyncio
 
@@ -13,7 +13,7 @@ from stator_core.features.triggers.trigger import Target
 from stator_node.features.triggers.targets import opensearch
 from stator_node.features.triggers.targets.posts import Answer
 from support.one_node import item
-from support.triggering import in_a_cluster, in_one_process, number_of
+from support.triggers.triggering import in_a_cluster, in_one_process, number_of
 
 KEY = {"AWS_ACCESS_KEY_ID": "id", "AWS_SECRET_ACCESS_KEY": "secret"}
 USER = {"username": "ann", "password": "secret"}

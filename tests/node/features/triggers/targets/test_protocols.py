@@ -6,8 +6,8 @@ import uvloop
 
 from stator_core.features.triggers.outcomes import Outcome
 from stator_node.features.triggers.targets import binding
-from support import made_up_protocol
-from support.scripted_targets import (
+from support.triggers import made_up_protocol
+from support.triggers.scripted_targets import (
     Server,
     answer,
     outcomes,

@@ -16,11 +16,11 @@ from stator_core.features.triggers.trigger import Definition, Settings
 from stator_node.features.triggers.targets import queues
 from stator_node.features.triggers.targets.posts import Answer, NoAnswer
 from support import virtual_time
-from support.access_policies import deny
+from support.access.access_policies import deny
 from support.blackbox import wait_for
-from support.past_minutes import alarm
-from support.queueing import KEYS, arn_of, change, moto_queues
-from support.two_regions import THERE, endpoint, is_denied
+from support.global_tables.two_regions import THERE, endpoint, is_denied
+from support.monitoring.past_minutes import alarm
+from support.triggers.queueing import KEYS, arn_of, change, moto_queues
 
 QUEUE = "sqs+http://127.0.0.1:9/111122223333/q"
 

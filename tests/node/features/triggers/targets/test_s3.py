@@ -21,9 +21,10 @@ from stator_node.engine.object_store.settings import beside
 from stator_node.engine.object_store.store import OpenStore
 from stator_node.features.triggers.targets import binding
 from stator_node.features.triggers.targets.calls import TargetCalls
-from support import blackbox, lake
+from support import blackbox
+from support.backups.memory_store import MemoryStore
 from support.blackbox import wait_for
-from support.memory_store import MemoryStore
+from support.triggers import lake
 
 EVENT = Event([Record(stamp_at(1000), "shard", "1", "id", b"{}")])
 

@@ -9,8 +9,8 @@ from stator_core.engine.system_partition.records import SYSTEM_PARTITION, first_
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.features.triggers.turns.keeper import TURNS
-from support.limited_calls import SlowHandler, limited
-from support.triggering import in_a_cluster
+from support.triggers.limited_calls import SlowHandler, limited
+from support.triggers.triggering import in_a_cluster
 
 pytestmark = pytest.mark.long
 KEYS = [str(each) for each in range(9)]

@@ -1,7 +1,7 @@
 """A redrive takes turns with the deliveries, in virtual time."""
 
-from support.limited_calls import SlowHandler, limited
-from support.triggering import in_one_process, poisoned
+from support.triggers.limited_calls import SlowHandler, limited
+from support.triggers.triggering import in_one_process, poisoned
 
 
 @in_one_process

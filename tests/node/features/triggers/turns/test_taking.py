@@ -5,8 +5,8 @@ import asyncio
 from stator_node.features.triggers.turns.keeper import MemoryKeeper
 from stator_node.features.triggers.turns.taking import START_SECONDS, Turns
 from support import virtual_hosts
-from support.limited_calls import TIMEOUT_SECONDS, SlowHandler, limited
-from support.triggering import in_one_process
+from support.triggers.limited_calls import TIMEOUT_SECONDS, SlowHandler, limited
+from support.triggers.triggering import in_one_process
 
 
 async def write_to_ten_groups(music, limit, seconds):

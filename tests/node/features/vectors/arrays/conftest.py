@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from stator_node.features.vectors.arrays import parts
-from support.vector_parts import FEW
+from support.vector_indexes.vector_parts import FEW
 
 
 @pytest.fixture(scope="module")

@@ -8,7 +8,7 @@ import pytest
 from stator_core.features.vectors.condition import from_json
 from stator_core.model.keys.key_format import HASH_SPACE, hash_of
 from stator_node.features.vectors.arrays import merging, parts
-from support.vector_parts import DISTANCES, Index, colour_of, key_of
+from support.vector_indexes.vector_parts import DISTANCES, Index, colour_of, key_of
 from support.vectors import random_vectors
 
 pytestmark = pytest.mark.usefixtures("small_limits")

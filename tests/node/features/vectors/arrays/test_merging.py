@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 
 from stator_node.features.vectors.arrays import merging
 from stator_node.features.vectors.arrays.graph import Graph
-from support.vector_parts import DISTANCES, FEW, Index
+from support.vector_indexes.vector_parts import DISTANCES, FEW, Index
 from support.vectors import random_vectors
 
 pytestmark = pytest.mark.usefixtures("small_limits")

@@ -23,10 +23,10 @@ from stator_node.features.backups.archive.management.record import TimelineRecor
 from stator_node.features.backups.archive.management.timeline_maintenance import DAY
 from stator_node.features.backups.archive.partitions import Checkpoint, Progress
 from stator_node.memory import MemoryItemStore
-from support.archived_node import copy_of, hours_pass, music, restart
-from support.archived_table import away
-from support.memory_store import at_once, requests_to
-from support.scripted_archive import LINE, ScriptedArchive, cover, store_base, store_segment
+from support.backups.archived_node import copy_of, hours_pass, music, restart
+from support.backups.archived_table import away
+from support.backups.memory_store import at_once, requests_to
+from support.backups.scripted_archive import LINE, ScriptedArchive, cover, store_base, store_segment
 from support.virtual_hosts import in_virtual_time
 from support.virtual_time import run
 

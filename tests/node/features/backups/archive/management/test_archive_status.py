@@ -14,9 +14,9 @@ from stator_node.features.backups.archive.management.archive_manager import (
 from stator_node.features.backups.archive.management.record import TimelineRecord
 from stator_node.features.backups.archive.management.removal import CLAIM_SECONDS
 from stator_node.features.backups.archive.management.timeline_maintenance import RETRY_SECONDS
-from support.archived_table import away
-from support.memory_store import at_once, requests_to
-from support.scripted_archive import LINE, ScriptedArchive
+from support.backups.archived_table import away
+from support.backups.memory_store import at_once, requests_to
+from support.backups.scripted_archive import LINE, ScriptedArchive
 from support.virtual_hosts import in_virtual_time
 
 

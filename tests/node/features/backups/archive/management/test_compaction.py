@@ -21,11 +21,11 @@ from stator_node.features.backups.archive.management.timeline_maintenance import
 from stator_node.features.backups.archive.reading.reader import Reader
 from stator_node.features.backups.archive.writing.archiver import Archiver
 from support import virtual_hosts
-from support.archived_node import copy_of, hours_pass, music
-from support.archived_pool import ArchivedPool
-from support.archived_table import ArchivedTable, away
-from support.memory_store import at_once, requests_to
-from support.scripted_archive import LINE, ScriptedArchive, cover, store_bundle
+from support.backups.archived_node import copy_of, hours_pass, music
+from support.backups.archived_pool import ArchivedPool
+from support.backups.archived_table import ArchivedTable, away
+from support.backups.memory_store import at_once, requests_to
+from support.backups.scripted_archive import LINE, ScriptedArchive, cover, store_bundle
 from support.small_cluster import SmallCluster
 from support.virtual_hosts import in_virtual_time
 

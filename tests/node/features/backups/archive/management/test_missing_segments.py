@@ -8,8 +8,8 @@ from stator_core.model.formats import change_format
 from stator_node.features.backups.archive.management import missing_segments
 from stator_node.features.backups.archive.management.missing_segments import write_missing_segments
 from stator_node.features.backups.archive.reading.bundle_index import BundleIndex
-from support.memory_store import MemoryBucket, requests_to
-from support.scripted_archive import LINE, change, cover, store_bundle, store_segment
+from support.backups.memory_store import MemoryBucket, requests_to
+from support.backups.scripted_archive import LINE, change, cover, store_bundle, store_segment
 from support.virtual_hosts import in_virtual_time
 
 

@@ -10,7 +10,7 @@ from stator_core.model.formats import item_format
 from stator_node.features.backups.archive.management.record import ArchiveRecord, TimelineRecord
 from stator_node.interfaces import StorageFailed
 from stator_node.memory import MemoryItemStore
-from support.scripted_links import music
+from support.engine.scripted_links import music
 
 LINE, COPY = "owner/line", "pins/owner/backup"
 POINT = RetainedPoint("backup", Moment(LINE, 50), 40, music(), {"a": 1}, 60)

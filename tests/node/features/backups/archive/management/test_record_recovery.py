@@ -11,8 +11,8 @@ from stator_node.features.backups.archive.management.record_recovery import (
     find_all,
     find_retained_points,
 )
-from support.scripted_archive import LINE, ScriptedArchive, store_base
-from support.scripted_links import music
+from support.backups.scripted_archive import LINE, ScriptedArchive, store_base
+from support.engine.scripted_links import music
 from support.virtual_hosts import in_virtual_time
 
 TABLE, SPANS = music(), (Unsure(1, 2, 3),)

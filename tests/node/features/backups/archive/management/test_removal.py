@@ -19,11 +19,11 @@ from stator_node.features.backups.archive.management.removal import (
     remove_unneeded,
 )
 from stator_node.memory import MemoryItemStore
-from support.archived_node import copy_of, hours_pass, music, restart
-from support.memory_store import MemoryBucket, requests_to
-from support.scripted_archive import LINE, ScriptedArchive, cover, store_base, store_segment
-from support.scripted_links import LoopClock
-from support.scripted_links import music as table_music
+from support.backups.archived_node import copy_of, hours_pass, music, restart
+from support.backups.memory_store import MemoryBucket, requests_to
+from support.backups.scripted_archive import LINE, ScriptedArchive, cover, store_base, store_segment
+from support.engine.scripted_links import LoopClock
+from support.engine.scripted_links import music as table_music
 from support.virtual_hosts import in_virtual_time
 from support.virtual_time import run
 

@@ -13,9 +13,9 @@ from stator_node.features.backups.archive.management import retained_points
 from stator_node.features.backups.archive.management.record import ArchiveRecord, TimelineRecord
 from stator_node.features.backups.archive.management.retained_points import RetainedPoints
 from stator_node.memory import MemoryItemStore
-from support.archived_table import away
-from support.memory_store import MemoryBucket, requests_to
-from support.scripted_links import music
+from support.backups.archived_table import away
+from support.backups.memory_store import MemoryBucket, requests_to
+from support.engine.scripted_links import music
 from support.virtual_hosts import in_virtual_time
 
 POINT = RetainedPoint("backup", Moment("owner/line", 50), 50, music())

@@ -29,9 +29,9 @@ from stator_node.features.backups.archive.management.timeline_maintenance import
 )
 from stator_node.features.backups.archive.partitions import Progress
 from stator_node.memory import MemoryItemStore
-from support.archived_table import away
-from support.memory_store import MemoryBucket, requests_to
-from support.scripted_links import music
+from support.backups.archived_table import away
+from support.backups.memory_store import MemoryBucket, requests_to
+from support.engine.scripted_links import music
 from support.virtual_hosts import in_virtual_time
 
 LINE, HALF = "owner/line", HASH_SPACE // 2

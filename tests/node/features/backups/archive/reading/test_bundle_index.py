@@ -4,8 +4,8 @@ from stator_core.engine.partitions.archive_coverage import Cover
 from stator_core.features.backups.archive import bundles
 from stator_core.features.backups.archive.bundles import Bundle, Part
 from stator_node.features.backups.archive.reading.bundle_index import BundleIndex
-from support.memory_store import MemoryBucket, requests_to
-from support.scripted_archive import store_bundle
+from support.backups.memory_store import MemoryBucket, requests_to
+from support.backups.scripted_archive import store_bundle
 from support.virtual_hosts import in_virtual_time
 
 LINE, NAME = "owner/line", bundles.bundle_name("owner", 1, 1)

@@ -18,7 +18,7 @@ from stator_node.features.backups.archive.management.removal import remove_unnee
 from stator_node.features.backups.archive.reading import listing
 from stator_node.features.backups.archive.reading.listing import Names, SegmentsInTime
 from stator_node.features.backups.archive.reading.reader import Reader
-from support.memory_store import MemoryBucket, requests_to
+from support.backups.memory_store import MemoryBucket, requests_to
 from support.virtual_hosts import in_virtual_time
 from support.virtual_time import run
 

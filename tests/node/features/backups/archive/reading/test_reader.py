@@ -22,9 +22,9 @@ from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.keys.key_format import HASH_SPACE, hash_of
 from stator_node.features.backups.archive.management.removal import remove_unneeded
 from stator_node.features.backups.archive.reading.reader import Reader
-from support.memory_store import MemoryBucket, requests_to
-from support.scripted_archive import cover, store_base, store_bundle, store_segment
-from support.scripted_links import music
+from support.backups.memory_store import MemoryBucket, requests_to
+from support.backups.scripted_archive import cover, store_base, store_bundle, store_segment
+from support.engine.scripted_links import music
 from support.virtual_hosts import in_virtual_time
 from support.virtual_time import run
 

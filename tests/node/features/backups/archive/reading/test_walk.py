@@ -8,8 +8,8 @@ from stator_core.features.backups.archive.bundles import Part
 from stator_core.model.formats import change_format
 from stator_node.features.backups.archive.reading import walk
 from stator_node.features.backups.archive.reading.walk import Known, Walk
-from support.memory_store import MemoryBucket, requests_to
-from support.scripted_archive import LINE, change, cover, store_bundle, store_segment
+from support.backups.memory_store import MemoryBucket, requests_to
+from support.backups.scripted_archive import LINE, change, cover, store_bundle, store_segment
 from support.virtual_hosts import in_virtual_time
 
 

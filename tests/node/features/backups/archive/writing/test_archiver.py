@@ -19,9 +19,9 @@ from stator_node.features.backups.archive.writing.archiver import (
     Archiver,
 )
 from stator_node.interfaces import StorageDamaged
-from support.archived_table import away
-from support.memory_store import MemoryBucket, at_once
-from support.scripted_links import LoopClock
+from support.backups.archived_table import away
+from support.backups.memory_store import MemoryBucket, at_once
+from support.engine.scripted_links import LoopClock
 from support.virtual_hosts import in_virtual_time
 
 LINE = "owner/line"

@@ -26,10 +26,10 @@ from stator_node.features.backups.archive.writing.archivers import (
     Archivers,
 )
 from stator_node.memory import MemoryItemStore
-from support.archived_table import ArchivedTable
-from support.memory_store import MemoryBucket, requests_to
-from support.scripted_archive import LINE, cover
-from support.scripted_links import LoopClock
+from support.backups.archived_table import ArchivedTable
+from support.backups.memory_store import MemoryBucket, requests_to
+from support.backups.scripted_archive import LINE, cover
+from support.engine.scripted_links import LoopClock
 from support.small_cluster import SmallCluster
 from support.virtual_hosts import in_virtual_time, run
 

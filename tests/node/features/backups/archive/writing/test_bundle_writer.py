@@ -12,8 +12,8 @@ from stator_node.engine.object_store.bucket import StoreFailed
 from stator_node.features.backups.archive.writing import bundle_writer
 from stator_node.features.backups.archive.writing.bundle_writer import BundleWriter
 from stator_node.memory import MemoryItemStore
-from support.archived_table import away
-from support.memory_store import MemoryBucket, at_once, requests_to
+from support.backups.archived_table import away
+from support.backups.memory_store import MemoryBucket, at_once, requests_to
 from support.virtual_hosts import in_virtual_time
 
 LINE = "owner/line"

@@ -5,7 +5,7 @@ from types import SimpleNamespace
 from stator_core.clock import HybridClock, stamp_at
 from stator_core.model.formats.transaction_format import lock_write
 from stator_node.features.backups.archive.writing.checkpoints import take_checkpoint
-from support.held_commit import HeldCommit, lock_on
+from support.engine.held_commit import HeldCommit, lock_on
 
 
 def checkpoint_above(commit, stamp):

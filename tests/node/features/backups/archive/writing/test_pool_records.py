@@ -9,11 +9,11 @@ from stator_core.features.backups.archive import pool_objects
 from stator_node.engine.storage.pool_key import PoolKey
 from stator_node.features.backups.archive.management.record import TimelineRecord
 from stator_node.features.backups.archive.writing.pool_records import ControlRecords, RecordArchiver
-from support.archived_node import hours_pass
-from support.archived_pool import ArchivedPool
-from support.archived_table import away
-from support.memory_store import at_once, requests_to
-from support.scripted_archive import ScriptedArchive
+from support.backups.archived_node import hours_pass
+from support.backups.archived_pool import ArchivedPool
+from support.backups.archived_table import away
+from support.backups.memory_store import at_once, requests_to
+from support.backups.scripted_archive import ScriptedArchive
 from support.virtual_hosts import in_virtual_time
 
 

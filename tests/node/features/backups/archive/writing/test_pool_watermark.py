@@ -5,9 +5,9 @@ from types import SimpleNamespace
 
 from stator_node.features.backups.archive.reading.reader import Reader
 from stator_node.features.backups.archive.writing.pool_watermark import PoolWatermark
-from support.archived_pool import ArchivedPool, in_virtual_time
-from support.memory_store import at_once
-from support.scripted_archive import ScriptedArchive
+from support.backups.archived_pool import ArchivedPool, in_virtual_time
+from support.backups.memory_store import at_once
+from support.backups.scripted_archive import ScriptedArchive
 
 
 async def latest(pool, name):

@@ -17,9 +17,9 @@ from stator_node.features.backups.archive.writing import slices
 from stator_node.features.backups.archive.writing.slices import STEP_ENTRIES, Slices, first_slice
 from stator_node.memory import MemoryItemStore
 from support import virtual_hosts, virtual_time
-from support.archived_table import ArchivedTable
+from support.backups.archived_table import ArchivedTable
+from support.engine.scripted_links import LoopClock
 from support.one_node import Node, table_body
-from support.scripted_links import LoopClock
 from support.small_cluster import SmallCluster
 from support.virtual_hosts import in_virtual_time
 

@@ -11,8 +11,8 @@ from stator_core.engine.partitions.state import FeedCursor
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.features.backups.archive.writing import timeline_feed
 from stator_node.features.backups.archive.writing.timeline_feed import TimelineFeed
-from support.held_commit import HeldCommit
-from support.scripted_links import LoopClock
+from support.engine.held_commit import HeldCommit
+from support.engine.scripted_links import LoopClock
 from support.virtual_hosts import in_virtual_time
 
 

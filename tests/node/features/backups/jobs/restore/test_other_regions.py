@@ -5,9 +5,9 @@ import os
 import pytest
 
 from stator_node.engine.object_store.keyring import make_keys
-from support.access_policies import deny, document
+from support.access.access_policies import deny, document
 from support.blackbox import wait_for
-from support.two_regions import ANN, HERE, THERE, arn_of, is_denied, two_regions
+from support.global_tables.two_regions import ANN, HERE, THERE, arn_of, is_denied, two_regions
 
 pytestmark = pytest.mark.long
 

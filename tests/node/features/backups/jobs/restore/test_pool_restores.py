@@ -1,4 +1,4 @@
-"""A whole pool's restore in virtual time. With real processes: cluster/test_pool_restore.py."""
+"""A whole pool's restore in virtual time. With real processes: features/test_pool_restore.py."""
 
 import asyncio
 import secrets
@@ -10,8 +10,8 @@ from stator_node.engine.storage.pool_key import PoolKey
 from stator_node.features.encryption.key_sources.key_source import KeyUnknown
 from stator_node.features.encryption.table_keys import TableKeys
 from stator_node.features.vectors.rows import entry_of
-from support.archived_pool import ArchivedPool, in_virtual_time
-from support.memory_store import at_once
+from support.backups.archived_pool import ArchivedPool, in_virtual_time
+from support.backups.memory_store import at_once
 from support.one_node import item
 from support.vectors import vector, vector_index
 

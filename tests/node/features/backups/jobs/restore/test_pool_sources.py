@@ -3,7 +3,7 @@
 import asyncio
 
 from stator_node.engine.object_store.bucket import KeyMissing
-from support.archived_pool import ArchivedPool, in_virtual_time
+from support.backups.archived_pool import ArchivedPool, in_virtual_time
 
 
 @in_virtual_time

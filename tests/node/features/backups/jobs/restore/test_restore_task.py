@@ -7,8 +7,8 @@ import asyncio
 from stator_core.engine.partitions.state import place_key
 from stator_core.model.formats import item_format
 from stator_core.model.keys.key_format import HASH_SPACE
+from support.backups.restoring import ITEMS, LATEST, in_small_steps, with_music
 from support.one_node import item
-from support.restoring import ITEMS, LATEST, in_small_steps, with_music
 
 
 def test_after_a_crash_only_what_was_not_done_is_copied(monkeypatch):

@@ -8,10 +8,10 @@ import pytest
 
 from stator_core.limits import RESTORES_MAX
 from stator_node.features.backups.jobs import jobs
-from support.archived_table import away
-from support.memory_store import at_once
+from support.backups.archived_table import away
+from support.backups.memory_store import at_once
+from support.backups.restoring import LATEST, MUSIC, with_music
 from support.one_node import item, key
-from support.restoring import LATEST, MUSIC, with_music
 
 
 @with_music

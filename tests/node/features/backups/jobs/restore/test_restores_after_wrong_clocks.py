@@ -10,7 +10,7 @@ from stator_core.errors import InvalidRestoreTimeException
 from stator_core.features.backups.archive import unsure_times
 from stator_core.features.backups.requests import recovery
 from stator_node.features.backups.jobs.restore.sources import Sources
-from support.archived_node import music, restart
+from support.backups.archived_node import music, restart
 from support.one_node import Node
 from support.virtual_time import run
 

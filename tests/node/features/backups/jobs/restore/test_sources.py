@@ -5,9 +5,9 @@ from __future__ import annotations
 import asyncio
 
 from stator_node.engine.object_store.bucket import KeyMissing
-from support.archived_table import away
-from support.memory_store import at_once
-from support.restoring import ITEMS, LATEST, Restoring, with_music
+from support.backups.archived_table import away
+from support.backups.memory_store import at_once
+from support.backups.restoring import ITEMS, LATEST, Restoring, with_music
 
 COPY = {"TargetTableName": "Copy"}
 

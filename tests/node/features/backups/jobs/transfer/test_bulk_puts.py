@@ -8,6 +8,7 @@ import pytest
 
 from stator_node.engine.object_store.bucket import StoreFailed
 from stator_node.features.backups.jobs import jobs
+from support.backups.memory_store import MemoryBucket
 from support.bulk_putting import (
     BOTH,
     SLOW,
@@ -22,10 +23,9 @@ from support.bulk_putting import (
     request,
     with_boats,
 )
-from support.memory_store import MemoryBucket
+from support.global_tables.virtual_regions import in_regions, linked, make_strong, refusal, together
 from support.one_node import ACCOUNT, item
 from support.vectors import vector_index
-from support.virtual_regions import in_regions, linked, make_strong, refusal, together
 
 
 def test_it_is_described_at_once_and_with_its_counts_at_the_end():

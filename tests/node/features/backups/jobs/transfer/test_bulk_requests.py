@@ -14,8 +14,8 @@ from stator_node.features.backups.jobs.item_sinks import BULK_PUTS, NAMES_ALL_RE
 from stator_node.features.backups.jobs.transfer import bulk_run
 from stator_node.memory import ManualClock
 from support import virtual_hosts
+from support.backups.memory_store import MemoryStore
 from support.bulk_putting import IS_NEW, BulkPutting, boat, boats, counts, lines
-from support.memory_store import MemoryStore
 from support.small_cluster import SmallCluster
 
 pytestmark = pytest.mark.long

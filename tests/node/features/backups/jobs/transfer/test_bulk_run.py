@@ -14,8 +14,9 @@ from stator_node.features.backups.jobs import service
 from stator_node.features.backups.jobs.item_sinks import LocalSink
 from stator_node.features.backups.jobs.transfer import bulk_run, import_run
 from stator_node.features.backups.jobs.workers import Workers
-from support import memory_store, virtual_hosts
-from support.access_policies import allow, deny, user
+from support import virtual_hosts
+from support.access.access_policies import allow, deny, user
+from support.backups import memory_store
 from support.bulk_putting import (
     IS_NEW,
     SLOW,
@@ -28,8 +29,8 @@ from support.bulk_putting import (
     request,
     with_boats,
 )
+from support.engine.scripted_links import LoopClock
 from support.one_node import ACCOUNT, Node
-from support.scripted_links import LoopClock
 
 
 @pytest.mark.parametrize(

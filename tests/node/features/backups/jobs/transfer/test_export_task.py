@@ -7,8 +7,8 @@ from stator_core.model.tables.table import to_json
 from stator_node.features.backups.jobs.jobs import Job
 from stator_node.features.backups.jobs.tasks import TaskContext
 from stator_node.features.backups.jobs.transfer import export_task
-from support.archived_node import music
-from support.memory_store import MemoryStore
+from support.backups.archived_node import music
+from support.backups.memory_store import MemoryStore
 from support.virtual_time import run
 
 SHOWN = {"ExportArn": "export/1", "S3Bucket": "files", "ExportFormat": "DYNAMODB_JSON"}

@@ -10,10 +10,10 @@ from stator_core.features.access.authorization.requester import with_requester
 from stator_node.engine.object_store.bucket import StoreFailed
 from stator_node.engine.object_store.clients_folder import ClientsFolder
 from stator_node.features.backups.jobs.jobs import WAIT_SECONDS_MAX
-from support.access_policies import allow, deny, user
-from support.file_rows import BOATS, boat
-from support.memory_store import at_once
-from support.transferring import in_a_harbour
+from support.access.access_policies import allow, deny, user
+from support.backups.file_rows import BOATS, boat
+from support.backups.memory_store import at_once
+from support.backups.transferring import in_a_harbour
 
 ARN = "arn:aws:dynamodb:eu-west-2:123456789012:table/boats"
 ITEMS = [boat("a", 1), boat("b", 2), boat("c", 3)]

@@ -9,8 +9,8 @@ from stator_core.model.tables.table import to_json
 from stator_node.features.backups.jobs.jobs import Job
 from stator_node.features.backups.jobs.tasks import TaskContext
 from stator_node.features.backups.jobs.transfer import import_task
-from support.file_rows import TABLE, boat
-from support.memory_store import MemoryStore
+from support.backups.file_rows import TABLE, boat
+from support.backups.memory_store import MemoryStore
 from support.virtual_time import run
 
 

@@ -14,10 +14,10 @@ from stator_node.engine.object_store.bucket import (
 from stator_node.features.backups.jobs.jobs import WAIT_SECONDS_MAX
 from stator_node.features.backups.jobs.transfer import import_task
 from stator_node.features.backups.jobs.transfer.import_run import LOGS, ImportRun
-from support.access_policies import allow, deny, user
-from support.file_rows import BOATS
-from support.memory_store import at_once
-from support.transferring import in_a_harbour
+from support.access.access_policies import allow, deny, user
+from support.backups.file_rows import BOATS
+from support.backups.memory_store import at_once
+from support.backups.transferring import in_a_harbour
 
 # Progress is saved once within the first.
 FILES = {

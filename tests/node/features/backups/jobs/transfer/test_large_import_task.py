@@ -24,8 +24,8 @@ from stator_node.features.backups.jobs.tasks import TaskContext
 from stator_node.features.backups.jobs.transfer import large_import_task
 from stator_node.features.backups.jobs.transfer.large_import_task import Read, progress_of
 from support import virtual_hosts
-from support.file_rows import TABLE, boat
-from support.memory_store import MemoryStore
+from support.backups.file_rows import TABLE, boat
+from support.backups.memory_store import MemoryStore
 
 SHOWN = {"S3BucketSource": {"S3Bucket": "files"}, "InputFormat": "DYNAMODB_JSON"}
 

@@ -1,0 +1,1 @@
+"""The benchmarks of single features: `PYTHONPATH=benchmarks python -m features.NAME`."""

@@ -1,0 +1,1 @@
+"""The parts of `disk.py`, which measures data that is larger than memory."""
