@@ -12,11 +12,10 @@ scheduler; then nothing does their work.
 from __future__ import annotations
 
 import shutil
-import socket
 from collections.abc import Sequence
 from pathlib import Path
 
-from support import blackbox
+from support.blackbox import free_port
 from testbed.api import Api, Refused
 from testbed.certificates import Certificates
 from testbed.kubectl import Kubectl
@@ -35,7 +34,7 @@ class ControlPlane:
     def __init__(self, folder: Path, address: str = "127.0.0.1", port: int | None = None) -> None:
         self.folder = folder
         self.address = address
-        self.port = port or free_port(address)
+        self.port = port or free_port()
         self._etcd_port = free_port()
         self._etcd_peer_port = free_port()
         self.certificates = Certificates(folder / "certificates", address, self.port)
@@ -176,12 +175,3 @@ class ControlPlane:
             "--kube-api-qps=200",
             "--kube-api-burst=400",
         ]
-
-
-def free_port(address: str = "127.0.0.1") -> int:
-    if address == "127.0.0.1":  # A port of the kernel's choice may go to a connection meanwhile.
-        return blackbox.free_port()
-    with socket.socket() as probe:
-        probe.bind((address, 0))
-        port: int = probe.getsockname()[1]
-        return port

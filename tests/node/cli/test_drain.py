@@ -12,16 +12,11 @@ from pathlib import Path
 
 import pytest
 
+from support.blackbox import free_port
+
 pytestmark = pytest.mark.long
 
 WAIT_SECONDS = 30.0
-
-
-def free_port() -> int:
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        port: int = probe.getsockname()[1]
-        return port
 
 
 def status(port: int, path: str) -> int:

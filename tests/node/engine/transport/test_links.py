@@ -18,6 +18,7 @@ from stator_node.engine.transport import peer_warnings
 from stator_node.engine.transport.frame_format import ANSWER_HEADER, Kind, Status
 from stator_node.engine.transport.links import LOST, NOT_SENT, Answer
 from stator_node.pending import Pending, wait
+from support.blackbox import free_port
 from support.engine.frame_peers import (
     CLUSTER,
     HOST,
@@ -37,13 +38,6 @@ async def two() -> tuple[Pod, Pod]:
     await a.server.start(HOST, 0)
     await a.reach(b)
     return a, b
-
-
-def free_port() -> int:
-    with socket.socket() as probe:
-        probe.bind((HOST, 0))
-        port: int = probe.getsockname()[1]
-        return port
 
 
 def test_raft_messages_and_requests_arrive_in_order_and_answers_come_back() -> None:
