@@ -32,7 +32,7 @@ import java.util.concurrent.TimeUnit;
  */
 public final class StreamFollower {
   private static final long PAUSE_MILLISECONDS = 200;
-  private static final long STOP_SECONDS = 20;
+  private static final long STOP_SECONDS = 80;
 
   private StreamFollower() {}
 

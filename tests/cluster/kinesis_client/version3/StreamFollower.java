@@ -31,7 +31,7 @@ import software.amazon.kinesis.processor.RecordProcessorCheckpointer;
 public final class StreamFollower {
   private static final long PAUSE_MILLISECONDS = 200;
   private static final long FAILOVER_MILLISECONDS = 2_000;
-  private static final long STOP_SECONDS = 25;
+  private static final long STOP_SECONDS = 80;
   private static final Region REGION = Region.US_EAST_1;
 
   private StreamFollower() {}
