@@ -20,6 +20,7 @@ import pytest
 from hypothesis import HealthCheck, settings
 from hypothesis.internal.conjecture import providers
 
+from stator_node import dataclass_code
 from support import blackbox
 
 # Examples are the same on every run, so that a failure is the change's own. To look for new ones:
@@ -82,9 +83,28 @@ def pytest_collection_modifyitems(items: list[pytest.Item]):
     return (yield)
 
 
-def pytest_collection_finish() -> None:
-    """Nine thousand collected tests stay to the end: the collector need not walk them each time."""
-    gc.freeze()
+@pytest.hookimpl(wrapper=True)
+def pytest_collection():
+    """Modules and collected tests stay to the end, so the garbage collector need not walk them."""
+    gc.disable()
+    dataclass_code.keep()
+    try:
+        return (yield)
+    finally:
+        dataclass_code.save()
+        gc.freeze()
+        gc.enable()
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_protocol(item: pytest.Item, nextitem: pytest.Item | None):
+    """Nor need it walk again what has outlived a file's tests: reports, caches and more modules."""
+    try:
+        return (yield)
+    finally:
+        if nextitem is None or nextitem.path != item.path:
+            gc.collect()
+            gc.freeze()
 
 
 @pytest.fixture(scope="session")

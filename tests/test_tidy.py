@@ -103,8 +103,16 @@ def python_files(*folders: str) -> list[str]:
     ]
 
 
+def statements(tree: ast.AST) -> Iterator[ast.AST]:
+    """Like `ast.walk` without expressions, which are nine tenths of a tree."""
+    for field in ("body", "orelse", "finalbody", "handlers", "cases"):
+        for node in getattr(tree, field, ()):
+            yield node
+            yield from statements(node)
+
+
 def functions(tree: ast.AST) -> Iterator[ast.FunctionDef | ast.AsyncFunctionDef]:
-    for node in ast.walk(tree):
+    for node in statements(tree):
         if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef):
             yield node
 
@@ -125,13 +133,14 @@ def module_name(path: str) -> str:
     return ".".join(parts[:-1] if parts[-1] == "__init__" else parts)
 
 
+@functools.cache
 def imports_of(path: str) -> set[str]:
     """Every module that the file may mean by its imports, in full."""
     package = module_name(path).split(".")
     if not path.endswith("__init__.py"):
         package = package[:-1]
     found: set[str] = set()
-    for node in ast.walk(tree_of(path)):
+    for node in statements(tree_of(path)):
         if isinstance(node, ast.Import):
             found.update(alias.name for alias in node.names)
         elif isinstance(node, ast.ImportFrom):

@@ -12,7 +12,6 @@ import os
 import re
 import signal
 import subprocess
-import sys
 import threading
 from collections import defaultdict
 from collections.abc import Iterator
@@ -21,7 +20,8 @@ from pathlib import Path
 import pytest
 
 from docs.pages import ROOT, Block, blocks, name_of, pages, runnable
-from support import blackbox
+from support import blackbox, forked
+from support.machine import shell
 from testbed.programs import program
 
 PAGE_SECONDS = 200
@@ -39,17 +39,12 @@ class Machine:
     def __init__(self, folder: Path) -> None:
         self.folder = folder
         self.ports = defaultdict(blackbox.free_port)
-        self.server: subprocess.Popen[bytes] | None = None
+        self.server = None
 
     def start(self) -> None:
         log = self.folder / "server.log"
-        with log.open("wb") as output:
-            self.server = subprocess.Popen(
-                [blackbox.STATOR, *self.local(SERVER).split()],
-                cwd=self.folder,
-                stdout=output,
-                stderr=output,
-            )
+        command = [blackbox.STATOR, *self.local(SERVER).split()]
+        self.server = forked.start(command, self.folder, os.environ, log)
         # A page may end it, and then see that it is gone: somebody must take its exit code.
         threading.Thread(target=self.server.wait).start()
         blackbox.wait_for(
@@ -73,7 +68,7 @@ class Machine:
         script = ["set -eu"]
         for block in page:
             script += [self._shell(block), f"echo '{MARK}'"]
-        programs = f"{Path(sys.executable).parent}:{os.environ['PATH']}"
+        programs = shell.PATH
         for name in FETCHED:
             if any(name in block.text for block in page):
                 programs = f"{program(name).parent}:{programs}"

@@ -8,9 +8,7 @@ command is changed.
 from __future__ import annotations
 
 import json
-import os
 import subprocess
-import sys
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -24,6 +22,7 @@ from guides.insight_commands import INSIGHT_RULE
 from guides.scaling_commands import AUTO_SCALING
 from support import blackbox
 from support.blackbox import Start, wait_until_active
+from support.machine import shell
 from support.variants import thorough_but
 
 COMMAND_SECONDS = 60
@@ -52,7 +51,7 @@ def client(server: blackbox.Stator) -> Iterator[Any]:
 def run(command: Command, server: blackbox.Stator, folder: Path) -> subprocess.CompletedProcess:
     """Run the command in a shell, as a person would after `aws configure`."""
     environment = {
-        "PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}",
+        "PATH": shell.PATH,
         "HOME": str(folder),
         "AWS_ACCESS_KEY_ID": "test",
         "AWS_SECRET_ACCESS_KEY": "test",

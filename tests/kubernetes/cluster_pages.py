@@ -11,7 +11,6 @@ import contextlib
 import os
 import signal
 import subprocess
-import sys
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -19,6 +18,7 @@ from docs.pages import ROOT, blocks, installed_namespace
 from gateways import AnyCluster
 from pools import Pool
 from support.blackbox import wait_for
+from support.machine import shell
 from testbed.given import GivenCluster
 from testbed.kubectl import Kubectl, KubectlFailed
 
@@ -121,7 +121,7 @@ def _environment(folder: Path, kubectl: Kubectl, programs: dict[str, Path]) -> d
         (own / name).symlink_to(path)
     kept = {name: text for name, text in os.environ.items() if not name.startswith("AWS_")}
     return kept | {
-        "PATH": f"{own}:{Path(sys.executable).parent}:{os.environ['PATH']}",
+        "PATH": f"{own}:{shell.PATH}",
         "KUBECONFIG": str(kubectl.kubeconfig),
         "HOME": str(folder),
         "AWS_PAGER": "",

@@ -2,9 +2,10 @@
 
 It answers each numbered line of JSON with one: a process id for a command to start, and an exit
 code or null for a process id. It has one thread and never serves, so a child inherits nothing but
-imported modules. When its input ends, it kills the children that still run.
+imported modules and templates. When its input ends, it kills the children that still run.
 """
 
+import functools
 import gc
 import importlib
 import json
@@ -17,9 +18,10 @@ from pathlib import Path
 
 import stator_node
 from stator_node import __main__ as command
+from stator_node import dataclass_code
 
 # NumPy starts threads, which a fork loses. The rest is no part of a server, or of very few.
-NOT_IMPORTED = ("vectors", "testing", "kubectl", "console", "memory", "client")
+NOT_IMPORTED = ("vectors", "testing", "kubectl", "memory", "client")
 # By its path: the tests' folders are not to be among those of a server's modules.
 fork_ahead = runpy.run_path(str(Path(__file__).with_name("forked_nodes.py")))["fork_ahead"]
 
@@ -32,6 +34,17 @@ def import_below(package):
                 import_below(imported)
 
 
+@functools.cache
+def compile_templates():
+    """Every console compiles all of its templates at its start. Here that is done once."""
+    from stator_node.features.console.web import rendering
+
+    templates = rendering.environment()
+    for name in templates.list_templates():
+        templates.get_template(name)
+    rendering.environment = lambda: templates
+
+
 def fork_when_asked():
     """Returns in each child, with the request that made it. The parent ends here."""
     children = set()
@@ -41,9 +54,11 @@ def fork_when_asked():
             ended, status = os.waitpid(request, os.WNOHANG)
             children.discard(ended)
             answer = os.waitstatus_to_exitcode(status) if ended else None
-        elif (answer := os.fork()) == 0:
-            return request
         else:
+            if request["words"][1:2] == ["console"]:
+                compile_templates()
+            if (answer := os.fork()) == 0:
+                return request
             children.add(answer)
         print(json.dumps([number, answer]), flush=True)
     for child in children:
@@ -64,7 +79,9 @@ def become(words, folder, environment, log, errors):
 
 if __name__ == "__main__":
     gc.disable()
+    dataclass_code.keep()
     import_below(stator_node)
+    dataclass_code.save()
     assert len(os.listdir("/proc/self/task")) == 1, "an import has started a thread"
     gc.freeze()
     gc.enable()

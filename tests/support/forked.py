@@ -22,6 +22,7 @@ FORK_SERVER = Path(__file__).with_name("fork_server.py")
 # Variables that are read once: by the loader, by Python, or by a library when it is imported.
 READ_AT_START = ("PYTHON", "LD_", "LANG", "LC_", "TZ", "SSL_", "GRPC_")
 LOOK_SECONDS = 0.005
+LOOK_SECONDS_MAX = 0.1
 ROOM = " " * 4_096  # in the command line, which `forked_nodes.py` writes over
 
 _asking = threading.RLock()
@@ -73,9 +74,10 @@ class Forked:
     def wait(self, timeout=None):
         began = time.monotonic()
         while self.poll() is None:
-            if timeout is not None and time.monotonic() - began > timeout:
+            waited = time.monotonic() - began
+            if timeout is not None and waited > timeout:
                 raise subprocess.TimeoutExpired(self.args, timeout)
-            time.sleep(LOOK_SECONDS)
+            time.sleep(min(LOOK_SECONDS + waited / 20, LOOK_SECONDS_MAX))
         return self.returncode
 
     def send_signal(self, number):
@@ -95,6 +97,8 @@ def _fixed(environment):
     if sys.platform != "linux":
         return None
     variables = {name: text for name, text in environment.items() if name.startswith(READ_AT_START)}
+    # A server sets this itself, and so does a test that runs one in its own process.
+    variables.setdefault("GRPC_ENABLE_FORK_SUPPORT", "0")
     return variables, os.readlink("/proc/thread-self/ns/net")
 
 

@@ -24,13 +24,13 @@ def _interpreter() -> Iterator[None]:
     yield
     sys.setswitchinterval(interval)
     gc.set_threshold(*thresholds)
-    gc.unfreeze()
 
 
 def test_the_exit_code_is_that_of_who_serves() -> None:
     async def serve() -> int:
+        made_at_start = []
         process.settle()
-        assert gc.get_freeze_count() > 0
+        assert all(each is not made_at_start for each in gc.get_objects())
         assert gc.get_threshold() == process.COLLECTOR_THRESHOLDS
         return 7
 
