@@ -108,7 +108,7 @@ class DamageWatch:
         self._loop = asyncio.get_running_loop()
         self._timer: asyncio.TimerHandle | None = None
 
-    def met(self, damage: StorageDamaged) -> None:
+    def met(self, damage: Exception) -> None:
         """Any thread may call it."""
         detail = explained(damage, self._folder, self._advice).detail
         with contextlib.suppress(RuntimeError):  # The process is ending, and its loop is closed.

@@ -172,7 +172,7 @@ async def _serve_folder(
         node.host.snapshot_resources.limit.bytes_per_second = settings.move_bytes_per_second
         keep_time(node, agreed)
         node.requests.reported[RESOURCES] = ResourceUse(folder.path, clock).report
-        rocks.failures.on_damage = _damage_watch(node, folder.path).met
+        rocks.failures.on_damage = node.host.on_damage = _damage_watch(node, folder.path).met
         _watch_space(node, Volume(folder.path, settings.disk_reserve), queued.database)
         role = storage_role(features, node, objects, settings.regions, folder.path)
         role.add_metrics(disk_reads.families)

@@ -6,16 +6,17 @@ import secrets
 import signal
 import threading
 import time
+from contextlib import closing
 
 import pytest
 
 from cluster.archived import Archived
 from cluster.load import under_load
 from cluster.store_proxy import StoreProxy, let_pass
-from cluster.zones import Zones
+from cluster.zones import TABLE, Zones
 from stator_node.engine.storage.rocksdb import RocksItemStore
 from support.backups.s3_server import BUCKET, REGION, S3Server
-from support.blackbox import wait_for
+from support.blackbox import boto3_client, wait_for
 from support.storage.damaged_files import flip
 
 pytestmark = [pytest.mark.long, pytest.mark.thorough]
@@ -65,6 +66,33 @@ def test_a_store_that_never_answers_is_named(archived, tmp_path):
             answers.set()
         wait_for(lambda: not named(zones, cause="ObjectStoreFailing") or None, "its end", SECONDS)
         archived.until(lambda: archived.command("archive", "status").code == 0, "the archive")
+
+
+def test_an_item_that_fails_its_own_checksum_is_named(tmp_path):
+    """RocksDB sees nothing wrong if the bytes were changed before it wrote them."""
+    zones, key = Zones(tmp_path), {"pk": {"S": "flipped"}}
+    try:
+        zones.start().create_table()
+        with closing(boto3_client(zones.url)) as client:
+            client.put_item(TableName=TABLE, Item=key)
+            wait_for(lambda: client.get_item(TableName=TABLE, Key=key).get("Item"), "the item")
+            zones.wait_until_whole()
+            with (
+                zones.held_down("zone-1", how=signal.SIGTERM),
+                closing(RocksItemStore(zones.node_folder("zone-1") / "rocksdb")) as store,
+            ):
+                found = [it for it in store.cursor("items", b"", b"\xff") if b"flipped" in it[1]]
+                store.write([("items", at, value[:-1] + b"?") for at, value in found], sync=True)
+
+            def read():
+                assert client.get_item(TableName=TABLE, Key=key)["Item"] == key
+                return named(zones, cause="FileDamaged")
+
+            (problem,) = wait_for(read, "it", SECONDS)
+        assert problem["zone"] == "zone-1" and "flipped" not in problem["detail"]
+        zones.wait_until_whole()
+    finally:
+        zones.end()
 
 
 def test_a_node_with_a_damaged_table_file_is_named_and_replaced(zones, tmp_path):

@@ -62,5 +62,5 @@ class LedFeed:
             raise self.refusal
         self.cursors[cursor.name] = cursor
 
-    def repair(self):
+    def repair(self, _damage):
         self.repairs += 1

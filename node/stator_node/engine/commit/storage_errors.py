@@ -35,12 +35,12 @@ STORAGE_ERRORS = (Damaged, StorageFailed)
 class StorageError(InternalServerError):
     """One replica's storage failed a request. Another replica may be able to answer it.
 
-    `damaged` means that it holds other bytes than were written, and must be rebuilt.
+    With `damage`, it holds other bytes than were written, and must be rebuilt.
     """
 
-    def __init__(self, message: str, *, damaged: bool) -> None:
+    def __init__(self, message: str, damage: Exception | None) -> None:
         super().__init__(message)
-        self.damaged = damaged
+        self.damage = damage
 
     @classmethod
     def name(cls) -> str:
@@ -51,13 +51,13 @@ def for_client(error: Exception, tables: Iterable[Table]) -> Exception:
     """Log a storage error and return the client's error for it. Return others unchanged."""
     if isinstance(error, Damaged):
         logger.error("%s is damaged: %s; see `stator verify`", name_of(error.key, tables), error)
-        return StorageError(DAMAGED, damaged=True)
+        return StorageError(DAMAGED, error)
     if isinstance(error, StorageLocked):
         return key_refusal(error, next(iter(tables), None))
     if isinstance(error, StorageFailed):
         names = ", ".join(table.name for table in tables)
         logger.error("the storage failed a request%s: %s", names and f" to table {names}", error)
-        return StorageError(STORAGE_FAILED, damaged=isinstance(error, StorageDamaged))
+        return StorageError(STORAGE_FAILED, error if isinstance(error, StorageDamaged) else None)
     return error
 
 

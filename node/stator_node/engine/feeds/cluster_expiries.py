@@ -12,7 +12,6 @@ of two (`agreed_time.py`), so it can only delay a deletion.
 
 from __future__ import annotations
 
-import logging
 from collections.abc import Iterator, Sequence
 from typing import Any
 
@@ -36,8 +35,6 @@ from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.engine.tables.catalog import SERVING
 from stator_node.interfaces import Clock, StorageDamaged
-
-logger = logging.getLogger(__name__)
 
 FOLLOW_SLICES = 10  # between two FOLLOW entries; a new leader may repeat that many
 
@@ -132,8 +129,7 @@ class ClusterSweptPartition:
 
     def damaged(self, error: Damaged | StorageDamaged) -> None:
         """Rebuild this replica from its peers. Raises NotLeading, since that ends its lead."""
-        logger.error("partition %d: %s", self.partition_id, error)
-        self._host.rebuild(self.hosted)
+        self._host.repair(self.hosted, error)
         raise NotLeading
 
 

@@ -103,7 +103,7 @@ class Consumer(ABC):
                 pass
             except (Damaged, ChangeDamaged, StorageDamaged) as error:
                 self.complain(f"{self.damage}: {error}")
-                self.source.repair()
+                self.source.repair(error)
             except (DynamoDBError, StorageFailed) as error:
                 self.complain(str(error))
             await asyncio.sleep(next(pauses))

@@ -62,7 +62,7 @@ class Source(Protocol):
     def note_bundled(self, stamp: int) -> None:
         """Note that the archive has all changes up to this stamp, though its cursor is behind."""
 
-    def repair(self) -> bool:
+    def repair(self, damage: Exception) -> bool:
         """Begin to rebuild a damaged partition. Return False if there is no other copy."""
 
 
@@ -208,8 +208,8 @@ class HostedSource:
     def note_bundled(self, stamp: int) -> None:
         self._hosted.bundled = stamp
 
-    def repair(self) -> bool:
-        self._host.rebuild(self._hosted)
+    def repair(self, damage: Exception) -> bool:
+        self._host.repair(self._hosted, damage)
         return True
 
     def _state(self) -> PartitionState:

@@ -156,8 +156,7 @@ class IngestEntries:
                         return
                 except StorageDamaged as error:
                     if is_next():
-                        logger.error("partition %d: %s", hosted.partition_id, error)
-                        host.guard(hosted, host.rebuild, hosted)
+                        host.guard(hosted, host.repair, hosted, error)
                 except StorageFailed as error:
                     if said != (said := str(error)):
                         logger.warning("partition %d waits: %s", hosted.partition_id, error)

@@ -386,7 +386,7 @@ class LocalSource:
     def note_bundled(self, stamp: int) -> None:
         """Do nothing, since only merges need this stamp."""
 
-    def repair(self) -> bool:
+    def repair(self, damage: Exception) -> bool:
         return False
 
     def _feed(self) -> Feed:

@@ -110,6 +110,7 @@ class ReplicaHost:
         self.on_open: Callable[[HostedReplica], None] = lambda _: None
         # Called when the disk refuses a replica's write. Memory is then ahead of the disk, so the
         # pod must end, and restart from what is stored.
+        self.on_damage: Callable[[Exception], None] = lambda _: None
         self.on_storage_failed: Callable[[StorageFailed], None] = lambda _: None
         self._dirty: dict[int, HostedReplica] = {}
         self._to_apply: list[HostedReplica] = []
@@ -188,6 +189,12 @@ class ReplicaHost:
             hosted.raft.set_reluctant(self.is_unfit)
 
     # Running replicas.
+
+    def repair(self, hosted: HostedReplica, damage: Exception) -> None:
+        """Report that a replica holds other bytes than were written, and rebuild it."""
+        logger.error("partition %d: %s", hosted.partition_id, damage)
+        self.on_damage(damage)
+        self.rebuild(hosted)
 
     def rebuild(self, hosted: HostedReplica) -> None:
         """Stop trusting a replica's state, and pause it until a peer has sent a snapshot."""

@@ -7,15 +7,15 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable
 from functools import partial
 from typing import Protocol
 
 from stator_node.engine.commit.committed import Batch
 from stator_node.engine.replicas.hosted_replica import HostedReplica
+from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.engine.replicas.scrub_comparison import Digest, Scrubbed
 from stator_node.engine.storage.worker.range_walks import RangeJob, Walked, Walker
-from stator_node.interfaces import StorageFailed
+from stator_node.interfaces import StorageDamaged, StorageFailed
 
 logger = logging.getLogger(__name__)
 
@@ -31,12 +31,10 @@ class Sizes(Protocol):
 class Scrubbing:
     """The walks that are under way on one pod."""
 
-    def __init__(
-        self, walker: Walker, sizes: Sizes, rebuild: Callable[[HostedReplica], None]
-    ) -> None:
+    def __init__(self, walker: Walker, sizes: Sizes, host: ReplicaHost) -> None:
         self._walker = walker
         self._sizes = sizes
-        self._rebuild = rebuild
+        self._host = host
         self._scrubs: set[asyncio.Task[Walked[str]]] = set()
 
     def apply(self, partition: HostedReplica, _stamp: int, _body: bytes, batch: Batch) -> bool:
@@ -63,8 +61,10 @@ class Scrubbing:
             return
         try:
             walked = task.result()
+        except StorageDamaged as error:
+            self._host.repair(partition, error)
         except StorageFailed as error:
-            logger.error("the scrub at index %d found damage: %s", index, error)
-            self._rebuild(partition)
+            logger.error("the scrub at index %d cannot read the replica: %s", index, error)
+            self._host.rebuild(partition)
         else:
             partition.scrubbed = Scrubbed(walked.applied, walked.value)

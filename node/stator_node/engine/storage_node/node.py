@@ -191,7 +191,7 @@ def build(
     walker = walker or Walker(store)
     loads = PartitionLoads(walker, clock, folder)
     host.snapshot_resources.walker, host.snapshot_resources.size_of = walker, loads.size_bytes
-    host.register(EntryKind.SCRUB, Scrubbing(walker, loads, host.rebuild).apply)
+    host.register(EntryKind.SCRUB, Scrubbing(walker, loads, host).apply)
     view = ClusterView(links, clock, hello.zone, host.problems)
     partition_calls = PartitionCalls(view, clock, chance.random)
     lock_resolver = LockResolver(partition_calls)

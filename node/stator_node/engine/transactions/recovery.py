@@ -12,7 +12,6 @@ import itertools
 import logging
 from collections.abc import Iterator
 from dataclasses import dataclass, field
-from functools import partial
 
 from stator_core.engine.transactions.messages import Finish
 from stator_core.model.formats import transaction_format as records
@@ -77,10 +76,10 @@ class Recovery:
         try:
             self._end_old_locks(hosted, watched)
             self._confirm_decisions(hosted, watched)
+        except (Damaged, StorageDamaged) as error:
+            self._host.guard(hosted, self._host.repair, hosted, error)
         except STORAGE_ERRORS as error:
             logger.error("partition %d: %s", hosted.partition_id, error)
-            if isinstance(error, Damaged | StorageDamaged):
-                self._host.guard(hosted, partial(self._host.rebuild, hosted))
 
     def _end_old_locks(self, hosted: HostedReplica, watched: Watched) -> None:
         now, taken_up = self._host.clock.monotonic(), hosted.commit.open.locks

@@ -58,12 +58,17 @@ async def test_a_file_is_deleted_only_when_its_entry_is_durably_applied(fill):
 
 @filling()
 async def test_a_replica_whose_file_is_lost_is_rebuilt(fill):
+    reported = []
+
     async def lose(staged):
         pod = next(each for each in fill.pods if each is not fill.led(staged)[0])
         pod.store.write([("meta", b"kept/" + staged._ticket.name.text.encode(), None)], sync=True)
+        pod.node.host.on_damage = reported.append
 
     fill.when_staged(lose)
     await fill.restored(rebuilt=1)
+
+    assert str(reported[0]).startswith("the file kept/")
 
 
 @filling()

@@ -60,9 +60,19 @@ async def test_a_damaged_block_gives_no_digest_and_has_the_replica_rebuilt(pod):
         raise StorageDamaged("block checksum mismatch")
 
     pod.node.walker.still = lambda *_: asyncio.create_task(walk())
+    pod.host.on_damage = (reported := []).append
 
     assert await scrub(pod) is None
-    assert pod.hosted.rebuilding
+    assert pod.hosted.rebuilding and list(map(str, reported)) == ["block checksum mismatch"]
+
+
+@on_lone_pod
+async def test_a_replica_that_is_outvoted_is_reported_as_damaged(pod):
+    pod.host.on_damage = (reported := []).append
+
+    pod.ask(OperationCode.REBUILD, {})
+
+    assert pod.hosted.rebuilding and "differs from its other replicas" in str(reported[0])
 
 
 @on_lone_pod

@@ -220,7 +220,8 @@ async def test_a_key_without_a_record_is_dropped_and_then_its_partition_is_left_
 async def test_a_replica_with_a_damaged_lock_is_rebuilt():
     it, rebuilt = Watched(("transactions", LOCK + ANCHOR, b"damaged" * 9)), []
     it.running.cancel()
-    it.clock, it.guard, it.rebuild = LoopClock(), lambda _, work: work(), rebuilt.append
+    it.clock, it.guard = LoopClock(), lambda _, work, *given: work(*given)
+    it.repair = lambda hosted, _: rebuilt.append(hosted)
     (recovery := Recovery(it, it)).watch(it)
     it.running = asyncio.create_task(recovery.run())
     await asyncio.sleep(0.1)

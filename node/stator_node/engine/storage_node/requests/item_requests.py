@@ -6,7 +6,6 @@
 
 from __future__ import annotations
 
-import logging
 from collections.abc import Callable
 from functools import partial
 
@@ -37,8 +36,6 @@ from stator_node.engine.storage_node.requests.partition_requests import (
     RequestKinds,
 )
 from stator_node.interfaces import StorageFailed
-
-logger = logging.getLogger(__name__)
 
 READS = frozenset(
     (
@@ -111,8 +108,7 @@ class ItemRequests:
             try:
                 found = read_changes(host.store, hosted.state, body, disk)
             except ChangeDamaged as error:
-                logger.error("partition %d: %s", hosted.partition_id, error)
-                raise StorageError(DAMAGED, damaged=True) from None
+                raise StorageError(DAMAGED, error) from None
             except StorageFailed as error:
                 raise for_client(error, (hosted.state.table,)) from None
             if found.position is not None:

@@ -349,8 +349,8 @@ class PartitionRequests:
             case Damaged() | StorageFailed():
                 self._refuse(hosted, request, for_client(error, ()))
             case StorageError():
-                if error.damaged:
-                    self._host.rebuild(hosted)
+                if error.damage is not None:
+                    self._host.repair(hosted, error.damage)
                 # A single request fails before it begins anything. A batch may fail halfway.
                 begun = any(request.operation in kinds.in_steps for kinds in self._registered)
                 request.answer(Status.UNKNOWN if begun else Status.UNAVAILABLE, b"")

@@ -25,6 +25,7 @@ from stator_node.engine.replicas.snapshot_transfer import (
 from stator_node.engine.storage_node.requests.control_requests import OK, Handler, led
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.server import Request
+from stator_node.interfaces import StorageDamaged
 
 UNSYNCED_CHUNK_BYTES_MAX = 4 * 1024 * 1024
 ANSWER_SECONDS_MAX = CHUNK_SECONDS_MAX / 2  # the longest that the byte limit delays an answer
@@ -75,7 +76,8 @@ def _scrub(host: ReplicaHost, request: Request) -> None:
 
 def _rebuild(host: ReplicaHost, request: Request) -> None:
     """Rebuild the replica here from its peers, because a scrub found that it differs."""
-    host.rebuild(host.partitions[request.partition_id])
+    damage = StorageDamaged(f"partition {request.partition_id} differs from its other replicas")
+    host.repair(host.partitions[request.partition_id], damage)
     request.answer(Status.RESULT, OK)
 
 

@@ -14,7 +14,6 @@ The node keeps the owner for a supervisor whose record is lost.
 from __future__ import annotations
 
 import asyncio
-import logging
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from functools import partial
@@ -44,8 +43,6 @@ from stator_node.features.backups.archive.writing.slices import Slices
 from stator_node.features.backups.archive.writing.timeline_feed import TimelineFeed
 from stator_node.interfaces import Operation, StorageDamaged, StorageFailed
 from stator_node.pending import when_cancelled
-
-logger = logging.getLogger(__name__)
 
 OWNER_KEY = b"archive-owner"  # in the family "meta"
 SAVE_SECONDS = 30.0
@@ -132,8 +129,7 @@ class ArchiveRequests:
             try:
                 made, content = await self._slices.make(folder, start, end, version)
             except (Damaged, StorageDamaged) as error:
-                logger.error("partition %d: %s", partition_id, error)
-                host.rebuild(hosted)
+                host.repair(hosted, error)
                 return None
             if self._version_of(hosted) != version:
                 return None

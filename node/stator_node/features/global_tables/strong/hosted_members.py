@@ -80,7 +80,7 @@ class HostedMembers:
                 member.source.table()
                 logger.error("the cross-Region log of %s has stopped here: %r", member.name, error)
                 if isinstance(error, Damaged | StorageDamaged):
-                    member.source.repair()
+                    member.source.repair(error)
                 await asyncio.sleep(FAILED_SECONDS)
         except Exception:
             logger.exception("the cross-Region log of %s has stopped here", member.name)

@@ -257,14 +257,15 @@ def answer_to(pod, code, error, flags=0):
 
 @on_lone_pod
 async def test_a_failed_request_may_go_to_another_replica_only_if_nothing_was_begun(pod):
-    failing, damaged = (StorageError("disk", damaged=each) for each in (False, True))
+    failing, damaged = (StorageError("disk", each) for each in (None, ValueError("checksum")))
+    pod.host.on_damage = (reported := []).append
 
     assert answer_to(pod, OperationCode.PUT_ITEM, failing) is Status.UNAVAILABLE
     assert answer_to(pod, OperationCode.BATCH_WRITE_ITEM, failing) is Status.UNKNOWN
     assert answer_to(pod, OperationCode.PUT_ITEM, RuntimeError("a bug")) is Status.REFUSED
     assert not pod.hosted.rebuilding
     assert answer_to(pod, OperationCode.GET_ITEM, damaged) is Status.UNAVAILABLE
-    assert pod.hosted.rebuilding
+    assert pod.hosted.rebuilding and reported == [damaged.damage]
 
 
 @on_lone_pod

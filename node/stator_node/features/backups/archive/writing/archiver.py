@@ -100,7 +100,7 @@ class Archiver:
             except (ChangeDamaged, StorageDamaged) as error:
                 attempt.was_idle = True
                 logger.error("%s: %s", self.work, error)
-                self.is_lost = not self.feed.source.repair()
+                self.is_lost = not self.feed.source.repair(error)
 
     def progress(self, request: CheckpointRequest, *, is_too_large: bool) -> Progress:
         """Note the archive manager's request, and report how far we are. Raises StorageFailed."""

@@ -305,7 +305,7 @@ async def test_a_damaged_feed_ends_the_timeline_unless_a_peer_repairs_it(is_repa
 
     feed = Feed()
     await feed.turn()
-    feed.changes, feed.source.repair = damaged, lambda: is_repaired
+    feed.changes, feed.source.repair = damaged, lambda _: is_repaired
     assert (await feed.turn(110, time=200)).gives_up is not is_repaired
     assert bool(await feed.archiver.idle_cover(0)) is is_repaired
     feed.first_stamp = damaged
