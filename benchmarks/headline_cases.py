@@ -16,6 +16,7 @@ import expiry
 import transaction_workloads
 from cluster_events import TABLE, Zones
 from features import access, backups, capacity, regions, triggers
+from harness import calls
 from harness.clusters import (
     NO_HOT_SPLITS,
     stator_single,
@@ -208,7 +209,7 @@ def cache(run: Run) -> Iterator[Line]:
     port = free_port()
     server = _filled(run, stator_zones, f"--cache-port={port}")
     cached, signed = replace(server, port=port), requests_of(get_item, SIGNER, 1_000)
-    backups.send(cached, signed)
+    calls.send(cached, signed)
     turns = run.turns(Load(cached, signed), Load(server, signed), length=0.5)
     yield by_rate("three zones, a hit of the cache by HTTP beside an eventual GetItem", "", *turns)
 

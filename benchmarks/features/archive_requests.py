@@ -20,7 +20,8 @@ from pathlib import Path
 from typing import Any
 
 from cluster_events import TABLE, Zones
-from features.backups import call, catch_up, latest, switch_on
+from features.backups import catch_up, latest, switch_on
+from harness.calls import call
 from harness.clusters import ZONES, stator_zones
 from harness.partitions import by_partition, check_count, split_evenly
 from harness.servers import SIGNER, Server

@@ -9,7 +9,6 @@ The store is the folder that `stator local` has by default. Prints as it goes.
 from __future__ import annotations
 
 import argparse
-import contextlib
 import os
 import random
 import statistics
@@ -23,23 +22,27 @@ from typing import Any
 
 import orjson
 
+from harness.calls import (
+    CLIENTS,
+    LOOK_SECONDS,
+    Json,
+    Rewriting,
+    call,
+    head,
+    send,
+    until,
+)
 from harness.clusters import ZONES, stator_single, stator_zones, storage_pid
-from harness.load import Connections, Outcome, ask
+from harness.load import Outcome
 from harness.servers import SIGNER, STATOR, Server
-from harness.workloads import ITEMS, PAYLOAD_BYTES, batches, changing_puts, create_table, key_of
+from harness.workloads import PAYLOAD_BYTES, batches, create_table, key_of
 from run import ROUNDS
 
-CLIENTS = 64
 LAG_TURNS = 5  # in one piece, so that an archive that falls behind shows
-LOOK_SECONDS = 0.1
-BESIDE_RATE = 100  # On three zones, 300 take two slow cores.
 OTHER_BYTES = 116  # of an item beside its payload
 WRITTEN_AT_ONCE = 50_000
-WAIT_SECONDS_MAX = 900.0
 BUCKET = "exports"
 SAMPLE = {"Segment": 7, "TotalSegments": 256, "ConsistentRead": True}
-
-Json = dict[str, Any]
 
 
 def main() -> None:
@@ -67,31 +70,6 @@ def main() -> None:
             finally:
                 server.stop()
             print(program, *table, sep="\n", flush=True)
-
-
-class Rewriting:
-    """A table whose items take two values in turn: a put that changes nothing is not archived."""
-
-    def __init__(self, server: Server, table: str) -> None:
-        create_table(server.port, SIGNER, table)
-        self._server = server
-        self._requests = changing_puts(table, SIGNER)
-        self.written = 0
-        send(server, self._requests[ITEMS:])
-
-    def turn(self, seconds: float, clients: int = CLIENTS) -> Outcome:
-        first = self.written % len(self._requests)
-        requests = self._requests[first:] + self._requests[:first]
-        outcome = send(self._server, requests, seconds, clients)
-        self.written += len(outcome.latencies)
-        return outcome
-
-    def at_rate(self, seconds: float) -> list[int]:
-        """The latencies in nanoseconds."""
-        with contextlib.closing(Connections(self._server.port, CLIENTS)) as opened:
-            outcome = opened.run_at(self._requests, seconds, BESIDE_RATE)
-        assert not outcome.errors, outcome.first_error
-        return [*outcome.latencies]
 
 
 def cost_and_lag(server: Server, seconds: float) -> list[str]:
@@ -253,20 +231,6 @@ def bucket_folder(server: Server) -> Path:
     return server.folder / "data" / "buckets" / BUCKET
 
 
-def call(server: Server, operation: str, **members: Any) -> Json:
-    return ask(server.port, SIGNER, operation, members)
-
-
-def until(look: Callable[[], Any], member: str, wanted: object) -> Any:
-    """Ends the run at a failure."""
-    deadline = time.monotonic() + WAIT_SECONDS_MAX
-    while (found := look())[member] != wanted:
-        if found[member] == "FAILED" or time.monotonic() > deadline:
-            raise SystemExit(f"{member} did not become {wanted}: {found}")
-        time.sleep(LOOK_SECONDS)
-    return found
-
-
 def switch_on(server: Server, table: str) -> None:
     on = {"PointInTimeRecoveryEnabled": True}
     call(server, "UpdateContinuousBackups", TableName=table, PointInTimeRecoverySpecification=on)
@@ -281,22 +245,6 @@ def latest(server: Server, table: str) -> float:
 def catch_up(server: Server, table: str) -> None:
     now = time.time()
     until(lambda: {"archived": latest(server, table) >= now}, "archived", True)
-
-
-def send(
-    server: Server, requests: list[bytes], seconds: float = 0.0, clients: int = CLIENTS
-) -> Outcome:
-    """Each request once, or round and round for so many seconds. Ends the run at an error."""
-    with contextlib.closing(Connections(server.port, clients)) as opened:
-        limit = None if seconds else len(requests)
-        outcome = opened.run(requests, seconds or WAIT_SECONDS_MAX, limit)
-    if outcome.errors:
-        raise SystemExit(f"a write failed: {outcome.first_error!r}")
-    return outcome
-
-
-def head(title: str, *columns: str) -> list[str]:
-    return ["", f"### {title}", "", f"| {' | '.join(columns)} |", "| --- " * len(columns) + "|"]
 
 
 if __name__ == "__main__":

@@ -12,7 +12,8 @@ from pathlib import Path
 
 import orjson
 
-from features.backups import BUCKET, Json, bucket_folder, call, send, sized, until
+from features.backups import BUCKET, bucket_folder, sized
+from harness.calls import Json, call, send, until
 from harness.clusters import stator_single, stator_zones
 from harness.servers import SIGNER, Server
 from harness.workloads import batches, create_table

@@ -20,7 +20,6 @@ from typing import Any, NamedTuple
 
 import orjson
 
-from features.backups import CLIENTS, Rewriting, call, until
 from features.cache_load import (
     EqualAnswers,
     dax_get,
@@ -29,6 +28,7 @@ from features.cache_load import (
     is_listening,
     valkey_command,
 )
+from harness.calls import CLIENTS, Rewriting, call, until
 from harness.clusters import stator_zones
 from harness.load import RECEIVE_BYTES, Connections, Outcome, ask
 from harness.processor_time import given_nanoseconds, given_to

@@ -18,7 +18,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import NamedTuple
 
-from features.backups import CLIENTS, call, head, send, until
+from harness.calls import CLIENTS, call, head, send, until
 from harness.clusters import stator_single, stator_zones
 from harness.load import Connections, Outcome
 from harness.servers import SIGNER, Server

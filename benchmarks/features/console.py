@@ -16,9 +16,9 @@ from pathlib import Path
 
 from playwright.sync_api import Browser, BrowserContext, sync_playwright
 
-from features.backups import CLIENTS, until
 from features.cache_load import is_listening
 from features.triggers import with_stream
+from harness.calls import CLIENTS, until
 from harness.clusters import stator_single
 from harness.load import Connections
 from harness.processor_time import given_to

@@ -27,15 +27,8 @@ from typing import NamedTuple
 
 import orjson
 
-from features.backups import (
-    BESIDE_RATE,
-    WAIT_SECONDS_MAX,
-    Rewriting,
-    call,
-    catch_up,
-    sized,
-    switch_on,
-)
+from features.backups import catch_up, sized, switch_on
+from harness.calls import BESIDE_RATE, WAIT_SECONDS_MAX, Rewriting, call
 from harness.clusters import ZONES, stator_single, stator_zones
 from harness.processor_time import children_of
 from harness.servers import SIGNER, STATOR, Server, free_port

@@ -19,7 +19,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from pathlib import Path
 
-from features.backups import CLIENTS, Rewriting, call, head, send, until
+from harness.calls import CLIENTS, Rewriting, call, head, send, until
 from harness.clusters import stator_single
 from harness.load import Signer, ask
 from harness.servers import ACCESS_KEY, SECRET, SIGNER, Server, free_port

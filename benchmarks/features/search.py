@@ -24,7 +24,7 @@ import opensearchpy
 import orjson
 
 from features import triggers
-from features.backups import CLIENTS, WAIT_SECONDS_MAX, call
+from harness.calls import CLIENTS, WAIT_SECONDS_MAX, call
 from harness.clusters import stator_single, stator_zones
 from harness.servers import ACCESS_KEY, SECRET, SIGNER, Server
 from harness.workloads import PAYLOAD_BYTES, SEED, create_table, fill, item

@@ -19,7 +19,7 @@ from typing import Any, NamedTuple
 
 import boto3
 
-from features.backups import CLIENTS, Rewriting, call, until
+from harness.calls import CLIENTS, Rewriting, call, until
 from harness.clusters import stator_single, stator_zones
 from harness.processor_time import children_of, given_to
 from harness.servers import ACCESS_KEY, SECRET, Server

@@ -16,7 +16,7 @@ from typing import Any, NamedTuple
 
 from cluster_events import TABLE
 from features import backups
-from features.backups import call
+from harness.calls import call
 from harness.comparison import Line
 from harness.load import Outcome
 from harness.servers import Server, free_port

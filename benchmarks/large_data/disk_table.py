@@ -20,7 +20,7 @@ from typing import Any
 
 import ycsb
 from cluster_events import TABLE, Zones
-from features.backups import call, until
+from harness.calls import call, until
 from harness.partitions import split_evenly
 from harness.servers import SIGNER, Server
 from harness.workloads import SEED, Request, create_table, fill, key_of
