@@ -83,7 +83,7 @@ def test_two_families_are_for_clients_and_regions_and_peers_have_one_address():
 
 TEMPLATES = """
 import json
-from sample_pool import a_pool
+from samples.sample_pool import a_pool
 from stator_operator.objects.stateful_set import stateful_set
 from stator_operator.objects.gateway_deployment import gateway_deployment
 from stator_operator.objects.supervisor import supervisor_set
