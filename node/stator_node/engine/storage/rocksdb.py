@@ -60,6 +60,7 @@ BUFFERED_LOG_OPTIONS = Path(__file__).with_name("buffered_log")
 LOG_BUFFER_BYTES = 8 * 1024 * 1024  # Beyond this, a buffered log is written out at once.
 TABLE_OPTIONS = Path(__file__).with_name("table_options")
 BACKGROUND_JOBS_MAX = 2
+OPENING_THREADS_MAX = 16  # RocksDB's default
 WALK_ENTRIES = 100  # how many entries `RocksCursor.__iter__` fetches at a time
 # Opening writes what the logs hold into table files, and a new log, before it deletes the old ones.
 REOPEN_BYTES_FREE_MIN = 8 * 1024 * 1024
@@ -302,12 +303,14 @@ class RocksItemStore:
             options.set_write_buffer_manager(self._buffers)
             if self._forgetful:
                 options.set_max_manifest_file_size(1)
+            # RocksDB starts these threads anew for each column, even for one without files.
+            files = sum(1 for _ in self.path.glob("*.sst"))
+            options.set_max_file_opening_threads(min(max(files, 1), OPENING_THREADS_MAX))
+            of_family = family_options(cache, self._budget, file_bytes)
             database = Rdict(
                 str(self.path),
                 options,
-                column_families={
-                    name: family_options(cache, self._budget, file_bytes) for name in COLUMNS
-                },
+                column_families=dict.fromkeys(COLUMNS, of_family),
                 access_type=self._access(),
             )
         except Exception as error:  # rocksdict raises bare Exception with RocksDB's text.
