@@ -27,16 +27,21 @@ class WalkCursor:
 
 
 class MemoryCursor(WalkCursor):
-    """An `interfaces.SeekingCursor` over a list in key order."""
+    """An `interfaces.SeekingCursor` over sorted keys and their values. It pairs those it gives."""
 
-    def __init__(self, entries: list[tuple[bytes, bytes]], *, reverse: bool = False) -> None:
-        super().__init__(reversed(entries) if reverse else iter(entries))
-        self._entries = entries
-        self._reverse = reverse
+    def __init__(self, keys: list[bytes], values: list[bytes], *, reverse: bool = False) -> None:
+        self._keys, self._values, self._reverse = keys, values, reverse
+        super().__init__(self._pairs(keys, values))
 
     def seek(self, key: bytes) -> None:
-        entries, at = self._entries, bisect_left(self._entries, (key,))
-        self._rest = reversed(entries[:at]) if self._reverse else iter(entries[at:])
+        at = bisect_left(self._keys, key)
+        rest = slice(at) if self._reverse else slice(at, None)
+        self._rest = self._pairs(self._keys[rest], self._values[rest])
+
+    def _pairs(self, keys: list[bytes], values: list[bytes]) -> Iterator[tuple[bytes, bytes]]:
+        if self._reverse:
+            return zip(reversed(keys), reversed(values), strict=True)
+        return zip(keys, values, strict=True)
 
 
 class MemoryItemStore:
@@ -57,9 +62,8 @@ class MemoryItemStore:
     ) -> MemoryCursor:
         keys = self._keys[family]
         found = keys[bisect_left(keys, start) : bisect_left(keys, end)]
-        values = self._values[family]
-        snapshot = [(key, values[key]) for key in found]
-        return MemoryCursor(snapshot, reverse=reverse)
+        values = list(map(self._values[family].__getitem__, found))
+        return MemoryCursor(found, values, reverse=reverse)
 
     def write(self, operations: Sequence[Operation], *, sync: bool) -> None:
         if self.fail_with is not None:

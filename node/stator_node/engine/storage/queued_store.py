@@ -200,8 +200,8 @@ class MergedCursor(WalkCursor):
         self._stored = stored
         self._newer = newer
         self._reverse = reverse
-        puts = [(key, value) for key, value in newer.items() if value is not None]
-        self._puts = MemoryCursor(sorted(puts), reverse=reverse)
+        puts = {key: value for key, value in sorted(newer.items()) if value is not None}
+        self._puts = MemoryCursor(list(puts), list(puts.values()), reverse=reverse)
         super().__init__(self._merged())
 
     def seek(self, key: bytes) -> None:
