@@ -203,9 +203,13 @@ class ReplicaReports:
         said = self._said.get(state.descriptor.partition_id)
         if said is not None and said.state is state:
             return said.of_state
+        if said is not None and said.state.table is state.table:  # as whenever a cursor moves
+            described = said.of_state["table"]
+        else:
+            described = table.to_json(state.table)
         return {
             "descriptor": partition_descriptor.to_json(state.descriptor),
-            "table": table.to_json(state.table),
+            "table": described,
             "description_epoch": state.description_epoch,
             "followers": [asdict(each) for each in state.cursors],
             "shards": stream_shards.to_json(state.shards),

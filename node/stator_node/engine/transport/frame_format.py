@@ -23,7 +23,7 @@ stream into frames, and by `links.py` and `server.py`, which fill them.
 from __future__ import annotations
 
 import uuid
-from dataclasses import asdict, dataclass, field, fields
+from dataclasses import dataclass, field, fields
 from enum import IntEnum
 from struct import Struct
 from typing import Final, Literal
@@ -122,7 +122,7 @@ def frame_header(kind: Kind, payload_bytes: int) -> bytes:
 
 
 def encode_hello(hello: Hello) -> bytes:
-    members = asdict(hello)
+    members = {each.name: getattr(hello, each.name) for each in fields(hello)}
     for name in ("epoch", "relays", "via", "origin", "knows_files", "knows_batches"):
         if not members[name]:
             del members[name]
