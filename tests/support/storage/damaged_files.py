@@ -6,6 +6,7 @@ process of its own that ends without closing it.
 
 from __future__ import annotations
 
+import os
 import shutil
 import subprocess
 import sys
@@ -50,6 +51,7 @@ def copy_of(database: Path, target: Path) -> Path:
 
 def flip(path: Path, offset: int, bit: int = 0) -> None:
     """Turn one bit of a file."""
-    content = bytearray(path.read_bytes())
-    content[offset] ^= 1 << bit
-    path.write_bytes(content)
+    at = range(path.stat().st_size)[offset]  # A negative one counts from the end.
+    with path.open("r+b", buffering=0) as file:
+        (byte,) = os.pread(file.fileno(), 1, at)
+        os.pwrite(file.fileno(), bytes([byte ^ (1 << bit)]), at)

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from functools import cache
 from pathlib import Path
 
 import pytest
 
+from stator_node.engine.storage import log_files
 from stator_node.engine.storage.log_files import (
     BLOCK_BYTES,
     HEADER,
@@ -27,6 +29,12 @@ def crashed(tmp_path_factory: pytest.TempPathFactory) -> Path:
 @pytest.fixture
 def database(crashed: Path, tmp_path: Path) -> Path:
     return copy_of(crashed, tmp_path / "rocksdb")
+
+
+@pytest.fixture(autouse=True)
+def checksums_once(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A file is checked hundreds of times, and only one of its records differs each time."""
+    monkeypatch.setattr(log_files, "crc32c", cache(crc32c))
 
 
 def record(content: bytes, kind: int = 1) -> bytes:

@@ -14,6 +14,7 @@ from stator_node.engine.storage import rocks_misses
 from stator_node.engine.storage.memory_budget import DEFAULT_BYTES, MemoryBudget
 from stator_node.engine.storage.rocks_misses import RocksMisses
 from stator_node.engine.storage.rocksdb import RocksItemStore, family_options
+from support.storage.damaged_files import copy_of
 
 COUNT = 3_000
 on_linux = pytest.mark.skipif(sys.platform != "linux", reason="only Linux tells what it has cached")
@@ -27,16 +28,22 @@ def value(number):
     return random.Random(number).randbytes(1_000)
 
 
-@pytest.fixture
-def store(tmp_path):
+@pytest.fixture(scope="module")
+def database(tmp_path_factory):
     """Items in the last level, a few newer ones above it, and the same keys in another family."""
-    store = RocksItemStore(tmp_path / "rocksdb")
+    store = RocksItemStore(tmp_path_factory.mktemp("filled") / "rocksdb")
     store.write([("items", key(number), value(number)) for number in range(COUNT)], sync=False)
     store.compact(b"", b"\xff")
     store.write([("items", key(number), value(number)) for number in range(0, 999, 9)], sync=False)
     store.write([("indexes", key(number), b"entry") for number in range(COUNT)], sync=False)
     store.flush()
-    store.reopen()
+    store.close()
+    return store.path
+
+
+@pytest.fixture
+def store(database, tmp_path):
+    store = RocksItemStore(copy_of(database, tmp_path / "rocksdb"))
     yield store
     store.close()
 
