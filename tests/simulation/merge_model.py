@@ -10,7 +10,6 @@ the protocol out, so that a test can ask whether they are needed.
 
 from __future__ import annotations
 
-import copy
 import random
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
@@ -62,6 +61,10 @@ class Disk:
     gone: set[int] = field(default_factory=set)
     logged: dict[int, int] = field(default_factory=dict)  # what was applied was in the log before
 
+    def copy(self) -> Disk:
+        replicas = {group: Replica(it.applied, it.state) for group, it in self.replicas.items()}
+        return Disk(replicas, dict(self.items), set(self.gone), dict(self.logged))
+
 
 class World:
     """The groups, the nodes, and the requests that were ever sent."""
@@ -75,7 +78,7 @@ class World:
         for disk in self.nodes:
             for group, state in self.first.items():
                 disk.replicas[group] = Replica(0, state)
-        self.saved = copy.deepcopy(self.nodes)
+        self.saved = [disk.copy() for disk in self.nodes]
         self.requests: list[Request] = []
         self.latest = dict.fromkeys(range(FIRST_GROUPS), 0)
         self.writes = 0
@@ -265,13 +268,13 @@ class World:
 
     def save(self) -> None:
         number = self.chance.randrange(NODES)
-        self.saved[number] = copy.deepcopy(self.nodes[number])
+        self.saved[number] = self.nodes[number].copy()
 
     def crash(self) -> None:
         """The node is what its disk had synced. What is committed is in the logs all the same."""
         number = self.chance.randrange(NODES)
         logged = self.nodes[number].logged
-        self.nodes[number] = copy.deepcopy(self.saved[number])
+        self.nodes[number] = self.saved[number].copy()
         self.nodes[number].logged = logged
         self.done["crash"] = self.done.get("crash", 0) + 1
 
@@ -368,11 +371,14 @@ class World:
             for group, replica in disk.replicas.items()
             if self.has_majority(group)
         )
+        if behind:
+            return False
+        serving = self.serving()
         served = {
-            key: {group for _, group, replica in self.serving() if key in replica.state.keys}
+            key: {group for _, group, replica in serving if key in replica.state.keys}
             for key in self.latest
         }
-        return not behind and all(len(groups) == 1 for groups in served.values())
+        return all(len(groups) == 1 for groups in served.values())
 
 
 def walk(seed: int, rules: Rules | None = None, steps: int = 250) -> dict[str, int]:
