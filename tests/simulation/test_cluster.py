@@ -114,7 +114,9 @@ def test_an_answer_before_the_quorum_has_it_is_found_out(monkeypatch: pytest.Mon
 
     monkeypatch.setattr(RaftCommit, "answer_after", hasty)
 
-    assert any(_fails(seed) for seed in range(0, 40, 2))
+    # The runs with jumping clocks come first: they are short, and lose many leaders.
+    seeds = sorted(range(0, 40, 2), key=lambda seed: cluster_run.kind_of(seed) != "clocks")
+    assert any(map(_fails, seeds))
 
 
 @pytest.mark.thorough
