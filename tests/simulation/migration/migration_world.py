@@ -10,7 +10,7 @@ import random
 from base64 import b64decode
 from contextlib import contextmanager
 from dataclasses import dataclass
-from functools import partial
+from functools import lru_cache, partial
 from types import SimpleNamespace
 
 import pytest
@@ -40,6 +40,12 @@ _WITH_THREADS_OR_TIME = (
     *(actions, comparing, endpoint, following, items, listing),
     *(progress_table, running, table_migration, tables),
 )
+
+
+@lru_cache(maxsize=1)
+def _decoded(stored):
+    """Those who wait look at the progress far more often than it is saved."""
+    return progress.decode(b64decode(stored))
 
 
 class UnsafeSwitch(AssertionError):
@@ -117,7 +123,7 @@ class World:
     @property
     def progress(self):
         stored = self.target.progress.get("progress")
-        return stored and progress.decode(b64decode(stored["B"]))
+        return stored and _decoded(stored["B"])
 
     def has_said(self, text):
         return any(text in each for each in self.said)
