@@ -440,9 +440,7 @@ class ArchiveManager:
         table, timeline = work.table(), work.name
         if table is None:
             return
-        self._record.change_timeline(
-            timeline, table=table.unarchived(), days=table.recovery_days, ended=0
-        )
+        work.follow(table)
         moved = work.moved
         work.receive(reports)
         if work.moved > moved:

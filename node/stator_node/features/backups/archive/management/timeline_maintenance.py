@@ -112,6 +112,7 @@ class TimelineMaintenance:
         self._unsure_at = self._aged_at  # when a span without a beginning was last added
         self._has_read_window = False
         self._emptied_at: float | None = None
+        self._followed: tuple[Table, TimelineRecord] | None = None
 
     @property
     def kept(self) -> TimelineRecord:
@@ -121,6 +122,14 @@ class TimelineMaintenance:
         """Return the table, or None if it no longer feeds this timeline."""
         table = self._shared.catalog.tables.get(self.kept.table.name)
         return table if table is not None and table.archive_line == self.name else None
+
+    def follow(self, table: Table) -> None:
+        """Record the table's description, unless nothing has changed. Raises StorageFailed."""
+        if self._followed != (table, self.kept):
+            self._record.change_timeline(
+                self.name, table=table.unarchived(), days=table.recovery_days, ended=0
+            )
+        self._followed = table, self.kept
 
     def checkpoint(self, *, by_segments: bool = False) -> CheckpointRequest:
         """Return the watermark that the partitions' segments should reach.
