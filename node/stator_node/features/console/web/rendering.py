@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import functools
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any, Final
@@ -20,7 +21,9 @@ _CONTENTS: Final = b"".join(each.read_bytes() for each in sorted(STATIC.iterdir(
 STATIC_URL: Final = f"/static-{xxhash.xxh3_64_hexdigest(_CONTENTS)}"
 
 
+@functools.cache
 def environment() -> jinja2.Environment:
+    """A process has one, and so compiles each template once."""
     made = jinja2.Environment(
         loader=jinja2.PackageLoader("stator_node.features.console"),
         autoescape=True,
