@@ -8,6 +8,18 @@ from support.console.closed_console import ClosedConsole
 from support.console.console import ConsoleProcess, Tab
 from support.console.console_visitor import Visitor
 
+DISABLED_FEATURES = (
+    # Each new window would load the pages of an address bar that nobody sees, for two seconds.
+    *("WebUIOmniboxPopup", "WebUIOmniboxAimPopup", "WebUIOmniboxFullPopup", "InitialWebUI"),
+    *("WebUIReloadButton", "PreloadTopChromeWebUI", "SpareRendererForSitePerProcess"),
+    # Chromium heeds only its last list, so this one repeats Playwright's.
+    *("AimEnabled", "AvoidCorsURLLoaderRestartOnRedirect", "AvoidUnnecessaryBeforeUnloadCheckSync"),
+    *("DestroyProfileOnBrowserClose", "HttpsFirstBalancedModeAutoEnable", "HttpsUpgrades"),
+    *("LensOverlay", "MediaRouter", "NetworkTimeServiceQuerying", "OptimizationHints"),
+    *("PaintHolding", "PreconnectToSearch", "SuppressFullscreenFromUnfocusedView"),
+    "ThirdPartyStoragePartitioning",
+)
+
 
 @pytest.fixture(scope="session")
 def console(url, tmp_path_factory):
@@ -33,6 +45,7 @@ def browser():
     program = shutil.which("chromium") or pytest.skip("it needs Chromium: apt install chromium")
     with sync_playwright() as playwright:
         flags = ["--disable-gpu", "--disable-quic", "--disable-background-networking"]
+        flags.append(f"--disable-features={','.join(DISABLED_FEATURES)}")
         launched = playwright.chromium.launch(executable_path=program, args=flags)
         yield launched
         launched.close()
