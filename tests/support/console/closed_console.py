@@ -9,6 +9,7 @@ from pathlib import Path
 
 from support.access.access_policies import document
 from support.blackbox import ACCESS_KEY, SECRET, Server, Stator, wait_for
+from support.console.console import ConsoleProcess
 from support.console.console_visitor import Visitor
 from support.service_clients import client_of
 
@@ -22,17 +23,24 @@ class ClosedConsole:
     """`iam` is an administrator's client."""
 
     def __init__(self, folder: Path) -> None:
-        self.server, self._numbers = Stator(folder, "--console-port=0"), itertools.count()
+        self.server, self._numbers = Stator(folder), itertools.count()
         self.server.environment = {"STATOR_ACCESS_KEYS": f"{ACCESS_KEY}:{SECRET}"}
         self.server.start()
-        self.url = console_of(self.server)
+        self._console = ConsoleProcess(folder / "console", self.server.url)
+        self._console.environment = self.server.environment  # as under `--console-port`
+        self.url = self._console.start().url
         self.iam = client_of("iam", self.server.url, "query", key=ACCESS_KEY, secret=SECRET)
+
+    @property
+    def written(self) -> str:
+        """The output of the server and of the console."""
+        return self.server.written + self._console.written
 
     def close(self) -> None:
         self.iam.close()
-        assert self.server.stop() == 0
-        assert "Traceback" not in self.server.written
-        assert SECRET not in self.server.written
+        assert (self._console.stop(), self.server.stop()) == (0, 0)
+        assert "Traceback" not in self.written
+        assert SECRET not in self.written
 
     def administrator(self) -> Visitor:
         return Visitor(self.url).sign_in(ACCESS_KEY, SECRET)

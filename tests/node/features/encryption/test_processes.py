@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import hashlib
 import re
-import subprocess
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
@@ -15,8 +14,8 @@ from botocore.exceptions import ClientError
 
 from stator_node.engine.object_store.keyring import make_keys, read_keys
 from stator_operator.pools.encryption import LOCKED
-from support import blackbox
-from support.blackbox import STATOR, ServerFailed, surely, wait_for, wait_until_active
+from support import blackbox, forked
+from support.blackbox import ServerFailed, surely, wait_for, wait_until_active
 from support.encryption.kms_server import Azure, running_kms
 from support.variants import thorough_but
 
@@ -146,8 +145,8 @@ def test_a_table_has_its_own_key_and_is_inaccessible_while_that_is_away(
     wait_for(lambda: len(versions(server, "abcd-1")) == zones or None, "the other key is in use")
     orders.unlink()
     server.stop()
-    verified = [STATOR, "verify", tmp_path / "data", f"--encryption-key={key}"]
-    assert "2 items" in subprocess.run(verified, capture_output=True, text=True, check=True).stdout
+    verified = forked.run("verify", tmp_path / "data", f"--encryption-key={key}")
+    assert verified.returncode == 0 and "2 items" in verified.stdout
     assert not is_on_disk(tmp_path / "data", WORD.encode())
 
 

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-import subprocess
-from contextlib import closing
+import functools
+from contextlib import ExitStack, closing
 
 import pytest
 from botocore.exceptions import ClientError
@@ -11,7 +11,8 @@ from botocore.exceptions import ClientError
 from stator_node.cli import commands
 from stator_node.features.access.feature import Access
 from stator_node.roles.role import CannotStart
-from support.blackbox import ROOT, STATOR, Stator, boto3_client, wait_for
+from support import forked
+from support.blackbox import ROOT, Stator, boto3_client, wait_for
 
 EXAMPLE = (ROOT / "examples" / "access" / "local.yaml").read_text()
 ADMIN, REPORT = ("AKIAADMIN000EXAMPLE", "admin-secret"), ("AKIAREPORT00EXAMPLE", "report-secret")
@@ -24,10 +25,15 @@ def test_the_file_says_who_may_do_what_while_it_runs(tmp_path, zones):
     file = tmp_path / "access.yaml"
     file.write_text(EXAMPLE)
     server = Stator(tmp_path, "--access", str(file), "--zones", zones).start()
+    clients = ExitStack()
+
+    @functools.cache
+    def client_with(key):
+        return clients.enter_context(closing(boto3_client(server.url, *key)))
 
     def scan(key, table="Customers"):
-        with closing(boto3_client(server.url, *key)) as client, pytest.raises(ClientError) as said:
-            client.scan(TableName=table)
+        with pytest.raises(ClientError) as said:
+            client_with(key).scan(TableName=table)
         return said.value.response["Error"]["Code"]
 
     try:
@@ -39,6 +45,7 @@ def test_the_file_says_who_may_do_what_while_it_runs(tmp_path, zones):
         wait_for(lambda: scan(REPORT) == UNKNOWN or None, "the key is refused")
         assert scan(ADMIN) == SERVED
     finally:
+        clients.close()
         assert server.stop() == 0
     assert "-secret" not in server.written
 
@@ -46,9 +53,8 @@ def test_the_file_says_who_may_do_what_while_it_runs(tmp_path, zones):
 @pytest.mark.long
 def test_a_bad_file_is_refused_before_anything_is_made(tmp_path):
     (tmp_path / "access.yaml").write_text(EXAMPLE.replace("Allow", "Permit"))
-    command = [STATOR, "local", "--access", "access.yaml"]
 
-    ended = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=60)
+    ended = forked.run("local", "--access", "access.yaml", folder=tmp_path, seconds=60)
 
     assert ended.returncode == 1
     assert "access.yaml, line 6: AccessPolicy read-customers: document: statement 1" in ended.stderr

@@ -60,7 +60,7 @@ def test_a_wrong_key_is_refused_without_being_quoted(closed, fields):
     shown = visitor.post("/sign-in", **fields)
 
     assert (shown.status, visitor.cookies) == (400, {})
-    assert "hidd" not in shown.html + closed.server.written
+    assert "hidd" not in shown.html + closed.written
 
 
 def test_a_role_s_secret_and_token_are_in_no_page_cookie_or_log(closed):
@@ -71,7 +71,7 @@ def test_a_role_s_secret_and_token_are_in_no_page_cookie_or_log(closed):
 
     seen = "".join(f"{it.headers}{it.html}" for it in pages) + f"{visitor.cookies}"
     assert "assumed-role/unseen/one" in seen
-    assert [it for it in (secret, token) if it in seen + closed.server.written] == []
+    assert [it for it in (secret, token) if it in seen + closed.written] == []
 
 
 def test_a_revoked_key_ends_the_session_and_says_so(closed):
