@@ -16,7 +16,8 @@ from stator_core.features.capacity.scaling.targets import (
     Tracking,
 )
 from stator_core.model.formats import item_format
-from stator_node.features.capacity.scaling.target_store import ACTIVITIES_MAX, ACTIVITY_SECONDS
+from stator_node.features.capacity.scaling import target_store
+from stator_node.features.capacity.scaling.target_store import ACTIVITY_SECONDS
 from support.capacity.scaling import INDEX_WRITES, READS, WRITES, crashed, music
 from support.virtual_time import run
 
@@ -77,15 +78,14 @@ def test_a_target_that_was_taken_away_stays_away():
     run(main())
 
 
-def test_activities_go_after_six_weeks_and_are_bounded_in_number():
+def test_activities_go_after_six_weeks_and_are_bounded_in_number(monkeypatch):
+    monkeypatch.setattr(target_store, "ACTIVITIES_MAX", most := 300)
+
     async def main():
         scaling = await music()
-        scaling.book.keep(INDEX_WRITES, None, [ACTIVITY] * ACTIVITIES_MAX)
+        scaling.book.keep(INDEX_WRITES, None, [ACTIVITY] * most)
         scaling.book.keep(INDEX_WRITES, None, [ACTIVITY] * 2)
-        assert [number for number, _ in scaling.book.activities()][:: ACTIVITIES_MAX - 1] == [
-            3,
-            ACTIVITIES_MAX + 2,
-        ]
+        assert [number for number, _ in scaling.book.activities()][:: most - 1] == [3, most + 2]
 
         scaling.node.clock.skew = ACTIVITY_SECONDS
         assert scaling.told() == []

@@ -92,8 +92,10 @@ class History:
 @pytest.mark.parametrize("seed", [0, *(pytest.param(n, marks=pytest.mark.long) for n in (1, 2))])
 def test_every_moment_is_as_it_was_and_stays_so_while_it_is_retained(seed):
     async def story():
+        history = History(seed)
+        whole = history.store.objects
         for time in range(6, END + 1):
-            history = History(seed)
+            history.store.objects = dict(whole)
             assert await history.read(time) == history.at(time)
 
             kept = [(time, await Reader(history.store).whole_at(Moment(LINE, time)))]
