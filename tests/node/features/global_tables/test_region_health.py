@@ -18,9 +18,9 @@ from stator_node.features.global_tables.region_health import (
 )
 from stator_node.pending import Pending, as_pending, wait
 from stator_node.problems import Problems
+from support.features.quiet_cluster import QuietCluster
 from support.global_tables.virtual_regions import in_regions, linked, strongly_linked
 from support.one_node import item, table_body
-from support.small_cluster import SmallCluster
 from support.virtual_hosts import run
 
 SERVING = "Serving"
@@ -253,7 +253,7 @@ def test_a_cluster_outlives_a_zone_and_its_supervisor_but_not_two_zones():
         return []
 
     async def story():
-        async with SmallCluster() as cluster:
+        async with QuietCluster() as cluster:
             await cluster.create_table()
             table = cluster.catalog.tables["Music"]
             agreement = membership.founded(table, "w", "west", "west:1", 0)

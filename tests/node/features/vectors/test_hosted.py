@@ -21,7 +21,8 @@ from stator_node.features.vectors.searches import CONDITIONS, Searches, in_parti
 from stator_node.pending import wait
 from support import small_cluster, virtual_hosts
 from support.api.control_plane import attributes
-from support.small_cluster import CALLER, CONFIGURATION, FAST, SmallCluster
+from support.features.quiet_cluster import QUIET, QuietCluster
+from support.small_cluster import CALLER, CONFIGURATION
 from support.vectors import keys_of, nearest_by_hand, random_vectors, search, vector, vector_index
 
 QUERY = [1, 0, -1, 0.5]
@@ -53,22 +54,25 @@ def tenant_of(name):
     return TENANTS[int(name.rpartition("-")[2]) % len(TENANTS)]
 
 
-class Things(SmallCluster):
+class Things(QuietCluster):
     async def begin(self):
-        self.vectors = {}
         self._search = Searches(self.view.serving, in_partitions(self.partition_calls))
         definitions = attributes(pk="S", tenant="S")
         await self.create_table(AttributeDefinitions=definitions, VectorIndexes=INDEXES)
-        await self.write(random_vectors(120, 4, seed=1))
+        self.vectors = random_vectors(120, 4, seed=1)
+        await asyncio.gather(*(self.put(*each) for each in self.vectors.items()))
+        await asyncio.sleep(3)
+
+    async def put(self, name, elements):
+        item = {"pk": {"S": name}, "v": vector(*elements), "tenant": {"S": tenant_of(name)}}
+        await self.execute("PutItem", TableName="Music", Item=item)
 
     async def write(self, vectors):
         for name, each in vectors.items():
-            key = {"pk": {"S": name}}
             if each is None:
-                await self.execute("DeleteItem", TableName="Music", Key=key)
+                await self.execute("DeleteItem", TableName="Music", Key={"pk": {"S": name}})
             else:
-                item = key | {"v": vector(*each), "tenant": {"S": tenant_of(name)}}
-                await self.execute("PutItem", TableName="Music", Item=item)
+                await self.put(name, each)
         self.vectors = {name: it for name, it in (self.vectors | vectors).items() if it}
         await asyncio.sleep(3)
 
@@ -146,7 +150,7 @@ def test_halves_that_are_merged_answer_for_both(monkeypatch):
 @pytest.mark.parametrize("fault", ["killed", "rebuilt"])
 def test_the_nearest_replica_answers_rightly_after_it_has_missed_writes(fault):
     async def main():
-        async with Things(settings=replace(FAST, compact_every=5, log_entries_kept=2)) as cluster:
+        async with Things(settings=replace(QUIET, compact_every=5, log_entries_kept=2)) as cluster:
             await cluster.begin()
             await cluster.check()
             nearest = cluster.pods[0]

@@ -12,7 +12,7 @@ from stator_node.features.backups.archive.problems import WatchedObjects
 from stator_node.problems import Problems
 from support.backups.archived_table import ArchivedTable
 from support.backups.memory_store import MemoryBucket, MemoryStore, at_once
-from support.small_cluster import SmallCluster
+from support.features.quiet_cluster import QuietCluster
 from support.virtual_hosts import run
 
 
@@ -88,7 +88,7 @@ async def test_refused_writes_are_named_though_reads_succeed(bucket, objects, pr
 
 def test_the_one_node_that_lacks_the_store_is_named_by_the_archives_status():
     async def story():
-        cluster = SmallCluster()
+        cluster = QuietCluster()
         views = [MemoryBucket() for _ in cluster.pods]
         for pod, view in zip(cluster.pods, views, strict=True):
             view.objects = cluster.object_store.archive.objects

@@ -22,8 +22,8 @@ from stator_node.features.backups.jobs.transfer.import_run import LOGS
 from support import small_cluster, virtual_hosts
 from support.backups.memory_store import MemoryBucket, MemoryStore
 from support.backups.restoring import ITEMS, LATEST, Restoring, in_small_steps
+from support.features.quiet_cluster import QuietCluster
 from support.one_node import table_body
-from support.small_cluster import SmallCluster
 from support.storage.slow_syncs import SlowSyncs
 
 pytestmark = pytest.mark.long
@@ -35,7 +35,7 @@ class Pool(Restoring):
     """Each process reaches the store by itself. `trouble` is awaited with who reads a slice."""
 
     def __init__(self, patch):
-        super().__init__(SmallCluster(object_store=MemoryStore("files")))
+        super().__init__(QuietCluster(object_store=MemoryStore("files")))
         self.cluster, self.bucket = self.process, self.process.object_store.buckets["files"]
         self.reads, self.trouble, self.patch = [], self.nothing, patch
         for pod in self.cluster.pods:

@@ -4,9 +4,9 @@ import asyncio
 
 from stator_node.features.global_tables.replication.cluster import ClusterReplication
 from stator_node.features.global_tables.strong.hosted_member import HostedMember
+from support.features.quiet_cluster import QuietCluster
 from support.global_tables.virtual_regions import Region, in_regions, strongly_linked, until
 from support.one_node import table_body
-from support.small_cluster import SmallCluster
 from support.table_bodies import index
 
 
@@ -22,7 +22,7 @@ async def test_a_global_index_gives_its_region_no_second_member(west, south, mon
 
     monkeypatch.setattr(HostedMember, "run", noted)
     east = Region("east", west.world)
-    async with SmallCluster(carrier=east.carry) as cluster:
+    async with QuietCluster(carrier=east.carry) as cluster:
         east.node = cluster
         await until(lambda: len(cluster.view.fresh()) == 3)
         east.control(cluster.tables, ClusterReplication(cluster.partition_calls))

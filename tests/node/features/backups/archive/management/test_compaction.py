@@ -26,7 +26,7 @@ from support.backups.archived_pool import ArchivedPool
 from support.backups.archived_table import ArchivedTable, away
 from support.backups.memory_store import at_once, requests_to
 from support.backups.scripted_archive import LINE, ScriptedArchive, cover, store_bundle
-from support.small_cluster import SmallCluster
+from support.features.quiet_cluster import QuietCluster
 from support.virtual_hosts import in_virtual_time
 
 
@@ -111,7 +111,7 @@ def test_a_timeline_is_not_settled_while_one_of_its_partitions_has_not_answered(
         return None if archiver.feed.held()[0] else await settled_cover(archiver)
 
     async def story():
-        async with SmallCluster() as cluster:
+        async with QuietCluster() as cluster:
             await cluster.create_table()
             cluster.leader().partitions[1].propose_change(EntryKind.SPLIT, split_body(2**63, 9))
             await cluster.until(lambda: cluster.has_leader(9))

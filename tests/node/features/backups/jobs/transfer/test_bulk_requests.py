@@ -16,7 +16,7 @@ from stator_node.memory import ManualClock
 from support import virtual_hosts
 from support.backups.memory_store import MemoryStore
 from support.bulk_putting import IS_NEW, BulkPutting, boat, boats, counts, lines
-from support.small_cluster import SmallCluster
+from support.features.quiet_cluster import QuietCluster
 
 pytestmark = pytest.mark.long
 
@@ -59,7 +59,7 @@ class Pool(BulkPutting):
 def in_a_pool(story):
     def test(monkeypatch):
         async def main():
-            async with SmallCluster(object_store=MemoryStore("files")) as cluster:
+            async with QuietCluster(object_store=MemoryStore("files")) as cluster:
                 await story(await Pool(cluster).create())
 
         monkeypatch.setattr(bulk_run, "SHARE_BYTES_MIN", 1)
