@@ -24,6 +24,7 @@ class ReplicasInStep:
     def __init__(self, data: Path) -> None:
         self._cluster = cluster_file.read(data / "control")
         self._lock = threading.Lock()
+        self._ends: dict[int, int] | None = None  # what the last look returned
         self._connect()
 
     def _connect(self) -> None:
@@ -37,23 +38,37 @@ class ReplicasInStep:
     def before_reads_of(self, client) -> None:
         """`client`: boto3's, or a `Connection`."""
         if not isinstance(client, Connection):
-            client.meta.events.register("before-call", lambda model, **_: self._before(model.name))
+            client.meta.events.register(
+                "before-parameter-build",
+                lambda model, params, **_: self._before(model.name, params),
+            )
             return
         call = client.call
 
         def waiting_call(operation, body, **headers):
-            self._before(operation)
+            self._before(operation, body)
             return call(operation, body, **headers)
 
         client.call = waiting_call
 
-    def _before(self, operation: str) -> None:
-        if operation in READS:
+    def _before(self, operation: str, body: object) -> None:
+        is_strong = isinstance(body, dict) and body.get("ConsistentRead") is True
+        if operation in READS and not is_strong:
             with self._lock:
-                # Twice: an index may have got entries just after its replicas were looked at.
-                wait_for(lambda: (self._look() and self._look()) or None, "replicas in step")
+                wait_for(lambda: self._are_in_step() or None, "replicas in step")
 
-    def _look(self) -> bool:
+    def _are_in_step(self) -> bool:
+        """It takes two looks: an index may get entries just after its replicas were looked at.
+
+        The last look counts as the first of them if no log has grown since.
+        """
+        before, self._ends = self._ends, self._look()
+        if self._ends not in (None, before):
+            self._ends = self._look()
+        return self._ends is not None
+
+    def _look(self) -> dict[int, int] | None:
+        """Where each partition's log ends, or None while a replica or an index is behind."""
         if time.monotonic() - self._used_at > IDLE_SECONDS_MAX:
             self.close()
             self._connect()
@@ -66,8 +81,9 @@ class ReplicasInStep:
             for said in peer.answer().body["partitions"]
         ]
         last = {partition_id: said["last"] for partition_id, said in held if said["leads"]}
-        return all(
+        are_in_step = all(
             said["applied"] >= last.get(partition_id, 0)
             and not any(lag["records"] for lag in said.get("index_lags", {}).values())
             for partition_id, said in held
         )
+        return last if are_in_step else None
