@@ -145,7 +145,8 @@ def url_of_clock(
     if given:
         yield given
         return
-    options = ("--test-clock", "--zones", request.param)
+    # A pod that learns of a time to live after the clock's move sweeps only in its next round.
+    options = ("--test-clock", "--zones", request.param, "--ttl-round-seconds=0.25")
     server = blackbox.Stator(tmp_path_factory.mktemp("stator"), *options).start()
     yield server.url
     server.stop()
