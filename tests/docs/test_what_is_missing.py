@@ -7,7 +7,6 @@ import pkgutil
 from functools import cache
 from typing import Any
 
-import botocore.session
 import pytest
 
 from docs.pages import ROOT, table_rows
@@ -15,6 +14,7 @@ from stator_core import requests
 from stator_core.features import backups, global_tables
 from stator_core.requests.members.shapes import Structure
 from support.blackbox import Connection
+from support.service_clients import model_of
 
 PAGE = (ROOT / "docs" / "differences.md").read_text(encoding="utf-8")
 SERVICES = ("dynamodb", "dynamodbstreams")
@@ -22,7 +22,7 @@ SERVICES = ("dynamodb", "dynamodbstreams")
 
 @cache
 def model(service: str) -> Any:
-    return botocore.session.get_session().get_service_model(service)
+    return model_of(service)
 
 
 def service_of(operation: str) -> str:

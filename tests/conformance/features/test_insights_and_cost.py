@@ -34,6 +34,7 @@ def server(request, tmp_path_factory):
     server = blackbox.Stator(folder, *options, "--enforce-capacity").start()
     server.zones, server.metrics = request.param, f"http://127.0.0.1:{port}/metrics"
     server.client = client = blackbox.boto3_client(server.url)
+    server.cloudwatch = {each: client_of("cloudwatch", server.url, each) for each in PROTOCOLS}
     try:
         indexes = {
             "GlobalSecondaryIndexes": [index("by-a", "a")],
@@ -86,7 +87,7 @@ def report(server, kind, protocol="json", **index):
     shown = server.client.describe_contributor_insights(TableName="Music", **index)
     (rule,) = (each for each in shown["ContributorInsightsRuleList"] if f"-{kind}-" in each)
     span = {"StartTime": time.time() - 600, "EndTime": time.time() + 60, "Period": 3_600}
-    cloudwatch = client_of("cloudwatch", server.url, protocol)
+    cloudwatch = server.cloudwatch[protocol]
     answer = cloudwatch.get_insight_rule_report(RuleName=rule, MaxContributorCount=2, **span)
     top = [(*each["Keys"], each["ApproximateAggregateValue"]) for each in answer["Contributors"]]
     return answer["AggregateValue"], top
@@ -131,7 +132,7 @@ def test_the_most_throttled_key_has_every_refusal(server):
     (ranking,) = slow["Rankings"]
     assert ranking["Kind"] == "throttled"
     assert ranking["Keys"] == [{"Key": {"pk": {"S": "a"}}, "Count": refusals}]
-    listed = client_of("cloudwatch", server.url).list_metrics()["Metrics"]
+    listed = server.cloudwatch["json"].list_metrics()["Metrics"]
     assert not [each for each in listed if each["MetricName"].startswith("Stator")]
 
 

@@ -7,12 +7,12 @@ import sys
 from pathlib import Path
 from typing import Any
 
-import botocore.session
 from google.protobuf import descriptor_pb2
 from google.protobuf.descriptor import Descriptor, FieldDescriptor
 
 from stator_node.api.generated.stator.v1 import data_pb2
 from stator_node.api.grpc.contract import OPERATIONS, TRANSPARENT
+from support.service_clients import model_of
 
 PROTO = Path(__file__).resolve().parents[4] / "proto"
 
@@ -48,8 +48,7 @@ CODE_AS_TEXT = "stator.v1.BatchStatementError.code"
 
 def test_every_name_of_the_contract_is_dynamodbs() -> None:
     """And every member of DynamoDB's item operations is in it, but for those named above."""
-    session = botocore.session.get_session()
-    models = [session.get_service_model(name) for name in ("dynamodb", "dynamodbstreams")]
+    models = [model_of(name) for name in ("dynamodb", "dynamodbstreams")]
     for name, operation in OPERATIONS.items():
         model = next(each for each in models if name in each.operation_names)
         shapes = model.operation_model(name)

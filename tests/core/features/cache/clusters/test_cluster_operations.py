@@ -2,11 +2,11 @@
 
 from dataclasses import replace
 
-import botocore.session
 import pytest
 from botocore.validate import validate_parameters
 
 from support.cache.dax_clusters import ARN, LOCAL, NEW, POOL, ROLE, Dax
+from support.service_clients import model_of
 
 SHOP = {"ClusterName": "shop"}
 INVALID, CONTRADICTORY = "InvalidParameterValueException", "InvalidParameterCombinationException"
@@ -23,7 +23,7 @@ def test_a_cluster_repeats_its_settings_and_stands_for_the_port():
         NotificationTopicArn="arn:aws:sns:us-east-1:111122223333:t",
     )
 
-    model = botocore.session.get_session().get_service_model("dax")
+    model = model_of("dax")
     validate_parameters(made, model.shape_for("Cluster"))
     assert made == dax.shown("SHOP")
     assert {

@@ -1,15 +1,15 @@
 """The members of `aws dax`, against botocore's model."""
 
-import botocore.session
 import pytest
 
 from stator_core.errors import DynamoDBError
 from stator_core.features.cache.clusters import members
 from support.cache.dax_clusters import NEW, OPERATIONS
+from support.service_clients import model_of
 
 
 def test_every_operation_has_the_members_of_awss_model():
-    model = botocore.session.get_session().get_service_model("dax")
+    model = model_of("dax")
 
     assert set(model.operation_names) == members.MEMBERS.keys() == OPERATIONS.keys()
     for name, (required, others) in members.MEMBERS.items():

@@ -1,13 +1,12 @@
 """The members that are no text are those of botocore's model, in every operation that is served."""
 
-import botocore.session
-
 from stator_core.features.access.accounts.actions import SUBJECTS
 from stator_core.features.access.accounts.members import SHAPES as READ
 from stator_node.api.http.services.definitions import IAM_SHAPES
 from stator_node.api.http.services.definitions import MONITORING_SHAPES as SHAPES
 from stator_node.processes.features import Features
 from support.access.accounts import iam_model
+from support.service_clients import model_of
 
 # Kinds of alarms, and their settings, that are refused.
 NOT_SERVED = {
@@ -34,7 +33,7 @@ def members(name, shape):
 
 
 def test_every_member_has_its_type():
-    model = botocore.session.get_session().get_service_model("cloudwatch")
+    model = model_of("cloudwatch")
     names = [
         name.partition(":")[2] for name in Features().names() if name.startswith("monitoring:")
     ]

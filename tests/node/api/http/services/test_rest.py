@@ -2,12 +2,12 @@
 
 import re
 
-import botocore.session
 import pytest
 
 from stator_core.errors import SerializationException, UnknownOperationException
 from stator_core.features.triggers.members import OPERATIONS
 from stator_node.api.http.services.rest import ROUTES, RestDialect
+from support.service_clients import model_of
 
 MAPPINGS = b"/2015-03-31/event-source-mappings"
 
@@ -17,7 +17,7 @@ def read(method, url, body=b""):
 
 
 def test_each_operation_of_the_model_has_its_route_or_is_refused():
-    model, found = botocore.session.get_session().get_service_model("lambda"), set()
+    model, found = model_of("lambda"), set()
     for name in model.operation_names:
         operation = model.operation_model(name)
         http = operation.http
