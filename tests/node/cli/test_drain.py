@@ -12,6 +12,7 @@ from pathlib import Path
 
 import pytest
 
+from support import forked
 from support.blackbox import free_port
 
 pytestmark = pytest.mark.long
@@ -32,13 +33,7 @@ def status(port: int, path: str) -> int:
 
 
 def stator(*words: str) -> subprocess.CompletedProcess[str]:
-    return subprocess.run(
-        [sys.executable, "-m", "stator_node", *words],
-        capture_output=True,
-        text=True,
-        timeout=WAIT_SECONDS,
-        check=False,
-    )
+    return forked.run(*words, seconds=WAIT_SECONDS)
 
 
 def test_a_node_is_ready_until_it_is_drained(tmp_path: Path) -> None:

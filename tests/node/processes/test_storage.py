@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import os
+import re
 import shutil
 import signal
 import subprocess
-import sys
+import tempfile
 import urllib.error
 import urllib.request
 from collections.abc import Iterator
@@ -16,6 +17,7 @@ import pytest
 
 from stator_node.engine.storage.folder import DataFolder
 from stator_node.processes.node_processes import READY
+from support import forked
 from support.blackbox import free_port, wait_for
 
 STOP_SECONDS = 20.0
@@ -28,24 +30,28 @@ class StatorNode:
         words = ["node", "--folder", str(folder), *options]
         for name, value in {"--cluster-id": "c", "--zone": "z"}.items():
             words += [] if name in options else [name, value]
-        self.process = subprocess.Popen(
-            [sys.executable, "-m", "stator_node", *words],
-            stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE,
-            stderr=subprocess.PIPE,
+        place = Path(tempfile.mkdtemp(dir=folder.parent))
+        self._output, self._errors = place / "output", place / "errors"
+        self.process = forked.start(
+            [forked.STATOR, *words], place, os.environ, self._output, self._errors
         )
+
+    def announced(self) -> re.Match[str]:
+        """The line that it prints once it serves."""
+
+        def look() -> re.Match[str] | None:
+            assert self.process.poll() is None, self._errors.read_text()
+            return READY.match(self._output.read_text())
+
+        return wait_for(look, "the node ready")
 
     def ready(self) -> str:
         """The id of the node, once it serves."""
-        assert self.process.stdout is not None
-        found = READY.match(self.process.stdout.readline().decode())
-        assert found is not None
-        return found[1]
+        return self.announced()[1]
 
     def ended(self) -> tuple[int, str]:
         """Its exit code and what it said at the end."""
-        _, said = self.process.communicate(timeout=STOP_SECONDS)
-        return self.process.returncode, said.decode()
+        return self.process.wait(STOP_SECONDS), self._errors.read_text()
 
 
 @pytest.fixture
@@ -55,7 +61,7 @@ def started(tmp_path: Path) -> Iterator[list[StatorNode]]:
     for each in made:
         if each.process.poll() is None:
             each.process.kill()
-            each.process.communicate()
+            each.process.wait()
 
 
 @pytest.mark.long
@@ -78,19 +84,23 @@ def test_a_folder_is_one_node_and_only_one_process_has_it(
 
 
 @pytest.mark.long
-def test_a_child_ends_with_its_parent(tmp_path: Path, started: list[StatorNode]) -> None:
-    started.append(StatorNode(tmp_path / "node", "--with-parent"))
-    started[0].ready()
+def test_a_child_ends_with_its_parent(tmp_path: Path) -> None:
+    words = [forked.STATOR, "node", f"--folder={tmp_path}", "--cluster-id=c", "--zone=z"]
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
+    with subprocess.Popen([*words, "--with-parent"], **pipes) as child:
+        try:
+            assert READY.match(child.stdout.readline())
+            child.stdin.close()
 
-    assert started[0].ended()[0] == 0, "communicate() has closed its standard input"
+            assert child.wait(STOP_SECONDS) == 0
+        finally:
+            child.kill()
 
 
 @pytest.mark.long
 def test_a_port_that_is_taken_is_named(tmp_path: Path, started: list[StatorNode]) -> None:
     started.append(StatorNode(tmp_path / "first"))
-    assert started[0].process.stdout is not None
-    found = READY.match(started[0].process.stdout.readline().decode())
-    assert found is not None
+    found = started[0].announced()
 
     started.append(StatorNode(tmp_path / "second", "--port", found[3]))
 
