@@ -15,8 +15,10 @@ import functools
 import itertools
 import json
 import ssl
+import tempfile
 from collections.abc import Callable
 from dataclasses import dataclass, field
+from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
 from urllib.parse import parse_qsl
@@ -28,6 +30,7 @@ from kubernetes.aio.client import ApiClient, Configuration
 from stator_operator.kubernetes.api import MERGE_PATCH, METADATA, KubernetesApi
 from stator_operator.kubernetes.connection import AUTHORIZATION, Connection
 from stator_operator.kubernetes.kinds import KINDS, Kind
+from support.machine.certificates import Authority
 
 Object = dict[str, Any]
 Name = tuple[str, str, str]  # plural, namespace, name
@@ -242,10 +245,9 @@ class FakeApi:
         return asked.namespace in ("", namespace) and wanted.items() <= labels.items()
 
     def _list(self, request: web.Request, asked: Asked, kind: Kind) -> web.Response:
+        names = sorted(name for name in self.objects if name[0] == asked.plural)
         found = [
-            body
-            for (plural, _, _), body in sorted(self.objects.items())
-            if plural == asked.plural and self._matches(request, asked, body)
+            body for body in map(self.objects.get, names) if self._matches(request, asked, body)
         ]
         begin = int(request.query.get("continue", "0"))
         more = begin + PAGE < len(found) and "limit" in request.query
@@ -324,13 +326,31 @@ class DirectConnection(Connection):
         self._serve = None
 
 
-@functools.cache  # Each client reads all authorities of the machine.
+class _QuickClient(ApiClient):
+    """Reads successful answers with orjson. Tests over HTTP have the package's own reading."""
+
+    def response_deserialize(self, response_data, response_types_map=None):
+        if response_data.status == 200 and response_data.data.startswith(b"{"):
+            return SimpleNamespace(data=orjson.loads(response_data.data))
+        return super().response_deserialize(response_data, response_types_map)
+
+
+@functools.cache
 def _no_address() -> ApiClient:
-    return ApiClient(Configuration(host=""))
+    return _QuickClient(Configuration(host="", ca_cert_data=_any_authority()))
+
+
+@functools.cache
+def _any_authority() -> str:
+    """A client that is given none reads all authorities of the machine, even for plain HTTP."""
+    with tempfile.TemporaryDirectory() as folder:
+        return Authority(Path(folder), "unused").certificate.read_text()
 
 
 async def configured(address: str, token: str | None = None, **more: Any) -> Configuration:
     """In place of `load_configuration`."""
+    if address.startswith("http:"):
+        more["ca_cert_data"] = _any_authority()
     return Configuration(address, {AUTHORIZATION: f"Bearer {token}"} if token else {}, **more)
 
 

@@ -10,11 +10,11 @@ from __future__ import annotations
 import asyncio
 import copy
 import hashlib
-import json
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from typing import Any
 
+import orjson
 from aiohttp import web
 
 from fake_api import Asked, FakeApi, Object, refusal
@@ -48,7 +48,8 @@ def settle(api: FakeApi) -> None:
     """What controllers and kubelets do, all of it."""
     for found in api.of("StatefulSet"):
         template = found["spec"]["template"]
-        revision = hashlib.sha256(json.dumps(template, sort_keys=True).encode()).hexdigest()[:10]
+        text = orjson.dumps(template, option=orjson.OPT_SORT_KEYS)
+        revision = hashlib.sha256(text).hexdigest()[:10]
         generation = found["metadata"]["generation"]
         status = {"observedGeneration": generation, "updateRevision": revision}
         if found.get("status") != status:

@@ -155,6 +155,7 @@ class Kept:
         self, server: FakeApi, cluster: SmallCluster, archive: bool = False, **features
     ) -> None:
         self.server = server
+        self.look_seconds_max = 8 * LOOK_SECONDS
         self.cluster = cluster
         self.supervisor = RealSupervisor(cluster, archive, **features)
         self.woken: list[Key] = []
@@ -229,12 +230,14 @@ class Kept:
 
     async def until(self, is_so: Callable[[], object], name: str = "music") -> None:
         """Look at a table again and again, as the queue would."""
+        pause = LOOK_SECONDS
         async with asyncio.timeout(PATIENCE_SECONDS):
             while True:
                 await self.reconcile(Key("Table", NAMESPACE, name))
                 if is_so():
                     return
-                await asyncio.sleep(LOOK_SECONDS)
+                await asyncio.sleep(pause)
+                pause = min(2 * pause, self.look_seconds_max)
 
     async def until_rest(self, name: str = "music") -> None:
         """Until the object says that all is as it is wanted."""

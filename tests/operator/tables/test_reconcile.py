@@ -10,7 +10,7 @@ from aiohttp import web
 
 from fake_api import Asked, refusal
 from fake_cluster import pool_body
-from real_supervisor import NAMESPACE, Kept, play
+from real_supervisor import LOOK_SECONDS, NAMESPACE, Kept, play
 from stator_core.features.operator_api.specs.desired_table import body_of
 from stator_node.features.operator_api.tables import OperatorTables
 from stator_operator import naming
@@ -282,6 +282,7 @@ async def until_well(kept: Kept) -> None:
 @pytest.mark.parametrize("after", [False, True])
 def test_an_operator_that_is_killed_at_any_write_arrives(after: bool) -> None:
     async def scene(kept: Kept) -> None:
+        kept.look_seconds_max = LOOK_SECONDS  # So every passing state is written to the status.
         for number in range(1, WRITES_MAX):
             kept.put_table(deletionPolicy="Delete", tags=TAGS)
             was_killed = await until_rest_killed_at(kept, number, after=after)
