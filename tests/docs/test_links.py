@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import re
 from pathlib import Path
 
@@ -21,6 +22,7 @@ def test_links_lead_somewhere(page: Path) -> None:
     assert [target for target in targets(page) if not target.exists()] == []
 
 
+@functools.cache
 def anchors(page: Path) -> set[str]:
     """Of its headings, as forges make them."""
     text = re.sub(r"(?ms)^```.*?^```", "", page.read_text(encoding="utf-8"))

@@ -25,12 +25,12 @@ CHART = ROOT / "charts" / "stator"
 FOLDERS = (ROOT / "crds", CHART / "crds")
 
 
-@pytest.mark.parametrize("folder", FOLDERS, ids=["crds", "chart"])
 @pytest.mark.parametrize("resource", RESOURCES, ids=lambda each: each.kind)
-def test_the_committed_file_is_what_is_generated(resource: Resource, folder: Path) -> None:
-    committed = (folder / file_name(resource)).read_text(encoding="utf-8")
+def test_the_committed_file_is_what_is_generated(resource: Resource) -> None:
+    generated = text_of(resource)
 
-    assert committed == text_of(resource), "run `make crds`"
+    for path in (folder / file_name(resource) for folder in FOLDERS):
+        assert path.read_text(encoding="utf-8") == generated, f"{path}: run `make crds`"
 
 
 @pytest.mark.parametrize("folder", FOLDERS, ids=["crds", "chart"])

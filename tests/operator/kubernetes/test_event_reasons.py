@@ -57,7 +57,8 @@ def test_every_reason_to_wait_is_told() -> None:
     reasons = {
         argument.value
         for path in FOLDER.rglob("*.py")
-        for node in ast.walk(ast.parse(path.read_text()))
+        if "Waiting(" in (source := path.read_text())
+        for node in ast.walk(ast.parse(source))
         if isinstance(node, ast.Call)
         and isinstance(node.func, ast.Name)
         and node.func.id == "Waiting"

@@ -7,6 +7,7 @@ items.
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections.abc import Iterator
 from typing import Any
 
@@ -69,8 +70,9 @@ class StoredTable:
         family = sorted(self.families[range_read.family])
         for start, end in range_read.ranges:
             sought = start
-            for key in reversed(family) if range_read.reverse else family:
-                if not start <= key < end or (key < sought and not range_read.reverse):
+            within = family[bisect_left(family, start) : bisect_left(family, end)]
+            for key in reversed(within) if range_read.reverse else within:
+                if key < sought and not range_read.reverse:
                     continue
                 if range_read.interleaved and (seek := range_read.seek(key)) is not None:
                     assert seek > key

@@ -194,7 +194,7 @@ def test_an_escaped_value_begins_with_the_escape_of_what_it_begins_with(content,
 @pytest.mark.parametrize("total_segments", [1, 2, 3, 7, 1000, 999_999, 1_000_000])
 def test_segments_tile_the_hash_space(total_segments) -> None:
     chosen = {0, 1, total_segments // 2, total_segments - 2, total_segments - 1}
-    for segment in sorted(chosen & set(range(total_segments))):
+    for segment in sorted(each for each in chosen if 0 <= each < total_segments):
         start, end = segment_bounds(segment, total_segments)
         assert start < end
         assert segment_of(start, total_segments) == segment
