@@ -21,6 +21,8 @@ console = $(if $(filter 0,$(CONSOLE)),,--console-port $$(($(PORT) ? $(PORT) + 3 
 FUNCTIONS := $(foreach each,$(FUNCTION),'$(each)')
 # Peers that tests and benchmarks compare with are built once, outside the tree.
 export STATOR_CACHE ?= $(HOME)/.cache/stator
+# Hypothesis takes seconds to make its tables of Unicode.
+export HYPOTHESIS_STORAGE_DIRECTORY ?= $(STATOR_CACHE)/hypothesis
 
 BIN := .venv/bin
 DYNOXIDE := $(STATOR_CACHE)/dynoxide-3.2.0/bin/dynoxide

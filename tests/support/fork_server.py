@@ -5,7 +5,6 @@ code or null for a process id. It has one thread and never serves, so a child in
 imported modules and templates. When its input ends, it kills the children that still run.
 """
 
-import functools
 import gc
 import importlib
 import json
@@ -34,7 +33,6 @@ def import_below(package):
                 import_below(imported)
 
 
-@functools.cache
 def compile_templates():
     """Every console compiles all of its templates at its start. Here that is done once."""
     from stator_node.features.console.web import rendering
@@ -42,7 +40,6 @@ def compile_templates():
     templates = rendering.environment()
     for name in templates.list_templates():
         templates.get_template(name)
-    rendering.environment = lambda: templates
 
 
 def fork_when_asked():

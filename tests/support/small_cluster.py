@@ -13,7 +13,7 @@ import asyncio
 import random
 from collections.abc import Callable
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Any
 
@@ -55,6 +55,7 @@ from support.engine.scripted_links import LoopClock
 from support.virtual_hosts import ExecutorSyncs
 
 FAST = Settings(election_timeout=200, heartbeat_interval=40, clock_drift_max=20, quiesce_after=0)
+QUIET = replace(FAST, quiesce_after=2 * FAST.election_timeout)
 CONFIGURATION = Configuration(dead_node_seconds=1.0, settled_seconds=0.1, merges=False)
 CALLER = Caller("key", "111122223333", "us-east-1", "localhost:8000")
 CLUSTER = "cluster-of-the-test"
@@ -323,3 +324,10 @@ class SmallCluster:
         """One request to one pod."""
         data = body if isinstance(body, bytes) else orjson.dumps(body)
         return await wait(self.links.request(node_id, partition_id, operation, 0, data, 5.0))
+
+
+class QuietCluster(SmallCluster):
+    """Its idle partitions stop their heartbeats, as in production. That halves a wait's cost."""
+
+    def __init__(self, nodes=3, settings=QUIET, **options):
+        super().__init__(nodes, settings, **options)

@@ -18,9 +18,9 @@ from stator_node.features.global_tables.region_health import (
 )
 from stator_node.pending import Pending, as_pending, wait
 from stator_node.problems import Problems
-from support.features.quiet_cluster import QuietCluster
 from support.global_tables.virtual_regions import in_regions, linked, strongly_linked
 from support.one_node import item, table_body
+from support.small_cluster import QuietCluster
 from support.virtual_hosts import run
 
 SERVING = "Serving"

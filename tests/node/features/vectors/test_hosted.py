@@ -21,8 +21,7 @@ from stator_node.features.vectors.searches import CONDITIONS, Searches, in_parti
 from stator_node.pending import wait
 from support import small_cluster, virtual_hosts
 from support.api.control_plane import attributes
-from support.features.quiet_cluster import QUIET, QuietCluster
-from support.small_cluster import CALLER, CONFIGURATION
+from support.small_cluster import CALLER, CONFIGURATION, QUIET, QuietCluster
 from support.vectors import keys_of, nearest_by_hand, random_vectors, search, vector, vector_index
 
 QUERY = [1, 0, -1, 0.5]

@@ -12,7 +12,7 @@ from stator_node.features.backups.archive.problems import WatchedObjects
 from stator_node.problems import Problems
 from support.backups.archived_table import ArchivedTable
 from support.backups.memory_store import MemoryBucket, MemoryStore, at_once
-from support.features.quiet_cluster import QuietCluster
+from support.small_cluster import QuietCluster
 from support.virtual_hosts import run
 
 

@@ -22,8 +22,8 @@ from stator_node.features.backups.jobs.transfer.import_run import LOGS
 from support import small_cluster, virtual_hosts
 from support.backups.memory_store import MemoryBucket, MemoryStore
 from support.backups.restoring import ITEMS, LATEST, Restoring, in_small_steps
-from support.features.quiet_cluster import QuietCluster
 from support.one_node import table_body
+from support.small_cluster import QuietCluster
 from support.storage.slow_syncs import SlowSyncs
 
 pytestmark = pytest.mark.long

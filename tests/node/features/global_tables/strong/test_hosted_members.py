@@ -4,9 +4,9 @@ import asyncio
 
 from stator_node.features.global_tables.replication.cluster import ClusterReplication
 from stator_node.features.global_tables.strong.hosted_member import HostedMember
-from support.features.quiet_cluster import QuietCluster
 from support.global_tables.virtual_regions import Region, in_regions, strongly_linked, until
 from support.one_node import table_body
+from support.small_cluster import QuietCluster
 from support.table_bodies import index
 
 

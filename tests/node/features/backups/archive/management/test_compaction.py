@@ -26,7 +26,7 @@ from support.backups.archived_pool import ArchivedPool
 from support.backups.archived_table import ArchivedTable, away
 from support.backups.memory_store import at_once, requests_to
 from support.backups.scripted_archive import LINE, ScriptedArchive, cover, store_bundle
-from support.features.quiet_cluster import QuietCluster
+from support.small_cluster import QuietCluster
 from support.virtual_hosts import in_virtual_time
 
 

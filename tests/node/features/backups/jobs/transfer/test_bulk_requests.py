@@ -16,7 +16,7 @@ from stator_node.memory import ManualClock
 from support import virtual_hosts
 from support.backups.memory_store import MemoryStore
 from support.bulk_putting import IS_NEW, BulkPutting, boat, boats, counts, lines
-from support.features.quiet_cluster import QuietCluster
+from support.small_cluster import QuietCluster
 
 pytestmark = pytest.mark.long
 
