@@ -34,6 +34,19 @@ def test_a_shard_that_fails_or_dies_fails_the_run(shard, fault, capfd):
     assert capfd.readouterr().out.endswith("1 of 2 shards FAILED: see above\n")
 
 
+def test_a_failure_is_explained_and_counts_even_if_it_passes_the_second_time(capfd):
+    Path("test_a.py").write_text("def test(): assert 6 * 7 == len('abc')")
+    Path("test_b.py").write_text(
+        "import os\ndef test(): assert os.path.isdir('b') or os.mkdir('b')"
+    )
+
+    assert shards.run(1, ["test_a.py", "test_c.py"]) == 1
+    assert "where 3 = len('abc')" in capfd.readouterr().out
+    assert Path("ran").read_text() == "c"
+    assert shards.run(1, ["test_b.py"]) == 1
+    assert "1 passed" in capfd.readouterr().out
+
+
 def test_a_shard_may_be_empty_but_not_all():
     assert shards.run(2, ["-k", "test_a.py"]) == 0
     assert shards.run(2, ["-k", "nothing"]) == shards.NO_TESTS

@@ -2,6 +2,9 @@
 
 With xdist, every worker collects all tests and sends each report to a controller. For many thousand
 tests of a few milliseconds, that takes a sixth of the time. Slower tests use xdist, which balances.
+
+Rewriting all `assert` statements would take a fifteenth of a first run. So a failure shows its
+local variables, and is then run again with rewriting. It stays a failure whatever that run says.
 """
 
 import subprocess
@@ -10,7 +13,9 @@ import tempfile
 import zlib
 from contextlib import ExitStack
 
-NO_TESTS = 5  # pytest's exit code
+TESTS_FAILED, NO_TESTS = 1, 5  # pytest's exit codes
+FIRST = ["--assert=plain", "--showlocals"]
+AGAIN = ["--last-failed", "--last-failed-no-failures=none", "--maxfail=3"]
 
 
 def pytest_addoption(parser):
@@ -29,16 +34,24 @@ def run(count, arguments):
     """Return the exit code. The first shard shows its progress, and the others print after it."""
     pytest = [sys.executable, "-m", "pytest", "-p", "support.shards", *arguments]
     with ExitStack() as stack:
+        caches = stack.enter_context(tempfile.TemporaryDirectory())  # for `--last-failed`
+        commands = [
+            [*pytest, f"--shard={number}/{count}", "-o", f"cache_dir={caches}/{number}"]
+            for number in range(count)
+        ]
         others = []
-        for number in range(1, count):
+        for command in commands[1:]:
             output = stack.enter_context(tempfile.TemporaryFile())
-            command = [*pytest, f"--shard={number}/{count}"]
-            others.append((subprocess.Popen(command, stdout=output, stderr=output), output))
-        codes = [subprocess.call([*pytest, f"--shard=0/{count}"])]
+            others.append((subprocess.Popen(command + FIRST, stdout=output, stderr=output), output))
+        codes = [subprocess.call(commands[0] + FIRST)]
         for process, output in others:
             codes.append(process.wait())
             output.seek(0)
             print(output.read().decode(errors="replace"), end="", flush=True)
+        for command, code in zip(commands, codes, strict=True):
+            if code == TESTS_FAILED:
+                print("The failures again, with the values in their assertions:", flush=True)
+                subprocess.call(command + AGAIN)
     if failed := [code for code in codes if code not in (0, NO_TESTS)]:
         print(f"{len(failed)} of {count} shards FAILED: see above")
         return 1
