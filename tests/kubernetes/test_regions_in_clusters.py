@@ -52,6 +52,15 @@ class Region:
         with self.entered():
             self.pool.kubectl.apply(*objects, namespace=self.pool.namespace)
 
+    def delete_all(self, kinds):
+        def are_gone():
+            self.operator.restart_after_lost_lease()
+            return time.sleep(0.5) if self.kubectl("get", kinds, "--output=name").strip() else True
+
+        self.kubectl("delete", kinds, "--all", "--wait=false")
+        with self.entered():
+            wait_for(are_gone, f"{self.name} has no {kinds}", LIFE_SECONDS)
+
     def until(self, reason):
         def is_said():
             self.operator.restart_after_lost_lease()
@@ -202,7 +211,7 @@ def regions(clusters, network, stator_image, tmp_path):
             )
         assert not any("the reconcile failed" in each.says() for each in operators)
         # The first cluster stays for other tests, and finalizers need the operator.
-        made[0].kubectl("delete", "storagepools,globaltables,tables", "--all")
+        made[0].delete_all("storagepools,globaltables,tables")
 
 
 @pytest.mark.timeout(900, func_only=True)
@@ -241,7 +250,7 @@ def test_no_item_is_lost_or_comes_back_whatever_happens_to_a_region(regions, net
     with ledger.written(staying):
         more_writes(staying)
         assert last.items() == kept
-        last.kubectl("delete", "globaltables,tables", "--all")
+        last.delete_all("globaltables,tables")
         last.apply(TABLE)
         list_regions(regions, regions)
         until_active(regions)

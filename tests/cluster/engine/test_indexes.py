@@ -58,7 +58,7 @@ def writing(client: Any, name: str, keys: int) -> Iterator[None]:
 
     def write() -> None:
         for number in itertools.count():
-            if ended.is_set():
+            if ended.is_set() and number >= keys:  # Every key has its turn, even on a busy machine.
                 return
             try:
                 if number % 11 == 10:

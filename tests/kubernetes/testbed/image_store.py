@@ -6,6 +6,7 @@ Unpacking takes twelve seconds of a processor, and a run of the tests starts twe
 from __future__ import annotations
 
 import functools
+import shutil
 import subprocess
 import tempfile
 from pathlib import Path
@@ -32,14 +33,27 @@ disabled_plugins = ["io.containerd.grpc.v1.cri", "io.containerd.internal.v1.opt"
 @functools.cache
 def image_store() -> Path:
     """containerd's folder with the small images, today's, and each release's. Raises Missing."""
-    archives = [*sorted(basic_images().glob("*.tar")), stator_archive()]
+    archives = sorted(basic_images().glob("*.tar"))
     archives += [
         stator_archive(RELEASED.format(each), releases.source(each)) for each in releases.RELEASES
     ]
     version = subprocess.check_output([found("containerd"), "--version"], text=True)
-    store = kept("unpacked", f"{version}{archives}", functools.partial(_unpack, archives))
+    # Only today's image differs from commit to commit, so the others are unpacked once.
+    older = kept("older-images", f"{version}{archives}", functools.partial(_unpack, archives))
+    keep_newest(older, STORES_KEPT)
+    todays = stator_archive()
+    store = kept("unpacked", f"{older}{todays}", functools.partial(_add, older, todays))
     keep_newest(store, STORES_KEPT)
     return store
+
+
+def _add(older: Path, archive: Path, root: Path) -> None:
+    """Layers never change, so they are linked. containerd writes to its databases."""
+    subprocess.run(["cp", "--archive", "--link", f"{older}/.", root], check=True)
+    for database in older.glob("*/*.db"):
+        (own := root / database.relative_to(older)).unlink()
+        shutil.copy(database, own)
+    _unpack([archive], root)
 
 
 def _unpack(archives: list[Path], root: Path) -> None:

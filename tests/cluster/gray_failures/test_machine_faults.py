@@ -26,6 +26,7 @@ from support.blackbox import Stator, boto3_client, boto3_streams, wait_for
 SLOW_SECONDS = 1.0  # for each sync, so a handful of writes in a second go through such a disk
 MORE = 300  # successes: more than a slow disk lets through in the time that they may take
 PAUSE_SECONDS = 0.016  # of each client, so that those take a few seconds
+PATIENCE_SECONDS = 90.0  # for them while no disk is slow, when their rate is only the machine's
 HOUR = 3_600.0
 
 
@@ -176,7 +177,7 @@ def test_the_slow_disk_of_a_leader_holds_writes_up_and_loses_none(
         load.wait_for_success()
         faults.slow_disk(zone, 0)
         hurt.wait_until_whole()
-        load.wait_for_success(count=MORE)
+        load.wait_for_success(PATIENCE_SECONDS, MORE)
         print(f"the leader's disk slow: {load.longest_pause(began):.2f} s without a write")
 
 
@@ -187,19 +188,19 @@ def test_wall_clocks_that_jump_change_nothing(
     with under_load(hurt, tmp_path, seed=62, pause=PAUSE_SECONDS) as load:
         ahead = hurt.leader_zone()
         faults.wall_clock(ahead, HOUR)
-        load.wait_for_success(count=MORE)
+        load.wait_for_success(PATIENCE_SECONDS, MORE)
         wait_for(lambda: "ClockWrong" in hurt.written or None, "the node to be named")
         partition_id = hurt.partitions()[0]["partition_id"]
         behind = hurt.follower_zone()
         faults.wall_clock(behind, -HOUR)
         hurt.ask("transfer", f"{partition_id}", behind)
-        load.wait_for_success(count=MORE)
+        load.wait_for_success(PATIENCE_SECONDS, MORE)
         hurt.kill_node(hurt.leader_zone())
         load.wait_for_success()
         for zone in (ahead, behind):
             faults.wall_clock(zone, 0)
         hurt.wait_until_whole()
-        load.wait_for_success(count=MORE)
+        load.wait_for_success(PATIENCE_SECONDS, MORE)
     times = [each["dynamodb"]["ApproximateCreationDateTime"] for each in records_of(hurt)]
     assert times == sorted(times)
     assert times[-1].timestamp() < time.time() + 60
