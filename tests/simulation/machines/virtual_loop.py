@@ -162,6 +162,8 @@ class NodeLoop(asyncio.AbstractEventLoop):
         except Exception as error:  # noqa: BLE001  # Whatever it is, it is the run's end.
             self.world.fail(self.node.name, "a callback raised", error)
         finally:
+            # A failed task is reported when it is freed. Its traceback keeps this frame alive.
+            handle = callback = None
             self.in_turn = False
             asyncio._set_running_loop(before)
         if ready:

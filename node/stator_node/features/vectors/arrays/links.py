@@ -88,7 +88,7 @@ def _is_graph(levels: NDArray[np.int32], neighbours: NDArray[np.int32]) -> bool:
     if len(neighbours) != rows.sum() or neighbours.min() < -1 or neighbours.max() >= len(levels):
         return False
     needed = np.arange(len(neighbours)) - (rows.cumsum() - rows).repeat(rows)
-    reached = np.append(levels, LEVELS_MAX)[neighbours]
+    reached = np.append(levels, np.int32(LEVELS_MAX))[neighbours]
     return bool((reached >= needed[:, None]).all())
 
 

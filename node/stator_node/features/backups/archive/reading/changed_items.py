@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import shutil
 import sqlite3
+import weakref
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -69,6 +70,7 @@ class ChangedItems:
         with _as_os_error():
             # The garbage collector may close it, in any thread.
             self._database = sqlite3.connect(file or ":memory:", check_same_thread=False)
+            weakref.finalize(self, self._database.close)
             self._database.executescript(_BEGIN)
 
     def note(self, changes: Iterable[Change]) -> None:
