@@ -46,8 +46,8 @@ OF_ENDED_NODE: Final = (
     "rebuilt from peers."
 )
 OF_RUNNING_NODE: Final = (
-    "Each replica that meets the damage is rebuilt from its peers. If this lasts or returns, "
-    "replace the volume."
+    "Each replica that meets the damage is rebuilt once its peers are a majority. If this lasts "
+    "or returns while all other nodes are well, replace the volume."
 )
 OF_SUPERVISOR: Final = (
     "The folder is a copy of what the storage nodes hold: move it away, or delete the pod."

@@ -227,11 +227,8 @@ class _Workers:
 
 
 def _damage_watch(node: Node, folder: Path) -> damaged_files.DamageWatch:
-    def is_mended() -> bool:
-        return not any(each.rebuilding for each in node.host.partitions.values())
-
     advice = damaged_files.OF_RUNNING_NODE
-    return damaged_files.DamageWatch(node.host.problems, folder, advice, is_mended)
+    return damaged_files.DamageWatch(node.host.problems, folder, advice, lambda: node.host.is_whole)
 
 
 async def _refuse_a_twin(settings: NodeSettings, identity: NodeIdentity) -> None:

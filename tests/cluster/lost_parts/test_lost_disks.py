@@ -5,21 +5,24 @@ from __future__ import annotations
 import signal
 import time
 from collections.abc import Iterator
+from contextlib import closing
 from pathlib import Path
 
 import pytest
 
-from cluster.copies import items_of
+from cluster.copies import assert_copies_agree, items_of
 from cluster.load import under_load, write_much
 from cluster.zones import TABLE, Zones
 from stator_node.engine.storage.rocksdb import RocksItemStore
-from support.blackbox import boto3_client, wait_for
+from support.blackbox import Connection, wait_for
 from support.storage.damaged_files import flip
 from support.storage.small_disks import mounted
 
 DISK_BYTES = 96 * 1024 * 1024
 BALLAST = "ballast"
 FULL_SECONDS = 3.0
+ITEMS = 600
+REBUILT = "rebuilt from its peers"
 FIRST_TABLE = 1  # its identifier in stored keys
 
 
@@ -97,30 +100,39 @@ def small_disk(tmp_path: Path) -> Iterator[Zones]:
 
 
 def test_damaged_bytes_are_read_from_a_peer_and_replaced(zones: Zones, tmp_path: Path) -> None:
-    """In the gateway's own zone, where every eventual read goes first."""
-    write_much(zones, entries=600)
-    client = boto3_client(zones.url)
+    """In the gateway's own zone, where every eventual read goes first.
+
+    Another zone is away meanwhile, and comes back without its disk, so the damaged replica is
+    needed for the majority.
+    """
+    write_much(zones, entries=ITEMS)
+    assert_copies_agree(zones)
+    lost = zones.node_id("zone-3")
     with under_load(zones, tmp_path, seed=33) as load:
-        with zones.held_down("zone-1", how=signal.SIGTERM):
-            damage_items(zones.node_folder("zone-1"))
-        zones.wait_until_whole()
-        deadline = time.monotonic() + 30
-        while "rebuilt from its peers" not in zones.written:
-            for number in range(600):
-                key = {"pk": {"S": f"item-{number}"}}
-                assert "Item" in client.get_item(TableName=TABLE, Key=key), number
-            assert time.monotonic() < deadline, "nobody has noticed the damage"
-        began = time.monotonic()
+        with zones.held_down("zone-3"):
+            zones.lose_disk("zone-3")
+            with zones.held_down("zone-1", how=signal.SIGTERM):
+                damage_items(zones.node_folder("zone-1"))
+            wait_for(lambda: "the repair waits" in zones.written or None, "damage is found", 60)
+            read_all(zones)
+            load.wait_for_success()
+        wait_for(lambda: zones.node_id("zone-3") != lost or None, "another node", 30)
+        zones.wait_until_without(lost)
+        wait_for(lambda: REBUILT in zones.written or None, "the repair", 30)
         items_of(zones, "zone-1", zones.partitions()[0])  # It serves again.
         zones.wait_until_whole()
         load.wait_for_success()
-        print(f"damaged bytes: whole again {time.monotonic() - began:.1f} s after they were found")
-    before = zones.written.count("rebuilt from its peers")
-    for number in range(600):
-        key = {"pk": {"S": f"item-{number}"}}
-        assert "Item" in client.get_item(TableName=TABLE, Key=key), number
-    client.close()
-    assert zones.written.count("rebuilt from its peers") == before
+    before = zones.written.count(REBUILT)
+    read_all(zones)
+    assert zones.written.count(REBUILT) == before
+
+
+def read_all(zones: Zones) -> None:
+    with closing(Connection(zones.url)) as connection:
+        for number in range(ITEMS):
+            key = {"pk": {"S": f"item-{number}"}}
+            answer = connection.call("GetItem", {"TableName": TABLE, "Key": key})
+            assert "Item" in answer.body, (number, answer)
 
 
 def damage_items(folder: Path) -> None:

@@ -19,6 +19,7 @@ from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.transactions import memo_sweep
 from stator_node.engine.transactions.recovery import LOCK_SECONDS_MAX, ROUND_SECONDS
 from stator_node.engine.transport.links import SILENT_SWEEPS_MAX, SWEEP_SECONDS
+from stator_node.interfaces import StorageDamaged
 
 ANY = ""
 ABORTED_SECONDS = LOCK_SECONDS_MAX + 2 * ROUND_SECONDS
@@ -108,6 +109,13 @@ class TargetedFaults:
                 host = node.product.host
                 node.loop.call_soon(host.guard, hosted, partial(host.rebuild, hosted))
         return self.doze(moment)
+
+    def damage(self, moment: Moment) -> float:
+        """Any replicas of the participant meet damaged items together, even all."""
+        for node, hosted in self._bank.cluster.hosted():
+            if hosted.partition_id == self._participant and self._chance.random() < 0.6:
+                node.loop.call_soon(node.product.host.repair, hosted, StorageDamaged("a block"))
+        return 0.2
 
     def usurp(self, moment: Moment) -> float:
         """A leader hands over, and does not hear that it has a successor."""

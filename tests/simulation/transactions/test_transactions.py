@@ -7,12 +7,14 @@ from __future__ import annotations
 
 import re
 from collections import Counter
+from dataclasses import replace
 
 import pytest
 
 from simulation.machines.world import SimulationFailed
 from simulation.transactions import transaction_run
 from simulation.transactions.left_out_rules import RULES
+from simulation.transactions.targeted_faults import ANY
 from simulation.transactions.transaction_run import PLOTS, plot_of
 from support.variants import thorough_but
 
@@ -52,6 +54,15 @@ def test_a_rule_that_is_left_out_is_found_out(name: str, monkeypatch: pytest.Mon
     seeds = sorted(SEEDS, key=lambda seed: plot_of(seed) != rule.plot)
 
     assert any(re.search(rule.harm, failure_of(seed)) for seed in seeds)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("plot", ["storm", "reshaping", "succession"])
+def test_every_promise_holds_while_replicas_meet_damage_together(plot, monkeypatch):
+    ambushes = [(ANY, "damage"), ("DECIDE sent", "damage")]
+    monkeypatch.setitem(PLOTS, plot, replace(PLOTS[plot], ambushes=ambushes))
+
+    assert transaction_run.run(list(PLOTS).index(plot)).faults["damage"]
 
 
 def failure_of(seed: int) -> str:

@@ -64,8 +64,7 @@ class PartitionCall(Pending[bytes]):
     """One request under way, and its result.
 
     A gateway makes one for every request, and nearly all end with their first answer. To allocate
-    no
-    other object, the call is both the link's callback and the `Pending` that the server listens to.
+    nothing else, the call is both the link's callback and the `Pending` that the server listens to.
     """
 
     __slots__ = (

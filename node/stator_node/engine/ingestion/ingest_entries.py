@@ -156,7 +156,7 @@ class IngestEntries:
                         return
                 except StorageDamaged as error:
                     if is_next():
-                        host.guard(hosted, host.repair, hosted, error)
+                        host.repair(hosted, error, at_once=True)
                 except StorageFailed as error:
                     if said != (said := str(error)):
                         logger.warning("partition %d waits: %s", hosted.partition_id, error)

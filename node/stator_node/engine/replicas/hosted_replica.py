@@ -75,6 +75,7 @@ class HostedReplica:
         self.received = record.received
         self.whole_since = 0  # the walker's mark when a snapshot's last entries were written
         self.rebuilding = record.needs_snapshot is not None  # paused, and waiting for a snapshot
+        self.asks_to_pause = False  # It is damaged, and may begin to rebuild (`rebuilding.py`).
         self.commit = RaftCommit(
             replica_context.store,
             lambda: replica_context.process_soon(self),

@@ -21,6 +21,7 @@ from stator_core.engine.partitions.changes import KINDS as OF_THE_PARTITION
 from stator_core.engine.partitions.state import PartitionState
 from stator_core.model.formats import raft_message_format
 from stator_core.model.formats.entry_format import EntryKind, EntryRefused
+from stator_core.model.formats.log_format import LogDamaged
 from stator_core.model.formats.raft_message_format import MessageGarbled, decode_batch
 from stator_core.model.tables.table import Table
 from stator_core.problems import forbid_leading
@@ -38,8 +39,8 @@ from stator_node.engine.replicas.context import Applier
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.lifecycle import ReplicaLifecycle
 from stator_node.engine.replicas.outbox import Outbox
+from stator_node.engine.replicas.rebuilding import DamagedReplicas, SnapshotRequests
 from stator_node.engine.replicas.registration import check_free
-from stator_node.engine.replicas.snapshot_requests import SnapshotRequests
 from stator_node.engine.replicas.snapshot_resources import SnapshotResources
 from stator_node.engine.replicas.snapshots import Snapshots
 from stator_node.engine.replicas.sync_loop import SyncLoop
@@ -108,9 +109,9 @@ class ReplicaHost:
         self.on_changed: Callable[[HostedReplica], None] = lambda _: None
         self.on_feed_changed: Callable[[HostedReplica], None] = lambda _: None
         self.on_open: Callable[[HostedReplica], None] = lambda _: None
+        self.on_damage: Callable[[Exception], None] = lambda _: None
         # Called when the disk refuses a replica's write. Memory is then ahead of the disk, so the
         # pod must end, and restart from what is stored.
-        self.on_damage: Callable[[Exception], None] = lambda _: None
         self.on_storage_failed: Callable[[StorageFailed], None] = lambda _: None
         self._dirty: dict[int, HostedReplica] = {}
         self._to_apply: list[HostedReplica] = []
@@ -134,6 +135,7 @@ class ReplicaHost:
         self.lifecycle: ReplicaLifecycle = ReplicaLifecycle(self)
         self.snapshot_resources: SnapshotResources = SnapshotResources(self)
         self.snapshots: Snapshots = Snapshots(self.snapshot_resources, self.lifecycle)
+        self._damaged: DamagedReplicas = DamagedReplicas(self.snapshot_resources)
         self.appliers: dict[EntryKind, Applier[HostedReplica]] = {}
 
     def register(self, kind: EntryKind, applier: Applier[HostedReplica]) -> None:
@@ -145,6 +147,11 @@ class ReplicaHost:
     def timed(self) -> int:
         """How many partitions each tick looks at."""
         return len(self._timed)
+
+    @property
+    def is_whole(self) -> bool:
+        """Whether no replica is being rebuilt, or waits for that."""
+        return not (self._damaged.waiting or any(it.rebuilding for it in self.partitions.values()))
 
     def served(self) -> float:
         """Return a growing count of clients' work. Entries stand in for a follower's writes."""
@@ -170,6 +177,7 @@ class ReplicaHost:
         """Stop all work, because the process is about to end."""
         self._stopped = True
         self.snapshots.stop()
+        self._damaged.stop()
 
     def resign_all(self) -> None:
         """Give up every leadership at once, because this pod cannot go on."""
@@ -190,11 +198,16 @@ class ReplicaHost:
 
     # Running replicas.
 
-    def repair(self, hosted: HostedReplica, damage: Exception) -> None:
-        """Report that a replica holds other bytes than were written, and rebuild it."""
+    def repair(self, hosted: HostedReplica, damage: Exception, *, at_once: bool = False) -> None:
+        """Report that a replica holds other bytes than were written, and have it rebuilt.
+
+        It stays a follower while the partition needs its vote (`rebuilding.py`). `at_once` is for a
+        replica that cannot apply its log, or whose reads would be wrong without failing.
+        """
         logger.error("partition %d: %s", hosted.partition_id, damage)
         self.on_damage(damage)
-        self.rebuild(hosted)
+        if not hosted.rebuilding:
+            self.guard(hosted, self.rebuild if at_once else self._damaged.add, hosted)
 
     def rebuild(self, hosted: HostedReplica) -> None:
         """Stop trusting a replica's state, and pause it until a peer has sent a snapshot."""
@@ -441,6 +454,8 @@ class ReplicaHost:
         self._timed.add(hosted.partition_id)
         try:
             return work(*arguments)
+        except LogDamaged as damage:
+            self.repair(hosted, damage, at_once=True)
         except ReplicaDamaged as damage:
             logger.error("partition %d: %s", hosted.partition_id, damage)
             self.guard(hosted, lambda: self.rebuild(hosted))

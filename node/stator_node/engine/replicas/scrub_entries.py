@@ -6,7 +6,6 @@ The walk runs in the background, and leaves its digest with the replica for the 
 from __future__ import annotations
 
 import asyncio
-import logging
 from functools import partial
 from typing import Protocol
 
@@ -15,9 +14,7 @@ from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.engine.replicas.scrub_comparison import Digest, Scrubbed
 from stator_node.engine.storage.worker.range_walks import RangeJob, Walked, Walker
-from stator_node.interfaces import StorageDamaged, StorageFailed
-
-logger = logging.getLogger(__name__)
+from stator_node.interfaces import StorageFailed
 
 
 class Sizes(Protocol):
@@ -45,26 +42,21 @@ class Scrubbing:
             batch.when_stored = partial(self._walk, partition)
         return True
 
-    def _walk(self, partition: HostedReplica, index: int) -> None:
+    def _walk(self, partition: HostedReplica, _index: int) -> None:
         """Start digesting the partition as it is now. Damage that the walk meets rebuilds it."""
         assert partition.state is not None
         job = RangeJob(Digest, partition.state.content_ranges(), self._sizes.size_bytes(partition))
         task = self._walker.still(job, partition.partition_id)
         self._scrubs.add(task)
-        task.add_done_callback(partial(self._walked, partition, index))
+        task.add_done_callback(partial(self._walked, partition))
 
-    def _walked(
-        self, partition: HostedReplica, index: int, task: asyncio.Task[Walked[str]]
-    ) -> None:
+    def _walked(self, partition: HostedReplica, task: asyncio.Task[Walked[str]]) -> None:
         self._scrubs.discard(task)
         if task.cancelled():
             return
         try:
             walked = task.result()
-        except StorageDamaged as error:
+        except StorageFailed as error:  # A sector that cannot be read is damage too.
             self._host.repair(partition, error)
-        except StorageFailed as error:
-            logger.error("the scrub at index %d cannot read the replica: %s", index, error)
-            self._host.rebuild(partition)
         else:
             partition.scrubbed = Scrubbed(walked.applied, walked.value)

@@ -3,6 +3,7 @@
     OFFER_SNAPSHOT  leader to replica: `Offer`. Answer: `applied`, if it can follow the log instead
     SNAPSHOT_FILE   replica to source: `FileWanted`. Answer: `FileReady`
     SNAPSHOT_END    replica to source: `at_least`, an index. Answer: `End`
+                    With `to_pause` it only asks whether the peer is whole (`rebuilding.py`).
     SNAPSHOT_LOG    replica to source: `since` and `until`. Answer: entries, see `encode_entries`
     KEEP_LOG        replica to all its peers: `replica_id`, `since` and `seconds`
 

@@ -37,6 +37,7 @@ class Host(Protocol):
     space: Space
     loop: asyncio.AbstractEventLoop
     partitions: dict[int, HostedReplica]
+    random_below: Callable[[int], int]
 
     def now(self) -> int: ...
 
@@ -49,6 +50,10 @@ class Host(Protocol):
     def guard(
         self, hosted: HostedReplica, work: Callable[[*Arguments], T], *arguments: *Arguments
     ) -> T | None: ...
+
+    def repair(self, hosted: HostedReplica, damage: Exception) -> None: ...
+
+    def rebuild(self, hosted: HostedReplica) -> None: ...
 
     def is_locked(self, state: PartitionState | None) -> bool: ...
 

@@ -47,7 +47,7 @@ from stator_node.engine.storage.worker.range_walks import (
     applied_index,
 )
 from stator_node.engine.transport.server import Request
-from stator_node.interfaces import ItemStore, KeyRange, StorageFailed
+from stator_node.interfaces import ItemStore, KeyRange, StorageDamaged, StorageFailed
 from stator_node.scheduler import running_scheduler
 
 READERS_MAX: Final = 4
@@ -140,8 +140,9 @@ class SnapshotSource:
         self._resources.files.answer_later(request, self._file(request.partition_id, wanted))
 
     def end_asked(self, request: Request) -> None:
-        at_least = int(orjson.loads(request.body)["at_least"])
-        self._resources.files.answer_later(request, self._end(request.partition_id, at_least))
+        members = orjson.loads(request.body)
+        end = self._end(request.partition_id, int(members["at_least"]), "to_pause" in members)
+        self._resources.files.answer_later(request, end)
 
     def log_asked(self, request: Request) -> None:
         members = orjson.loads(request.body)
@@ -214,16 +215,23 @@ class SnapshotSource:
         portion = partial(write_file, place, next(self._names), hosted.partition_id, wanted)
         # Try the worker's open view first. Only if that is older than `since`, open a new one.
         for mark in (hosted.whole_since, walker.mark()):
-            ready = await walker.read(
-                portion, mark, ALWAYS_WORTH_A_WORKER, WorkClass.REPAIR, resources.clients
-            )
+            try:
+                ready = await walker.read(
+                    portion, mark, ALWAYS_WORTH_A_WORKER, WorkClass.REPAIR, resources.clients
+                )
+            except StorageDamaged as damage:
+                is_same()
+                self._host.repair(hosted, damage)
+                raise
             is_same()
             if ready is not None:
                 return replace(ready, newest=hosted.log.applied)
         raise StorageFailed(f"its store lacks entry {wanted.since} of the log")
 
-    async def _end(self, partition_id: int, at_least: int) -> bytes:
+    async def _end(self, partition_id: int, at_least: int, to_pause: bool) -> bytes:
         hosted = await self._whole(partition_id, at_least)
+        if to_pause and hosted.asks_to_pause:
+            raise TransferFailed("its replica is about to be rebuilt too")
         snapshot = self._host.guard(hosted, hosted.log.snapshot)
         if snapshot is None or hosted.state is None:
             raise TransferFailed("it has no state to give")

@@ -42,7 +42,7 @@ from stator_node.engine.disk_reads.background import ReadAhead
 from stator_node.engine.transport.byte_limit import ByteLimit
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.links import Links
-from stator_node.interfaces import ItemStore, KeyRange, StorageFailed
+from stator_node.interfaces import ItemStore, KeyRange, StorageDamaged, StorageFailed
 from stator_node.pending import wait
 from stator_node.scheduler import running_scheduler
 
@@ -154,7 +154,7 @@ async def send_snapshot(
     """Send a snapshot chunk by chunk. Return whether the receiver has confirmed all of it.
 
     A chunk takes pieces of `content` until it has `chunk_bytes`. What `content` reads of `store` is
-    loaded before.
+    loaded before. Raises StorageDamaged.
     """
     chunks = _Chunks(state, timestamp, content, message, chunk_bytes, store)
     chunks.members |= {"sender": links.hello.sender_id, "size_bytes": size_bytes}
@@ -180,6 +180,8 @@ async def send_snapshot(
                 return True
         else:
             return True
+    except StorageDamaged:
+        raise
     except StorageFailed as error:
         reason = str(error)
     logger.warning(

@@ -38,7 +38,7 @@ from stator_node.engine.replicas.snapshot_transfer import (
     send_snapshot,
 )
 from stator_node.engine.storage.log_store import ended_record, replica_operation
-from stator_node.interfaces import Operation
+from stator_node.interfaces import Operation, StorageDamaged
 
 logger = logging.getLogger(__name__)
 
@@ -134,6 +134,9 @@ class Snapshots:
                 secret = host.secret_for_peer(state)
                 is_sent = await send_snapshot(host.links, node_id, *sent, *means, secret)
                 return index if is_sent else None
+            except StorageDamaged as damage:
+                host.repair(partition, damage)  # The next leader sends the snapshot.
+                return None
             finally:
                 partition.applying.keep_log(message.receiver, index, 0)
 

@@ -190,6 +190,7 @@ def build(
     host.on_storage_failed = disk_failed
     walker = walker or Walker(store)
     loads = PartitionLoads(walker, clock, folder)
+    loads.on_damage = host.repair
     host.snapshot_resources.walker, host.snapshot_resources.size_of = walker, loads.size_bytes
     host.register(EntryKind.SCRUB, Scrubbing(walker, loads, host).apply)
     view = ClusterView(links, clock, hello.zone, host.problems)

@@ -38,7 +38,7 @@ from stator_node.engine.tables.range_count import (
     carried_on,
     is_walk_due,
 )
-from stator_node.interfaces import Clock, Operation, StorageFailed
+from stator_node.interfaces import Clock, Operation, StorageDamaged, StorageFailed
 from stator_node.scheduler import running_scheduler
 
 logger = logging.getLogger(__name__)
@@ -86,6 +86,7 @@ class Load:
     is_busy: bool = False  # entries were applied between the last two rounds
     was_being_filled: bool = False  # by a restore, an import or a snapshot, at the last walk
     is_spared: bool = False  # It is large, and has not been walked since the pod's start.
+    has_met_damage: bool = False
     is_kept: bool = True  # the stored record is up to date
     keep_at: float = 0.0  # the earliest next write of the record (monotonic)
 
@@ -105,6 +106,7 @@ class PartitionLoads:
         self._clock = clock
         self._folder = folder
         self._loads: dict[int, Load] = {}
+        self.on_damage: Callable[[HostedReplica, StorageDamaged], None] = lambda *_: None
 
     def note(self, partition_id: int, place: int) -> None:
         """Count an operation on the key with this hash."""
@@ -202,12 +204,22 @@ class PartitionLoads:
         for seconds in pauses:
             await asyncio.sleep(seconds)
             for hosted in tuple(in_order()):
+                raft = hosted.raft
                 try:
                     if hosted.state is not None and not hosted.stopped:
                         await measure(hosted, self._present(hosted))
                 except StorageFailed as error:
                     logger.error("partition %d cannot be counted: %s", hosted.partition_id, error)
+                    if isinstance(error, StorageDamaged) and hosted.raft is raft:
+                        self._report(hosted, error)
             self._forget_all_but(partitions)
+
+    def _report(self, hosted: HostedReplica, damage: StorageDamaged) -> None:
+        """Report damage once. A block that a neighbour shares is still there after the rebuild."""
+        load = self._present(hosted)
+        if not load.has_met_damage and not hosted.has_ended:
+            load.has_met_damage = True
+            self.on_damage(hosted, damage)
 
     def _forget_all_but(self, partitions: dict[int, HostedReplica]) -> None:
         gone = self._loads.keys() - partitions.keys()

@@ -77,7 +77,7 @@ class Recovery:
             self._end_old_locks(hosted, watched)
             self._confirm_decisions(hosted, watched)
         except (Damaged, StorageDamaged) as error:
-            self._host.guard(hosted, self._host.repair, hosted, error)
+            self._host.repair(hosted, error)
         except STORAGE_ERRORS as error:
             logger.error("partition %d: %s", hosted.partition_id, error)
 

@@ -6,6 +6,7 @@ import asyncio
 
 import pytest
 
+from stator_core.model.formats.log_format import LogDamaged
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.interfaces import StorageDamaged
 from support import virtual_hosts
@@ -55,7 +56,7 @@ async def test_a_flipped_byte_changes_the_digest_and_a_later_index_does_not(pod)
 
 
 @on_lone_pod
-async def test_a_damaged_block_gives_no_digest_and_has_the_replica_rebuilt(pod):
+async def test_a_damaged_block_gives_no_digest_and_the_only_replica_goes_on(pod):
     async def walk():
         raise StorageDamaged("block checksum mismatch")
 
@@ -63,7 +64,8 @@ async def test_a_damaged_block_gives_no_digest_and_has_the_replica_rebuilt(pod):
     pod.host.on_damage = (reported := []).append
 
     assert await scrub(pod) is None
-    assert pod.hosted.rebuilding and list(map(str, reported)) == ["block checksum mismatch"]
+    assert list(map(str, reported)) == ["block checksum mismatch"]
+    assert pod.hosted.may_write and not pod.host.is_whole
 
 
 @on_lone_pod
@@ -73,6 +75,18 @@ async def test_a_replica_that_is_outvoted_is_reported_as_damaged(pod):
     pod.ask(OperationCode.REBUILD, {})
 
     assert pod.hosted.rebuilding and "differs from its other replicas" in str(reported[0])
+
+
+@on_lone_pod
+async def test_a_replica_whose_log_is_damaged_is_reported_and_pauses_at_once(pod):
+    def read():
+        raise LogDamaged("entry 7")
+
+    pod.host.on_damage = (reported := []).append
+
+    pod.host.guard(pod.hosted, read)
+
+    assert pod.hosted.rebuilding and list(map(str, reported)) == ["entry 7"]
 
 
 @on_lone_pod

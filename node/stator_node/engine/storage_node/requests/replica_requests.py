@@ -77,7 +77,7 @@ def _scrub(host: ReplicaHost, request: Request) -> None:
 def _rebuild(host: ReplicaHost, request: Request) -> None:
     """Rebuild the replica here from its peers, because a scrub found that it differs."""
     damage = StorageDamaged(f"partition {request.partition_id} differs from its other replicas")
-    host.repair(host.partitions[request.partition_id], damage)
+    host.repair(host.partitions[request.partition_id], damage, at_once=True)
     request.answer(Status.RESULT, OK)
 
 

@@ -263,9 +263,9 @@ async def test_a_failed_request_may_go_to_another_replica_only_if_nothing_was_be
     assert answer_to(pod, OperationCode.PUT_ITEM, failing) is Status.UNAVAILABLE
     assert answer_to(pod, OperationCode.BATCH_WRITE_ITEM, failing) is Status.UNKNOWN
     assert answer_to(pod, OperationCode.PUT_ITEM, RuntimeError("a bug")) is Status.REFUSED
-    assert not pod.hosted.rebuilding
+    assert pod.host.is_whole
     assert answer_to(pod, OperationCode.GET_ITEM, damaged) is Status.UNAVAILABLE
-    assert pod.hosted.rebuilding and reported == [damaged.damage]
+    assert not pod.host.is_whole and reported == [damaged.damage]
 
 
 @on_lone_pod

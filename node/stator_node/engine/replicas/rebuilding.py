@@ -1,0 +1,118 @@
+"""Decides when a damaged replica pauses to be rebuilt, and then requests its snapshot.
+
+A rebuilding replica takes no part in Raft, and only a leader starts a snapshot. So a pause that
+costs the partition its majority stops all its items, for good if the missing voter never returns.
+
+The promise: damaged items never cause such a pause. Votes and entries do not depend on them, so the
+replica goes on as a follower until a majority of the voters, without it, say that they are whole.
+It does not say so of itself while it asks, so of two that ask together at most one pauses.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+
+import orjson
+
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.replicas.file_transport import TransferFailed, ask
+from stator_node.engine.replicas.hosted_replica import HostedReplica
+from stator_node.engine.replicas.snapshot_resources import SnapshotResources
+from stator_node.engine.transport.links import Links
+
+logger = logging.getLogger(__name__)
+
+REQUEST_MILLISECONDS = 1_000
+ANSWER_SECONDS_MAX = 2.0
+
+
+class DamagedReplicas:
+    """The replicas of one pod that wait until their partitions can do without them."""
+
+    def __init__(self, resources: SnapshotResources) -> None:
+        self._resources, self._host = resources, resources.host
+        self.waiting: dict[HostedReplica, asyncio.Task[None]] = {}
+
+    def add(self, hosted: HostedReplica) -> None:
+        """Leave the lead to a peer, which can read the items, and rebuild when that is safe."""
+        if hosted.raft.leads and len(hosted.configuration.voters) > 1:
+            hosted.raft.resign(self._host.now())
+            self._host.process_soon(hosted)
+        if hosted not in self.waiting:
+            task = self.waiting[hosted] = self._host.loop.create_task(self._rebuild(hosted))
+            task.add_done_callback(lambda _: self.waiting.pop(hosted))
+
+    def stop(self) -> None:
+        for task in self.waiting.values():
+            task.cancel()
+
+    async def _rebuild(self, hosted: HostedReplica) -> None:
+        host, raft, has_logged = self._host, hosted.raft, False
+        while True:
+            hosted.asks_to_pause = True
+            may_pause = await self._has_majority_without(hosted)
+            hosted.asks_to_pause = False
+            if hosted.raft is not raft or hosted.rebuilding or hosted.stopped or hosted.has_ended:
+                return
+            if may_pause:
+                host.guard(hosted, host.rebuild, hosted)
+                return
+            if not has_logged:
+                has_logged = True
+                logger.warning(
+                    "partition %d: the repair waits until the other replicas are a majority",
+                    hosted.partition_id,
+                )
+            # At random, or two damaged replicas could refuse each other for ever.
+            pause = REQUEST_MILLISECONDS + host.random_below(REQUEST_MILLISECONDS)
+            await asyncio.sleep(pause / 1000)
+
+    async def _has_majority_without(self, hosted: HostedReplica) -> bool:
+        if hosted.state is None:
+            return False
+        voters = hosted.state.descriptor.voters
+        peers = [each.node_id for each in voters if each.replica_id != hosted.replica_id]
+        are_whole = await asyncio.gather(*(self._is_whole(each, hosted) for each in peers))
+        return 2 * sum(are_whole) > len(voters)
+
+    async def _is_whole(self, node_id: str, hosted: HostedReplica) -> bool:
+        """Ask for the end of a snapshot, which only a whole replica that has caught up gives."""
+        links = self._host.links
+        if not self._resources.knows_files(node_id):
+            return links.is_up(node_id)  # A release does not know the request.
+        members = {"at_least": hosted.log.applied, "to_pause": True}
+        asked = OperationCode.SNAPSHOT_END, members, ANSWER_SECONDS_MAX
+        try:
+            await ask(links, node_id, hosted.partition_id, *asked)
+        except TransferFailed:
+            return False
+        return True
+
+
+class SnapshotRequests:
+    """Asks all peers of a rebuilding replica for a snapshot. Those that do not lead refuse."""
+
+    def __init__(self, links: Links, peer_nodes: dict[tuple[int, int], str]) -> None:
+        """`peer_nodes`: who has sent messages, by partition and replica; kept by the caller."""
+        self._links = links
+        self._peer_nodes = peer_nodes
+        self._ask_at: dict[int, int] = {}  # partition: when to ask for its state again
+
+    def ask(self, hosted: HostedReplica, now: int) -> None:
+        """Ask the peers if a request is due. `now` is in milliseconds."""
+        partition_id = hosted.partition_id
+        if now < self._ask_at.get(partition_id, 0):
+            return
+        self._ask_at[partition_id] = now + REQUEST_MILLISECONDS
+        # Its state may be missing, or too old to name the leader. So nodes that have sent it
+        # messages are asked too.
+        asked = {node for (of, _), node in self._peer_nodes.items() if of == partition_id}
+        if hosted.state is not None:
+            asked |= {member.node_id for member in hosted.state.descriptor.replicas}
+        asked.discard(self._links.hello.sender_id)
+        has_files = {"has_files": True} if hosted.received is not None else {}
+        body = orjson.dumps({"replica_id": hosted.replica_id} | has_files)
+        seconds = REQUEST_MILLISECONDS / 1000
+        for node_id in sorted(asked):
+            self._links.request(node_id, partition_id, OperationCode.SEND_STATE, 0, body, seconds)

@@ -1,0 +1,181 @@
+"""When a damaged replica is rebuilt, whom it asks for its state, and how often."""
+
+from __future__ import annotations
+
+import asyncio
+from functools import partial
+from types import SimpleNamespace
+from typing import Any
+
+import orjson
+import pytest
+
+from stator_core.engine.partitions.descriptor import WHOLE_SPACE, new_partition
+from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.replicas.rebuilding import REQUEST_MILLISECONDS, SnapshotRequests
+from stator_node.interfaces import StorageDamaged
+from support import virtual_hosts
+from support.small_cluster import QuietCluster
+
+DESCRIPTOR = new_partition(7, "Music", 1, WHOLE_SPACE, ("n1", "n2", "n3"))
+
+
+class Links:
+    """Those of n1, that write down what is asked."""
+
+    def __init__(self) -> None:
+        self.hello = SimpleNamespace(sender_id="n1")
+        self.asked: list[tuple[str, int, OperationCode, object]] = []
+
+    def request(
+        self,
+        node_id: str,
+        partition_id: int,
+        operation: OperationCode,
+        flags: int,
+        body: bytes,
+        timeout_seconds: float,
+    ) -> None:
+        self.asked.append((node_id, partition_id, operation, orjson.loads(body)))
+
+
+def replica(*, is_known: bool) -> Any:
+    """The part of a hosted partition that is looked at."""
+    state = SimpleNamespace(descriptor=DESCRIPTOR) if is_known else None
+    return SimpleNamespace(partition_id=7, replica_id=4, state=state, received=None)
+
+
+def test_every_other_member_is_asked_and_again_after_a_while() -> None:
+    links: Any = Links()
+    asking = SnapshotRequests(links, {})
+    asking.ask(replica(is_known=True), 5_000)
+    body = {"replica_id": 4}
+    both = [(node, 7, OperationCode.SEND_STATE, body) for node in ("n2", "n3")]
+    assert links.asked == both
+
+    asking.ask(replica(is_known=True), 5_000 + REQUEST_MILLISECONDS - 1)
+    assert links.asked == both
+    asking.ask(replica(is_known=True), 5_000 + REQUEST_MILLISECONDS)
+    assert links.asked == both * 2
+
+
+def test_whoever_still_sends_messages_is_asked_where_members_are_not_known() -> None:
+    """The leader may have become a voter after the state that is here."""
+    links: Any = Links()
+    peers = {(7, 2): "n9", (8, 2): "n3"}
+    SnapshotRequests(links, peers).ask(replica(is_known=False), 5_000)
+
+    assert [asked[0] for asked in links.asked] == ["n9"]
+
+
+def items_of(pod):
+    return list(pod.store.cursor(*pod.partitions[1].state.owned_ranges()[0]))
+
+
+async def put(cluster, name):
+    await cluster.execute("PutItem", TableName="Music", Item={"pk": {"S": name}})
+
+
+async def with_item(cluster):
+    """Put the item "a", and return the pods with the leader first."""
+    await cluster.create_table()
+    await put(cluster, "a")
+    await cluster.until(lambda: all(map(items_of, cluster.pods)))
+    return sorted(cluster.pods, key=lambda pod: pod is not cluster.leader())
+
+
+def damage_item(pod):
+    ((key, value),) = items_of(pod)
+    pod.store.write([("items", key, value[:-1] + b"!")], sync=True)
+
+
+def damage_block(pod, *, stays=False):
+    """Make walks over the table's items fail until the replica has taken a snapshot."""
+    hosted, opened = pod.partitions[1], pod.store.cursor
+    raft, (first, last) = hosted.raft, hosted.state.item_bounds()
+
+    def take(_):
+        raise StorageDamaged("block checksum mismatch")
+
+    def cursor(family, start, end, **options):
+        is_damaged = (stays or hosted.raft is raft) and not hosted.rebuilding
+        if is_damaged and family == "items" and first <= start < last:
+            return SimpleNamespace(take=take)
+        return opened(family, start, end, **options)
+
+    pod.store.cursor = cursor
+    return lambda: hosted.raft is not raft
+
+
+def agree(cluster, count):
+    first, *others = map(items_of, cluster.pods)
+    return len(first) == count and others == [first, first]
+
+
+def test_a_damaged_replica_keeps_voting_while_a_zone_is_away():
+    async def story():
+        async with QuietCluster() as cluster:
+            leader, _, away = await with_item(cluster)
+            await away.kill()
+            damage_item(leader)
+
+            key = {"pk": {"S": "a"}}
+            read = await cluster.execute("GetItem", TableName="Music", Key=key, ConsistentRead=True)
+            await asyncio.sleep(5)
+            await put(cluster, "b")
+            assert read == {"Item": key}
+            assert not leader.node.host.is_whole
+
+            await away.start()
+            await cluster.until(partial(agree, cluster, 2))
+            await cluster.until(lambda: leader.node.host.is_whole)
+
+    virtual_hosts.run(story())
+
+
+@pytest.mark.parametrize("good", [0, 1])
+def test_two_replicas_that_meet_damage_together_are_rebuilt_in_turn(good):
+    async def story():
+        async with QuietCluster() as cluster:
+            damaged = await with_item(cluster)
+            del damaged[good]
+            rebuilt = [damage_block(pod) for pod in damaged]
+            for pod in damaged:
+                pod.node.host.repair(pod.partitions[1], StorageDamaged("a block"))
+
+            def are_rebuilt():
+                assert not all(pod.partitions[1].rebuilding for pod in damaged)
+                return all(each() for each in rebuilt)
+
+            await cluster.until(are_rebuilt)
+            await cluster.until(partial(agree, cluster, 1))
+
+    virtual_hosts.run(story())
+
+
+def test_a_leader_that_cannot_read_a_snapshot_leaves_it_to_another():
+    async def story():
+        async with QuietCluster() as cluster:
+            leader, _, empty = await with_item(cluster)
+            await asyncio.sleep(12)  # Its items are counted, so only the snapshot reads them.
+            is_rebuilt = damage_block(leader)
+            empty.node.host.rebuild(empty.partitions[1])
+
+            await cluster.until(is_rebuilt)
+            await cluster.until(partial(agree, cluster, 1))
+
+    virtual_hosts.run(story())
+
+
+def test_damage_that_only_the_count_meets_rebuilds_the_replica_once(caplog):
+    async def story():
+        async with QuietCluster() as cluster:
+            _, follower, _ = await with_item(cluster)
+            is_rebuilt = damage_block(follower, stays=True)
+            for name in "bcd":
+                await put(cluster, name)
+                await asyncio.sleep(3)
+            assert is_rebuilt()
+
+    virtual_hosts.run(story())
+    assert caplog.text.count("is rebuilt from its peers") == 1
