@@ -193,9 +193,11 @@ def archive(parent: Path, count: int) -> None:
 
 async def until_restorable(reader: Reader) -> None:
     """From the store alone."""
-    (timeline,), _ = await reader.timelines()
     async with asyncio.timeout(WAIT_SECONDS_MAX):
-        while await reader.window(timeline) is None:  # noqa: ASYNC110
+        while True:
+            timelines, _ = await reader.timelines()
+            if timelines and await reader.window(timelines[0]) is not None:
+                return
             await asyncio.sleep(LOOK_SECONDS)
 
 
