@@ -55,8 +55,8 @@ class Node:
     free_bytes: int
     # A person asked to replace a DEAD node at once, and to forget it afterwards.
     replace_now: bool = False
-    # It answers, but its disk hangs or is full, or its clock is wrong. It gets no leads, and no
-    # replica that another node can take.
+    # It answers, but its disk hangs, is full or has damage, or its clock is wrong. It gets no
+    # leads, and no replica that another node can take.
     is_unfit: bool = False
     # Its disk hangs or is full, so a repair does not copy to it even if no other node is left.
     has_unfit_disk: bool = False

@@ -12,6 +12,8 @@ from __future__ import annotations
 
 import asyncio
 import logging
+from collections.abc import Iterator
+from dataclasses import dataclass
 
 import orjson
 
@@ -20,11 +22,22 @@ from stator_node.engine.replicas.file_transport import TransferFailed, ask
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.snapshot_resources import SnapshotResources
 from stator_node.engine.transport.links import Links
+from stator_node.interfaces import StorageFailed
+from stator_node.pending import doubling_pauses
 
 logger = logging.getLogger(__name__)
 
 REQUEST_MILLISECONDS = 1_000
 ANSWER_SECONDS_MAX = 2.0
+RESIGN_PAUSE_SECONDS = 0.25, 30.0  # the first and the longest
+
+
+@dataclass(slots=True)
+class _Waiting:
+    task: asyncio.Task[None]
+    pauses: Iterator[float]  # between resignations: two damaged replicas would only hold elections
+    resign_at: float = 0.0
+    would_be_copied: bool = False  # RocksDB reads the damaged bytes without an error
 
 
 class DamagedReplicas:
@@ -32,20 +45,37 @@ class DamagedReplicas:
 
     def __init__(self, resources: SnapshotResources) -> None:
         self._resources, self._host = resources, resources.host
-        self.waiting: dict[HostedReplica, asyncio.Task[None]] = {}
+        self.waiting: dict[HostedReplica, _Waiting] = {}
 
-    def add(self, hosted: HostedReplica) -> None:
+    def add(self, hosted: HostedReplica, damage: Exception) -> None:
         """Leave the lead to a peer, which can read the items, and rebuild when that is safe."""
-        if hosted.raft.leads and len(hosted.configuration.voters) > 1:
-            hosted.raft.resign(self._host.now())
-            self._host.process_soon(hosted)
-        if hosted not in self.waiting:
-            task = self.waiting[hosted] = self._host.loop.create_task(self._rebuild(hosted))
+        if (waiting := self.waiting.get(hosted)) is None:
+            task = self._host.loop.create_task(self._rebuild(hosted))
             task.add_done_callback(lambda _: self.waiting.pop(hosted))
+            waiting = self.waiting[hosted] = _Waiting(task, doubling_pauses(*RESIGN_PAUSE_SECONDS))
+        waiting.would_be_copied |= not isinstance(damage, StorageFailed)
+        self._resign(hosted, waiting)
+
+    def declines_snapshot(self, hosted: HostedReplica) -> bool:
+        """Return whether a peer must give the snapshot, because this one would spread damage.
+
+        A leader resigns for that. If the lead keeps coming back, no better copy is left.
+        """
+        if (waiting := self.waiting.get(hosted)) is None or not waiting.would_be_copied:
+            return False
+        self._host.guard(hosted, self._resign, hosted, waiting)
+        return not hosted.raft.leads
 
     def stop(self) -> None:
-        for task in self.waiting.values():
-            task.cancel()
+        for waiting in self.waiting.values():
+            waiting.task.cancel()
+
+    def _resign(self, hosted: HostedReplica, waiting: _Waiting) -> None:
+        now = self._host.loop.time()
+        if hosted.raft.leads and len(hosted.configuration.voters) > 1 and now >= waiting.resign_at:
+            waiting.resign_at = now + next(waiting.pauses)
+            hosted.raft.resign(self._host.now())
+            self._host.process_soon(hosted)
 
     async def _rebuild(self, hosted: HostedReplica) -> None:
         host, raft, has_logged = self._host, hosted.raft, False

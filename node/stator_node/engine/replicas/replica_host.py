@@ -136,6 +136,7 @@ class ReplicaHost:
         self.snapshot_resources: SnapshotResources = SnapshotResources(self)
         self.snapshots: Snapshots = Snapshots(self.snapshot_resources, self.lifecycle)
         self._damaged: DamagedReplicas = DamagedReplicas(self.snapshot_resources)
+        self.snapshot_resources.declines = self._damaged.declines_snapshot
         self.appliers: dict[EntryKind, Applier[HostedReplica]] = {}
 
     def register(self, kind: EntryKind, applier: Applier[HostedReplica]) -> None:
@@ -204,10 +205,13 @@ class ReplicaHost:
         It stays a follower while the partition needs its vote (`rebuilding.py`). `at_once` is for a
         replica that cannot apply its log, or whose reads would be wrong without failing.
         """
-        logger.error("partition %d: %s", hosted.partition_id, damage)
+        if at_once or hosted not in self._damaged.waiting:
+            logger.error("partition %d: %s", hosted.partition_id, damage)
         self.on_damage(damage)
-        if not hosted.rebuilding:
-            self.guard(hosted, self.rebuild if at_once else self._damaged.add, hosted)
+        if at_once:
+            self.guard(hosted, self.rebuild, hosted)
+        elif not hosted.rebuilding:
+            self.guard(hosted, self._damaged.add, hosted, damage)
 
     def rebuild(self, hosted: HostedReplica) -> None:
         """Stop trusting a replica's state, and pause it until a peer has sent a snapshot."""

@@ -57,6 +57,7 @@ class Scrubbing:
         try:
             walked = task.result()
         except StorageFailed as error:  # A sector that cannot be read is damage too.
-            self._host.repair(partition, error)
+            if not partition.has_ended:
+                self._host.repair(partition, error)
         else:
             partition.scrubbed = Scrubbed(walked.applied, walked.value)

@@ -166,6 +166,8 @@ class SnapshotSource:
             raise TransferFailed(LOG_IS_GONE)
         if self._host.sync.times.is_overdue:  # The peer would wait minutes for a file.
             raise TransferFailed("a sync of its disk is overdue")
+        if self._resources.declines(hosted):
+            raise TransferFailed("its replica has a damaged item")
         key = partition_id, wanted.replica_id
         if (before := self._readers.get(key)) is not None and before.wanted != wanted:
             self.forget(*key)
@@ -230,8 +232,8 @@ class SnapshotSource:
 
     async def _end(self, partition_id: int, at_least: int, to_pause: bool) -> bytes:
         hosted = await self._whole(partition_id, at_least)
-        if to_pause and hosted.asks_to_pause:
-            raise TransferFailed("its replica is about to be rebuilt too")
+        if to_pause and (hosted.asks_to_pause or hosted.lacks_room):
+            raise TransferFailed("its replica is paused, or about to be")
         snapshot = self._host.guard(hosted, hosted.log.snapshot)
         if snapshot is None or hosted.state is None:
             raise TransferFailed("it has no state to give")

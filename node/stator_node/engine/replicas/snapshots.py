@@ -128,6 +128,8 @@ class Snapshots:
         sent = partition.partition_id, state, partition.log.newest_timestamp, content, message
 
         async def send() -> int | None:
+            if resources.declines(partition):
+                return None
             partition.applying.keep_log(message.receiver, index, math.inf)
             means = chunk_bytes, host.store, resources.limit, resources.size_of(partition)
             try:

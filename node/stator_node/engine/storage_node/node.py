@@ -190,7 +190,6 @@ def build(
     host.on_storage_failed = disk_failed
     walker = walker or Walker(store)
     loads = PartitionLoads(walker, clock, folder)
-    loads.on_damage = host.repair
     host.snapshot_resources.walker, host.snapshot_resources.size_of = walker, loads.size_bytes
     host.register(EntryKind.SCRUB, Scrubbing(walker, loads, host).apply)
     view = ClusterView(links, clock, hello.zone, host.problems)
@@ -235,6 +234,7 @@ def _housekeeping(
     host: ReplicaHost, view: ClusterView, loads: PartitionLoads, expiries: ClusterExpiries
 ) -> list[asyncio.Task[None]]:
     partitions, clock, loop = host.partitions, host.clock, host.loop
+    loads.on_damage = host.repair
     return [
         loop.create_task(loads.run(partitions)),
         loop.create_task(tombstone_sweep.run(partitions, view, clock)),

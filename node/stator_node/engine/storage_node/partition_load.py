@@ -215,7 +215,7 @@ class PartitionLoads:
             self._forget_all_but(partitions)
 
     def _report(self, hosted: HostedReplica, damage: StorageDamaged) -> None:
-        """Report damage once. A block that a neighbour shares is still there after the rebuild."""
+        """Report damage once until a walk succeeds: a neighbour's block outlasts the rebuild."""
         load = self._present(hosted)
         if not load.has_met_damage and not hosted.has_ended:
             load.has_met_damage = True
@@ -344,6 +344,7 @@ class PartitionLoads:
         load.is_spared = False
         load.walk_at = began + UNREADABLE_SECONDS  # This stays if the walk fails.
         count = await self._walker.recent(counted.job(size_bytes))
+        load.has_met_damage = False
         ended = self._clock.monotonic()
         rests = FILLING_WALK_RESTS if load.was_being_filled else WALK_RESTS
         least = FILLING_REST_SECONDS_MIN if load.was_being_filled else 0.0

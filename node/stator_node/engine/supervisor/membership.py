@@ -93,7 +93,8 @@ class Membership:
         used = sum(each.said["size_bytes"] for each in node.replicas.values())
         free = node.report.get("free_bytes", 0)
         replaced = node.node_id in self.replaced
-        is_full = any(each.cause is problems.Cause.DISK_FULL for each in node.problems)
+        causes = {each.cause for each in node.problems}
+        is_full = problems.Cause.DISK_FULL in causes
         unfit = is_full or problems.forbid_leading(node.problems)
         if unfit and state is NodeState.ALIVE:  # When it is well again, it must settle first.
             self._node_since[node.node_id] = state, now
@@ -105,7 +106,8 @@ class Membership:
             free + used,
             free,
             replaced,
-            is_unfit=unfit,
+            # A damaged replica would resign again, and each election fails some writes.
+            is_unfit=unfit or problems.Cause.FILE_DAMAGED in causes,
             has_unfit_disk=is_full or node.has_hanging_disk,
         )
 

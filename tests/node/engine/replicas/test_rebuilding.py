@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from dataclasses import replace
 from functools import partial
 from types import SimpleNamespace
 from typing import Any
@@ -15,7 +16,7 @@ from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.replicas.rebuilding import REQUEST_MILLISECONDS, SnapshotRequests
 from stator_node.interfaces import StorageDamaged
 from support import virtual_hosts
-from support.small_cluster import QuietCluster
+from support.small_cluster import QUIET, QuietCluster
 
 DESCRIPTOR = new_partition(7, "Music", 1, WHOLE_SPACE, ("n1", "n2", "n3"))
 
@@ -179,3 +180,60 @@ def test_damage_that_only_the_count_meets_rebuilds_the_replica_once(caplog):
 
     virtual_hosts.run(story())
     assert caplog.text.count("is rebuilt from its peers") == 1
+
+
+@pytest.mark.parametrize("files_from_bytes", [0, 1 << 30])
+def test_a_known_damaged_item_is_not_copied_though_its_replica_leads_again(files_from_bytes):
+    async def story():
+        settings = replace(QUIET, snapshot_files_from_bytes=files_from_bytes)
+        async with QuietCluster(settings=settings) as cluster:
+            damaged, good, empty = await with_item(cluster)
+            items = items_of(good)
+            empty.node.host.rebuild(empty.partitions[1])
+            empty.store.sync()
+            await empty.kill()
+            damage_item(damaged)
+            damaged.node.host.repair(damaged.partitions[1], ValueError("an item's checksum"))
+            await asyncio.sleep(1)
+            good.partitions[1].hand_over(lambda node_id: node_id == damaged.node_id)
+            await cluster.until(lambda: damaged.partitions[1].may_write)
+
+            await empty.start()
+
+            await cluster.until(lambda: empty.node.host.is_whole and damaged.node.host.is_whole)
+            assert list(map(items_of, cluster.pods)) == [items] * 3
+
+    virtual_hosts.run(story())
+
+
+def test_two_damaged_replicas_do_not_pass_the_lead_back_and_forth_without_a_pause():
+    async def story():
+        async with QuietCluster() as cluster:
+            *damaged, away = await with_item(cluster)
+            await away.kill()
+            raft = damaged[0].partitions[1].raft
+            term = raft.term
+
+            for _ in range(100):
+                for pod in damaged:
+                    pod.node.host.repair(pod.partitions[1], StorageDamaged("a block"))
+                await asyncio.sleep(0.05)
+
+            assert 4 <= raft.term - term <= 12
+
+    virtual_hosts.run(story())
+
+
+def test_a_peer_that_is_paused_for_a_full_disk_does_not_count():
+    async def story():
+        async with QuietCluster() as cluster:
+            _, damaged, full = await with_item(cluster)
+            hosted, full.partitions[1].lacks_room = damaged.partitions[1], True
+            raft = hosted.raft
+
+            damaged.node.host.repair(hosted, StorageDamaged("a block"))
+            await asyncio.sleep(0.1)
+
+            assert hosted.raft is raft and not hosted.rebuilding
+
+    virtual_hosts.run(story())

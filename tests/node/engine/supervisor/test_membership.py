@@ -11,6 +11,7 @@ import pytest
 from stator_core.engine.placement.planner import plan
 from stator_core.engine.placement.types import Configuration, NodeState
 from stator_core.engine.placement.view import ClusterView as PlannedView
+from stator_core.problems import Cause
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.supervisor.membership import DEAD_SECONDS
 from stator_node.engine.supervisor.requests import SupervisorRequests
@@ -168,3 +169,17 @@ def test_a_node_with_only_a_wrong_clock_is_the_last_choice_for_a_repair(causes, 
     ]
     actions = plan(world.specification(), replace(seen, nodes=tuple(nodes)), world.now)
     assert [each.node_id for each in actions] == targets
+
+
+def test_a_node_with_a_damaged_file_is_unfit_to_lead_and_may_still_take_a_repair():
+    async def run():
+        async with SmallCluster() as cluster:
+            cluster.pods[1].node.host.problems.set(Cause.FILE_DAMAGED, "7.sst")
+            await cluster.until(lambda: cluster.view.nodes["n1"].problems)
+
+            nodes = cluster.supervisor.membership.observed(cluster.clock.now(), 0.1)
+
+            assert [each.node_id for each in nodes if each.is_unfit] == ["n1"]
+            assert not any(each.has_unfit_disk for each in nodes)
+
+    virtual_hosts.run(run())
