@@ -1,15 +1,16 @@
 """What one log entry costs the leader of three replicas, in CPU of this process alone.
 
-`python benchmarks/raft_core.py` prints microseconds per entry for the whole round on the leader:
-propose, ready, persisted, two answers, ready with the committed entry, applied. Followers' answers
-are made outside the measured time. Two cases: one entry at a time, and sixteen under way.
+    PYTHONPATH=tests python benchmarks/raft_core.py
+
+It prints microseconds per entry for the whole round on the leader: propose, ready, persisted, two
+answers, ready with the committed entry, applied. Followers' answers are made outside the measured
+time. Two cases: one entry at a time, and sixteen under way.
 """
 
 from __future__ import annotations
 
 import time
 
-from stator_core.raft.memory_storage import MemoryStorage
 from stator_core.raft.messages import (
     AppendEntries,
     AppendEntriesResponse,
@@ -19,6 +20,7 @@ from stator_core.raft.messages import (
 )
 from stator_core.raft.raft import Raft, Start
 from stator_core.raft.settings import Settings
+from support.raft.memory_storage import MemoryStorage
 
 ENTRIES = 20_000
 DATA = b"x" * 20_000  # an entry is a batch of a few dozen operations

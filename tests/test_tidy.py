@@ -37,7 +37,6 @@ FOLDER_FILES_MAX = 25
 # Modules that the product neither imports nor runs, and who imports them.
 IMPORTED_FROM_OUTSIDE = {
     "stator_node.client": "users",
-    "stator_core.raft.memory_storage": "the tests and the benchmark of Raft",
 }
 
 BANNED_FILE_NAMES = {"utils", "util", "helpers", "helper", "common", "manager", "misc", "base"}

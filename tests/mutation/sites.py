@@ -35,8 +35,6 @@ def sites_of(node: ast.AST, name: str = "", in_function: bool = False) -> Iterat
     """Every site in the order of the source. Errors, assertions and logging are not sites."""
     for child in ast.iter_child_nodes(node):
         if isinstance(child, (*FUNCTIONS, ast.ClassDef)):
-            if child.name == "check_invariants":
-                continue
             inner = name if in_function else f"{name}.{child.name}".lstrip(".")
             yield from sites_of(child, inner, in_function or isinstance(child, FUNCTIONS))
         elif isinstance(child, STATEMENTS):

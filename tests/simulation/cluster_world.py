@@ -50,6 +50,7 @@ from stator_node.processes.features import Features
 from stator_node.processes.storage import storage_role
 from support.backups.memory_store import MemoryStore
 from support.encrypted_stores import Encryption
+from support.raft.invariants import check_state
 from support.storage.slow_reads import RandomReads
 
 CLUSTER_ID = "simulated"
@@ -158,7 +159,7 @@ class ClusterWorld:
     def check_invariants(self) -> bool:
         """Of every Raft. Never true: the `until` of a run that has no other."""
         for _, hosted in self.hosted():
-            hosted.raft.check_invariants()
+            check_state(hosted.raft.state)
         return False
 
     def run(self, seconds: float, until: Any = None) -> bool:

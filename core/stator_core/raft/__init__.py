@@ -3,6 +3,7 @@
 Begin with `raft.py`, which states the duties of the *shell*, the code that does the input and
 output. "Section" and "figure" cite the extended Raft paper, and "thesis" Ongaro's dissertation.
 docs/design/replication.md says why Stator has its own. Nothing here knows of DynamoDB.
+`tests/support/raft/invariants.py` asserts what must hold between any two events.
 
 The promise: all replicas apply the same entries in the same order, no committed entry is lost, and
 reads by lease or by ReadIndex are linearizable. Messages may be lost, repeated or reordered, and

@@ -134,8 +134,8 @@ def become_leader(state: ReplicaState) -> None:
     # The log may hold an unapplied membership change, so accept none until all of it is applied.
     state.pending_membership = log.last_index
     state.follow_progress()
-    state.own_progress.match = log.persisted
-    state.own_progress.next = log.persisted + 1
+    own = state.progress[state.replica]
+    own.match, own.next = log.persisted, log.persisted + 1
     state.term_start = append(state, NORMAL, b"")
     state.heartbeat_at = state.now + state.settings.heartbeat_interval
     state.active_at = state.now

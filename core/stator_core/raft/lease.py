@@ -4,7 +4,7 @@ The promise: while `now < lease_until`, no other replica leads a later term, and
 write is applied here. So the applied state answers a strong read. It holds because:
 
 - A follower that hears its leader promises not to vote, not even for itself, for one election
-  timeout (`hear_leader`, `protected`). It renews the promise after a restart (`Raft.__init__`).
+  timeout (`hear_leader`, `protected`). It renews the promise after a restart (`state.py`).
 - Appends and heartbeats carry their send time, and the answers echo it. If a quorum has answered
   messages sent at `s` or later, the lease lasts until `s + lease_duration`. That is shorter than
   the promises by the most that clocks may drift, and any new leader needs a vote from that quorum.
@@ -101,8 +101,3 @@ def step_down(state: ReplicaState) -> None:
     if followers:
         best = max(followers, key=lambda peer: (peer.match, peer.heard_at, -peer.replica))
         state.send(TimeoutNow(state.replica, best.replica, state.term))
-
-
-def end_transfer(state: ReplicaState) -> None:
-    """Give up a transfer and accept proposals again. A surrendered lease stays surrendered."""
-    state.transfer_target = NO_REPLICA

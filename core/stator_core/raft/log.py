@@ -13,9 +13,8 @@ write's acknowledgement must not count for the new entries, although index and e
 again later (etcd's "ABA race"). So each write has a number, and a truncation lowers the index that
 the writes under way will confirm.
 
-Invariants, by `check_invariants`: applied <= handed_out <= commit, handed_out <= persisted,
-persisted <= emitted <= last_index; the tail begins no later than the first entry that is not yet
-durable or not yet handed out.
+Invariants: applied <= handed_out <= commit, handed_out <= persisted <= emitted <= last_index. The
+tail begins no later than the first entry that is not yet durable or not yet handed out.
 """
 
 from __future__ import annotations
@@ -369,20 +368,6 @@ class Log:
             del tail[:count]
             self.tail_first += count
             self.tail_bytes -= dropped_bytes
-
-    def check_invariants(self) -> None:
-        assert self.applied <= self.handed_out <= self.commit <= self.last_index
-        assert self.persisted <= self.emitted <= self.last_index
-        assert self.last_index == self.tail_first + len(self.tail) - 1
-        assert self.snapshot is not None or self.handed_out <= self.persisted
-        assert self.tail_first <= self.persisted + 1 or self.snapshot is not None
-        assert self.tail_bytes == sum(size_of(entry) for entry in self.tail)
-        previous_term = self.before_tail_term
-        for position, entry in enumerate(self.tail):
-            assert entry.index == self.tail_first + position
-            assert entry.term >= previous_term, "terms never fall along a log"
-            previous_term = entry.term
-        assert all(vouched <= self.emitted for _, vouched in self.writes)
 
 
 def _fitting(entries: list[Entry], start: int, stop: int, bytes_max: int) -> int:

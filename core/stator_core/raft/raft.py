@@ -21,7 +21,8 @@ machine sleeps (CLOCK_BOOTTIME where there is one). After one or more events the
 
 A lost message costs time, never safety, and messages may be duplicated and reordered. For an
 InstallSnapshot the shell streams the data itself, and delivers the message once all data has
-arrived. Whether or not that succeeds, it calls `snapshot_finished` on the sender.
+arrived. Whether or not that succeeds, it calls `snapshot_finished` on the sender. Stator's node
+delivers none: it starts a new Raft from the snapshot instead (`replicas/hosted_replica.py`).
 
 After ReplicaDamaged the object must not be used again: the replica has to be rebuilt.
 """
@@ -34,7 +35,7 @@ from dataclasses import dataclass
 from stator_core.raft.currency import current_at, doubt
 from stator_core.raft.dispatch import handle
 from stator_core.raft.election import campaign, count_own_vote
-from stator_core.raft.lease import end_transfer, in_touch, renew_lease, step_down
+from stator_core.raft.lease import in_touch, renew_lease, step_down
 from stator_core.raft.log import Log, Storage
 from stator_core.raft.membership import MembershipChange
 from stator_core.raft.messages import (
@@ -61,7 +62,6 @@ from stator_core.raft.quiescence import (
 )
 from stator_core.raft.ready import Ready, take_ready
 from stator_core.raft.reconfiguration import (
-    campaign_now,
     keeps_quorum,
     leave_joint_if_due,
     propose_change,
@@ -111,22 +111,12 @@ class Raft:
         random_below: Callable[[int], int],
     ) -> None:
         """`random_below(n)` draws from 0 to n - 1, like `random.Random.randrange`."""
-        assert start.now >= 0
         log = Log(storage, start.applied)
-        state = ReplicaState(start.replica, log, start.configuration, settings, random_below)
-        state.now = start.now
-        if state.may_have_promised:
-            # A leader's lease may still rest on a promise that the restart has erased.
-            state.promise()
-        state.restart_election_timer()
-        state.draw_election_timeout()
-        self._state = state
+        self._state = ReplicaState(
+            start.replica, log, start.configuration, settings, random_below, start.now
+        )
 
     # ------------------------------------------------------------------------------- looking
-
-    @property
-    def replica(self) -> int:
-        return self._state.replica
 
     @property
     def term(self) -> int:
@@ -168,11 +158,6 @@ class Raft:
     @property
     def defers_applying(self) -> bool:
         return self._state.defers_applying
-
-    @property
-    def ignored(self) -> dict[str, int]:
-        """Messages that changed nothing, counted by reason."""
-        return self._state.ignored
 
     @property
     def state(self) -> ReplicaState:
@@ -228,7 +213,7 @@ class Raft:
     def _tick_leader(self) -> None:
         state = self._state
         if state.transfer_target != NO_REPLICA and state.transfer_deadline <= state.now:
-            end_transfer(state)
+            state.transfer_target = NO_REPLICA  # A surrendered lease stays surrendered.
         if not state.others:
             return
         if state.heartbeat_at > state.now or postpone_heartbeat(state):
@@ -338,7 +323,9 @@ class Raft:
         """
         state = self._set_time(now)
         wake(state)
-        return campaign_now(state)
+        if state.role is not FOLLOWER or state.now < state.promise_until or state.is_reluctant:
+            return False
+        return campaign(state)
 
     def set_reluctant(self, is_reluctant: bool) -> None:
         """A reluctant replica accepts no transfer, and campaigns only long after the others would.
@@ -374,12 +361,8 @@ class Raft:
     def unreachable(self, now: int, replica: int) -> None:
         """Stop sending entries to a peer whose messages were lost, until it answers again."""
         peer = self._set_time(now).progress.get(replica)
-        if peer is not None and peer.state is not SNAPSHOT and replica != self.replica:
-            # A probe keeps its `next`. A new leader's `match` is 0, and going back there would send
-            # a needless snapshot.
-            if peer.state is REPLICATE:
-                peer.become_probe()
-            peer.probe_sent = True
+        if peer is not None and peer.state is not SNAPSHOT and replica != self._state.replica:
+            peer.wait_for_answer()
 
     def snapshot_finished(self, now: int, replica: int, *, delivered: bool) -> None:
         """Note that an InstallSnapshot has reached this peer, or never will."""
@@ -482,10 +465,6 @@ class Raft:
         """
         assert to <= self._state.log.applied
         self._state.log.trim(to + 1, 0)
-
-    def check_invariants(self) -> None:
-        """Assert all that must hold between two events. It is slow, and meant for tests."""
-        self._state.check_invariants()
 
     def _set_time(self, now: int) -> ReplicaState:
         state = self._state

@@ -56,11 +56,3 @@ class ReadQueue:
             released.extend(ReadState(read, index) for read in reads)
         self.pending -= len(released)
         return released
-
-    def check_invariants(self) -> None:
-        contexts = [context for context, _, _ in self._batches]
-        indexes = [index for _, index, _ in self._batches]
-        assert contexts == sorted(set(contexts))
-        assert indexes == sorted(indexes)
-        assert not contexts or contexts[-1] <= self.context
-        assert self.pending == len(self._open) + sum(len(reads) for _, _, reads in self._batches)

@@ -18,8 +18,7 @@ Replica 1 restarts with both changes in its log, takes neither for committed, an
 
 from __future__ import annotations
 
-from stator_core.raft.election import campaign
-from stator_core.raft.lease import end_transfer, hand_over, renew_lease
+from stator_core.raft.lease import hand_over, renew_lease
 from stator_core.raft.membership import (
     LEAVE_JOINT,
     MembershipChange,
@@ -35,12 +34,11 @@ from stator_core.raft.messages import (
     Configuration,
     Entry,
 )
-from stator_core.raft.progress import NEVER, Progress
+from stator_core.raft.progress import NEVER
 from stator_core.raft.quorum import majority_size
 from stator_core.raft.refusals import (
     LeadershipMoving,
     MembershipRefused,
-    NotLeader,
     ReplicaDamaged,
     TransferRefused,
 )
@@ -86,12 +84,8 @@ def _append_change(state: ReplicaState, change: MembershipChange) -> int:
 
 
 def leave_joint_if_due(state: ReplicaState) -> None:
-    """Propose to leave a joint configuration that has `auto_leave`, once it is applied."""
-    if (
-        state.configuration.auto_leave
-        and state.role is LEADER
-        and state.pending_membership <= state.log.applied
-    ):
+    """As the leader of a joint configuration, propose to leave it once it is applied."""
+    if state.pending_membership <= state.log.applied:
         _append_change(state, LEAVE_JOINT)
 
 
@@ -119,7 +113,7 @@ def _lead_under(state: ReplicaState, configuration: Configuration) -> None:
         _leave_office(state)
         return
     if not configuration.votes(state.transfer_target):
-        end_transfer(state)
+        state.transfer_target = NO_REPLICA
     # The quorum has changed, so the same answers may give another lease and commit index.
     renew_lease(state)
     advance_commit(state)
@@ -137,24 +131,16 @@ def _leave_office(state: ReplicaState) -> None:
 
 
 def transfer(state: ReplicaState, target: int) -> None:
-    """Bring `target` up to date, then tell it to campaign. Raises NotLeader, TransferRefused."""
-    if state.role is not LEADER:
-        raise NotLeader(state.leader)
+    """Bring `target` up to date, then tell it to campaign. Raises TransferRefused."""
+    assert state.role is LEADER
     if not state.configuration.votes(target):
         raise TransferRefused(f"replica {target} is not a voter")
     if target in (state.replica, state.transfer_target):
         return
     state.transfer_target = target
     state.transfer_deadline = state.now + state.settings.election_timeout
-    peer: Progress = state.progress[target]
+    peer = state.progress[target]
     if peer.match == state.log.last_index:
         hand_over(state, peer)
     else:
         state.append_due = True
-
-
-def campaign_now(state: ReplicaState) -> bool:
-    """Campaign unless leading, campaigning, promised or reluctant. Return whether it began."""
-    if state.role is not FOLLOWER or state.now < state.promise_until or state.is_reluctant:
-        return False
-    return campaign(state)

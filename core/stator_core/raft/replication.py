@@ -115,9 +115,7 @@ def send_snapshot(state: ReplicaState, peer: Progress) -> None:
     snapshot = state.log.storage.snapshot()
     if snapshot is None or snapshot.index + 1 < state.log.first_index:
         # There is no snapshot yet that joins up with the log. Try again when the peer next answers.
-        if peer.state is REPLICATE:
-            peer.become_probe()
-        peer.probe_sent = True
+        peer.wait_for_answer()
         return
     peer.become_snapshot(snapshot.index)
     state.send(InstallSnapshot(state.replica, peer.replica, state.term, snapshot, state.now))
@@ -186,7 +184,7 @@ def handle_append_response(state: ReplicaState, message: AppendEntriesResponse) 
     if not (news or (peer.state is PROBE and peer.match == message.index)):
         return
     if peer.state is REPLICATE:
-        peer.inflights.free_to(message.index)
+        peer.free_to(message.index)
     elif peer.state is PROBE or peer.match + 1 >= state.log.first_index:
         # Also from SNAPSHOT: the log reaches back to what the peer has, so entries will do.
         peer.become_replicate()
@@ -234,8 +232,8 @@ def _hear(state: ReplicaState, sender: int, send_time: int) -> Progress | None:
     return peer
 
 
-def advance_commit(state: ReplicaState) -> bool:
-    """Commit what a quorum has on disk (section 5.3). Return whether the commit index moved."""
+def advance_commit(state: ReplicaState) -> None:
+    """Commit what a quorum has on disk (section 5.3)."""
     log = state.log
     index = reached(list(map(_MATCH, state.incoming)))
     if state.outgoing:
@@ -243,7 +241,7 @@ def advance_commit(state: ReplicaState) -> bool:
     # An earlier term's entry can still be overwritten although a quorum has it. It commits only
     # together with an entry of this term (section 5.4.2, figure 8).
     if index <= log.commit or index < state.term_start:
-        return False
+        return
     before = log.commit
     log.commit_to(index)
     if before < state.announced_index and state.others:
@@ -253,7 +251,6 @@ def advance_commit(state: ReplicaState) -> bool:
         reads, state.postponed_reads = state.postponed_reads, []
         for context in reads:
             ask_quorum(state, context)
-    return True
 
 
 def _plan_commit_notice(state: ReplicaState) -> None:

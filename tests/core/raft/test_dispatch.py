@@ -63,4 +63,4 @@ def test_a_pre_vote_of_an_old_term_is_told_the_present_one():
     assert it.hear(RequestVote(3, 1, 1, 9, 1, True)) == [
         RequestVoteResponse(1, 3, TERM, False, True)
     ]
-    assert it.raft.ignored == {"message of an old term": 2}
+    assert it.raft.state.ignored == {"message of an old term": 2}

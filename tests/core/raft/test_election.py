@@ -92,7 +92,7 @@ def test_a_candidates_own_vote_counts_only_once_its_term_is_durable():
 def test_only_the_leader_can_start_a_transfer_and_not_to_a_reluctant_replica(sender, is_reluctant):
     it = follower_of_two()
     it.raft.set_reluctant(is_reluctant)
-    assert it.hear(TimeoutNow(sender, 1, 2)) == [] and len(it.raft.ignored) == 1
+    assert it.hear(TimeoutNow(sender, 1, 2)) == [] and len(it.raft.state.ignored) == 1
 
 
 def test_a_replica_that_is_installing_a_snapshot_stands_later():

@@ -5,7 +5,6 @@ from __future__ import annotations
 import pytest
 
 from stator_core.raft.log import Log, bootstrap_snapshot, size_of
-from stator_core.raft.memory_storage import MemoryStorage
 from stator_core.raft.messages import (
     ENTRY_OVERHEAD_BYTES,
     Configuration,
@@ -15,6 +14,8 @@ from stator_core.raft.messages import (
     SnapshotMetadata,
 )
 from stator_core.raft.refusals import Compacted, ReplicaDamaged
+from support.raft.invariants import check_log
+from support.raft.memory_storage import MemoryStorage
 
 ONE = Configuration(voters=frozenset({1}))
 
@@ -81,7 +82,7 @@ def test_a_conflict_cuts_the_log_there_even_in_the_durable_part() -> None:
 
     assert (log.last_index, log.last_term, log.persisted) == (3, 3, 2)
     assert [one.index for one in log.take_unwritten(1)] == [3]
-    log.check_invariants()
+    check_log(log)
 
 
 def test_a_committed_entry_is_never_replaced() -> None:
@@ -170,7 +171,7 @@ def test_the_tail_keeps_what_peers_want_and_drops_the_rest() -> None:
 
     assert [one.index for one in log.entries(2, 1 << 20)] == [2, 3, 4]
     assert log.term(4) == 2
-    log.check_invariants()
+    check_log(log)
 
 
 def test_where_logs_disagree_whole_terms_are_skipped() -> None:
@@ -201,7 +202,7 @@ def test_a_snapshot_takes_the_place_of_the_log() -> None:
     assert (log.first_index, log.applied, log.persisted) == (21, 20, 20)
     with pytest.raises(Compacted):
         log.term(19)
-    log.check_invariants()
+    check_log(log)
 
 
 def test_completeness_is_last_term_first_and_length_second() -> None:

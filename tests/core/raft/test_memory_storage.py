@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from stator_core.raft.memory_storage import MemoryStorage
 from stator_core.raft.messages import Configuration, Entry, EntryKind, HardState
 from stator_core.raft.refusals import Compacted
+from support.raft.memory_storage import MemoryStorage
 
 ONE = Configuration(voters=frozenset({1}))
 

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
-from stator_core.raft.progress import PROBE, REPLICATE, SNAPSHOT, Inflights, Progress
+from stator_core.raft.progress import PROBE, REPLICATE, SNAPSHOT, Progress
+from stator_core.raft.settings import Settings
+from support.raft.invariants import check_progress
 
 
 def probing(next_index: int = 10) -> Progress:
-    return Progress(2, next_index, 0, Inflights(2, 100))
+    window = Settings(append_bytes_max=100, inflight_messages_max=2, inflight_bytes_max=100)
+    return Progress(2, next_index, 0, window)
 
 
 def test_a_probe_waits_for_its_answer() -> None:
@@ -28,9 +31,9 @@ def test_a_stream_goes_on_until_the_window_is_full() -> None:
     peer.sent(12, 10)
     assert peer.paused
 
-    peer.inflights.free_to(10)
+    peer.free_to(10)
     assert not peer.paused
-    assert peer.inflights.bytes == 10
+    assert peer.inflight_bytes == 10
 
 
 def test_the_window_counts_bytes_too() -> None:
@@ -51,7 +54,7 @@ def test_a_refusal_in_the_stream_goes_back_to_what_is_certain() -> None:
     assert peer.refuse(8, 7)
 
     assert (peer.state, peer.next) == (PROBE, 6)
-    assert not peer.inflights.messages
+    assert not peer.inflight
 
 
 def test_refusals_that_are_out_of_date_change_nothing() -> None:
@@ -83,21 +86,21 @@ def test_a_delivered_snapshot_is_probed_behind_and_a_failed_one_before() -> None
         peer.snapshot_finished(delivered=delivered)
 
         assert (peer.state, peer.next, peer.probe_sent) == (PROBE, expected, True)
-        peer.check_invariants()
+        check_progress(peer)
 
 
 def test_states_keep_their_invariants() -> None:
     peer = probing()
-    peer.check_invariants()
+    check_progress(peer)
     peer.become_replicate()
     peer.sent(5, 10)
-    peer.check_invariants()
+    check_progress(peer)
     peer.become_snapshot(8)
-    peer.check_invariants()
+    check_progress(peer)
     assert peer.state is SNAPSHOT
     peer.become_replicate()
     assert peer.state is REPLICATE
-    peer.check_invariants()
+    check_progress(peer)
 
 
 def test_an_acknowledgement_only_moves_forward_and_takes_next_along():

@@ -5,7 +5,6 @@ from __future__ import annotations
 import pytest
 
 from stator_core.raft.membership import Change, ChangeKind, MembershipChange
-from stator_core.raft.memory_storage import MemoryStorage
 from stator_core.raft.messages import (
     ENTRY_OVERHEAD_BYTES,
     AppendEntries,
@@ -38,6 +37,7 @@ from support.engine.lone_raft import (
     voters,
 )
 from support.raft.interaction import Environment
+from support.raft.memory_storage import MemoryStorage
 
 THREE = Configuration(voters=frozenset({1, 2, 3}))
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from stator_core.raft.messages import ReadState
 from stator_core.raft.read_index import ReadQueue
+from support.raft.invariants import check_reads
 
 
 def test_reads_that_arrive_together_are_confirmed_together() -> None:
@@ -24,8 +25,8 @@ def test_a_later_context_confirms_the_earlier_ones() -> None:
     queue.add("b")
     last = queue.close_batch(9)
     queue.add("too new")
-    queue.check_invariants()
+    check_reads(queue)
 
     assert queue.confirm(last) == [ReadState("a", 7), ReadState("b", 9)]
     assert queue.pending == 1
-    queue.check_invariants()
+    check_reads(queue)

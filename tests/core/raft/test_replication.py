@@ -2,7 +2,6 @@
 
 import pytest
 
-from stator_core.raft.memory_storage import MemoryStorage
 from stator_core.raft.messages import (
     NO_CONTEXT,
     NORMAL,
@@ -24,6 +23,7 @@ from support.engine.lone_raft import (
     leading,
     voters,
 )
+from support.raft.memory_storage import MemoryStorage
 
 
 def test_an_earlier_terms_entry_is_committed_only_with_one_of_this_term():
@@ -73,7 +73,7 @@ def test_entries_out_of_order_or_of_a_later_term_are_refused(entries):
 def test_what_is_committed_already_is_answered_with_the_commit_index(message, ignored):
     it = follower_of_two()
     assert it.hear(message) == [AppendEntriesResponse(1, 2, 2, True, 2, 0)]
-    assert len(it.raft.ignored) == ignored
+    assert len(it.raft.state.ignored) == ignored
 
 
 def test_only_a_window_of_bytes_is_under_way_and_an_acknowledgement_frees_its_part():

@@ -6,7 +6,6 @@ import pytest
 
 from simulation.invariants.durability_checker import check_durable
 from simulation.promise import PromiseBroken
-from stator_core.raft.memory_storage import MemoryStorage
 from stator_core.raft.messages import (
     NORMAL,
     AppendEntriesResponse,
@@ -14,6 +13,7 @@ from stator_core.raft.messages import (
     HardState,
     RequestVoteResponse,
 )
+from support.raft.memory_storage import MemoryStorage
 
 
 @pytest.mark.parametrize(

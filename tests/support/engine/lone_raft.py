@@ -1,7 +1,6 @@
 """Replica 1 of a Raft group whose peers, disk and clock the test plays. Its first term is 2."""
 
 from stator_core.raft.membership import Change, ChangeKind, MembershipChange
-from stator_core.raft.memory_storage import MemoryStorage
 from stator_core.raft.messages import (
     NORMAL,
     AppendEntries,
@@ -12,6 +11,8 @@ from stator_core.raft.messages import (
 )
 from stator_core.raft.raft import Raft, Start
 from stator_core.raft.settings import Settings
+from support.raft.invariants import check_state
+from support.raft.memory_storage import MemoryStorage
 
 
 def voters(*incoming, outgoing=(), learners=()):
@@ -52,7 +53,7 @@ class LoneRaft:
                 self.raft.persisted(self.now, ready.number)
             if ready.committed and self.applies:
                 self.raft.applied(self.now, ready.committed[-1].index)
-        self.raft.check_invariants()
+        check_state(self.raft.state)
         return sent
 
     def do(self, event, *given, **named):

@@ -82,8 +82,8 @@ def describe_progress(peer: Progress) -> str:
         notes += " probe-sent"
     if peer.pending_snapshot:
         notes += f" pending-snapshot {peer.pending_snapshot}"
-    if peer.inflights.messages:
-        notes += f" inflight {len(peer.inflights.messages)} ({peer.inflights.bytes} bytes)"
+    if peer.inflight:
+        notes += f" inflight {len(peer.inflight)} ({peer.inflight_bytes} bytes)"
     return f"{peer.replica} {peer.state.value} match {peer.match} next {peer.next}{notes}"
 
 

@@ -30,7 +30,6 @@ from dataclasses import dataclass, field, fields
 from typing import Any
 
 from stator_core.raft.membership import Change, ChangeKind, MembershipChange
-from stator_core.raft.memory_storage import MemoryStorage
 from stator_core.raft.messages import (
     Configuration,
     Message,
@@ -50,6 +49,8 @@ from support.raft.descriptions import (
     ids,
     without_heartbeats,
 )
+from support.raft.invariants import check_state
+from support.raft.memory_storage import MemoryStorage
 
 ROUNDS_MAX = 200  # of `stabilize`: more means that replicas talk for ever
 
@@ -215,7 +216,7 @@ class Environment:
         node = self.nodes[int(replica)]
         raft = node.running
         before = (raft.role, raft.term, raft.quiesced)
-        ignored = dict(raft.ignored)
+        ignored = dict(raft.state.ignored)
         try:
             return call(raft)
         except ReplicaDamaged as damage:
@@ -225,12 +226,12 @@ class Environment:
         finally:
             if node.raft is not None:
                 self.say_changes(node.replica, raft, before, ignored)
-                raft.check_invariants()
+                check_state(raft.state)
 
     def say_changes(
         self, replica: int, raft: Raft, before: tuple[Role, int, bool], ignored: dict[str, int]
     ) -> None:
-        for reason, count in raft.ignored.items():
+        for reason, count in raft.state.ignored.items():
             if count > ignored.get(reason, 0):
                 self.say(f"{replica} ignored: {reason}")
         if (raft.role, raft.term) != before[:2]:

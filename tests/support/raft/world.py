@@ -24,7 +24,6 @@ from dataclasses import dataclass, field
 
 from simulation.invariants.durability_checker import check_durable
 from stator_core.raft.membership import MembershipChange
-from stator_core.raft.memory_storage import MemoryStorage
 from stator_core.raft.messages import (
     Configuration,
     Entry,
@@ -39,6 +38,8 @@ from stator_core.raft.raft import Raft, Start
 from stator_core.raft.ready import Ready
 from stator_core.raft.refusals import Refusal
 from stator_core.raft.settings import Settings
+from support.raft.invariants import check_state
+from support.raft.memory_storage import MemoryStorage
 from support.raft.random_faults import RandomFaults
 
 SETTINGS = Settings(
@@ -167,7 +168,7 @@ class World:
         return "\n".join(
             f"{m.replica}: {m.raft.role.value} term {m.raft.term} commit {m.raft.commit_index}"
             f" applied {m.applied.index} last {m.raft.last_index} {m.raft.configuration}"
-            f" {m.raft.ignored} quiet {m.raft.quiesced}"
+            f" {m.raft.state.ignored} quiet {m.raft.quiesced}"
             for m in self.machines.values()
             if m.raft
         )
@@ -269,9 +270,9 @@ class World:
             call()
         except Refusal as refused:
             refusal = refused  # The event may have woken the replica all the same.
-        raft.check_invariants()
+        check_state(raft.state)
         while (ready := raft.ready()) is not None:
-            raft.check_invariants()
+            check_state(raft.state)
             self.obey(machine, ready)
         if raft.role is Role.LEADER and (role is not Role.LEADER or raft.term != term):
             self.observe_leader(raft)
@@ -480,8 +481,8 @@ class World:
 
     def observe_leader(self, raft: Raft) -> None:
         self.counts["elections"] += 1
-        known = self.leaders.setdefault(raft.term, raft.replica)
-        assert known == raft.replica, f"two leaders in term {raft.term}"
+        known = self.leaders.setdefault(raft.term, raft.state.replica)
+        assert known == raft.state.replica, f"two leaders in term {raft.term}"
         log = raft.state.log
         for index, entry in self.applied.items():
             # Votes may be delayed: a leader of an old term need not have what later ones committed.

@@ -20,7 +20,7 @@ KEY = {"pk": {"S": "a"}}
 
 async def quiet(cluster):
     nodes = [pod.node for pod in cluster.pods if pod.node is not None]
-    await cluster.until(lambda: all(node.host.timed == 0 for node in nodes))
+    await cluster.until(lambda: all(not node.host._timed for node in nodes))
 
 
 async def with_tables(cluster, count=1):
@@ -129,7 +129,7 @@ def test_a_dead_leaders_last_quiesce_keeps_nobody_from_electing_another():
             await cluster.until(lambda: not any(pod.node.links.is_up(old.node_id) for pod in left))
             for pod in left:
                 receiver = pod.partitions[1].replica_id
-                late = Quiesce(raft.replica, receiver, raft.term, raft.commit_index)
+                late = Quiesce(raft.state.replica, receiver, raft.term, raft.commit_index)
                 pod.node.host.raft_received(hello, 1, raft_message_format.encode(late))
 
             await cluster.until(cluster.has_leader)

@@ -11,7 +11,6 @@ from hypothesis import strategies as st
 from stator_core.engine.partitions.descriptor import WHOLE_SPACE, new_partition
 from stator_core.engine.partitions.state import PartitionState
 from stator_core.model.formats.log_format import LogDamaged, entry_key, record_key, with_checksum
-from stator_core.raft.memory_storage import MemoryStorage
 from stator_core.raft.messages import (
     Configuration,
     Entry,
@@ -32,6 +31,7 @@ from stator_node.engine.storage.log_store import (
 )
 from stator_node.interfaces import Operation
 from stator_node.memory import MemoryItemStore
+from support.raft.memory_storage import MemoryStorage
 from support.storage.slow_reads import SlowReads
 from support.table_bodies import create_body
 from support.virtual_time import run
@@ -99,7 +99,6 @@ def shown(log: LogStore | MemoryStorage) -> tuple[object, ...]:
 def test_a_replica_without_records_is_empty() -> None:
     log = LogStore(MemoryItemStore(), PARTITION)
 
-    assert log.is_empty
     assert (log.first_index(), log.last_index(), log.applied) == (1, 0, 0)
     assert log.hard_state() == NEW_HARD_STATE
     assert log.snapshot() is None
@@ -110,7 +109,7 @@ def test_a_new_partition_s_replica_stands_behind_an_imaginary_snapshot() -> None
     disk = Disk()
 
     disk.check()
-    assert not disk.log.is_empty
+    assert disk.log.hard_state() != NEW_HARD_STATE
     assert disk.log.applied == 1
     assert disk.log.snapshot() == SnapshotMetadata(1, 1, VOTERS)
 
@@ -374,7 +373,7 @@ def test_a_replica_s_own_record_comes_back() -> None:
         ReplicaRecord(2, None, Configuration(), needs_snapshot=5),
         ReplicaRecord(2, None, Configuration(), destroyed=True),
     ):
-        store.write([LogStore(store, PARTITION).record(record)], sync=True)
+        store.write([replica_operation(PARTITION, record)], sync=True)
         assert read_replica(store, PARTITION) == record
 
 

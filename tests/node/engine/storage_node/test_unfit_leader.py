@@ -83,6 +83,6 @@ def test_the_planner_gives_an_unfit_node_no_leads():
 
             leaders = [cluster.leader(partition_id) for partition_id in wrong.partitions]
             assert [leaders.count(pod) for pod in cluster.pods] == [0, 2, 2]
-            assert not any(each.raft.ignored for each in wrong.partitions.values())
+            assert not any(each.raft.state.ignored for each in wrong.partitions.values())
 
     virtual_hosts.run(run())

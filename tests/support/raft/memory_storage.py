@@ -1,4 +1,4 @@
-"""The Raft log store in memory, for tests and the simulator.
+"""The Raft log store in memory, for tests and the benchmark of Raft.
 
 It implements `log.Storage`, and has `write` and `compact` for the shell's side. To model a crash
 that loses unsynced writes, a test keeps a `copy` of the last synced state.
