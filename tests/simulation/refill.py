@@ -13,10 +13,10 @@ import time
 from collections import Counter
 from dataclasses import dataclass
 
-from stator_core.engine.placement.planner import plan
 from stator_core.engine.placement.types import Action
 from support.engine.placement_invariants import leader_node
 from support.engine.placement_world import GIB, Group, Machine, World
+from support.engine.plans import plan
 
 ZONES = ("z1", "z2", "z3")
 COPY_SECONDS = 100.0

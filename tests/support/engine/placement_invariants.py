@@ -7,7 +7,6 @@ from collections import Counter
 from itertools import pairwise
 
 from stator_core.engine.partitions.descriptor import Replica
-from stator_core.engine.placement.planner import explain, plan
 from stator_core.engine.placement.types import (
     Action,
     AddLearner,
@@ -25,6 +24,7 @@ from stator_core.engine.placement.types import (
     partitions_of,
 )
 from support.engine.placement_world import GIB, Group, Machine, World
+from support.engine.plans import explain, plan
 
 ROUNDS_MAX = 600
 

@@ -11,7 +11,7 @@ agree. An entry that does not fit changes nothing.
 from __future__ import annotations
 
 from dataclasses import asdict, dataclass, replace
-from typing import Any, Final
+from typing import Final
 
 import orjson
 
@@ -23,7 +23,6 @@ from stator_core.engine.partitions.descriptor import (
     ChangeRefused,
     Joint,
     PartitionDescriptor,
-    Replica,
     Role,
 )
 from stator_core.engine.partitions.state import (
@@ -41,7 +40,6 @@ from stator_core.engine.partitions.state import (
     trigger_cursors,
 )
 from stator_core.model.feeds import stream_shards
-from stator_core.model.feeds.stream_shards import Shards
 from stator_core.model.formats.entry_format import EntryKind, EntryRefused
 from stator_core.model.tables import table
 from stator_core.model.tables.table import Table
@@ -50,13 +48,11 @@ from stator_core.raft.messages import Configuration
 MERGING: Final = frozenset(
     (EntryKind.FREEZE, EntryKind.MERGE, EntryKind.THAW, EntryKind.REFUSE_MERGE)
 )
-# A frozen partition still applies these, so that its feed consumers can finish.
-OF_THE_FEED: Final = frozenset((EntryKind.FOLLOW, EntryKind.TRIM))
+# A frozen partition still applies these, so that its merge and its feed consumers can finish.
+WHILE_FROZEN: Final = MERGING | {EntryKind.FOLLOW, EntryKind.TRIM}
 # The kinds that `apply_change` handles.
-KINDS: Final = (
-    MERGING
-    | OF_THE_FEED
-    | {EntryKind.SPLIT, EntryKind.DESCRIBE, EntryKind.ROLL, EntryKind.CONFIGURE}
+KINDS: Final = WHILE_FROZEN.union(
+    (EntryKind.SPLIT, EntryKind.DESCRIBE, EntryKind.ROLL, EntryKind.CONFIGURE)
 )
 # A write that was evaluated before one of these was applied must not follow it in the log: its key
 # may belong to another partition by then.
@@ -116,9 +112,7 @@ def apply_change(state: PartitionState, kind: EntryKind, stamp: int, body: bytes
     """
     try:
         members = orjson.loads(body)
-        if kind in MERGING:
-            return _merge(state, kind, stamp, members)
-        if state.frozen_for is not None and kind not in OF_THE_FEED:
+        if state.frozen_for is not None and kind not in WHILE_FROZEN:
             return Changed(state)
         match kind:
             case EntryKind.SPLIT:
@@ -136,38 +130,32 @@ def apply_change(state: PartitionState, kind: EntryKind, stamp: int, body: bytes
             case EntryKind.FOLLOW:
                 return Changed(_followed(state, cursor_of(members)))
             case EntryKind.CONFIGURE:
-                return Changed(_with_learner(state, str(members["learner_on"])))
+                node_id = str(members["learner_on"])
+                descriptor = partition_descriptor.with_learner(state.descriptor, node_id)
+                return Changed(replace(state, descriptor=descriptor))
+            case EntryKind.FREEZE:
+                left, range_epoch = generation_of(members["left"]), int(members["range_epoch"])
+                return Changed(partition_merge.frozen(state, left, range_epoch))
+            case EntryKind.MERGE:
+                right = partition_state.from_json(members["right"].encode())
+                return Changed(partition_merge.merged(state, right, stamp), absorbed=right)
+            case EntryKind.THAW:
+                return Changed(partition_merge.thawed(state, generation_of(members["left"])))
+            case EntryKind.REFUSE_MERGE:
+                return Changed(partition_merge.refused(state, int(members["range_epoch"])))
+    except ChangeRefused:
+        return Changed(state)
     except (KeyError, TypeError, ValueError) as error:
         raise EntryRefused(f"no {kind.name} of a partition: {error!r}") from None
     raise EntryRefused(f"an entry of kind {kind.name} is no change of a partition")
 
 
-def _merge(state: PartitionState, kind: EntryKind, stamp: int, members: Any) -> Changed:
-    """Apply one of a merge's entries. Raises KeyError, TypeError, ValueError for a bad body."""
-    absorbed: PartitionState | None = None
-    try:
-        match kind:
-            case EntryKind.FREEZE:
-                left, range_epoch = generation_of(members["left"]), int(members["range_epoch"])
-                return Changed(partition_merge.frozen(state, left, range_epoch))
-            case EntryKind.THAW:
-                return Changed(partition_merge.thawed(state, generation_of(members["left"])))
-            case EntryKind.REFUSE_MERGE:
-                return Changed(partition_merge.refused(state, int(members["range_epoch"])))
-        absorbed = partition_state.from_json(members["right"].encode())
-        return Changed(partition_merge.merged(state, absorbed, stamp), absorbed=absorbed)
-    except ChangeRefused:
-        return Changed(state)
-
-
 def _split(state: PartitionState, at_hash: int, child_id: int, stamp: int) -> Changed:
-    try:
-        left, right = partition_descriptor.split(state.descriptor, at_hash, child_id)
-    except ChangeRefused:
-        return Changed(state)
+    """Return the parent, which keeps the hashes below `at_hash`, and the child with the rest."""
+    left, right = partition_descriptor.split(state.descriptor, at_hash, child_id)
     own_id = state.descriptor.partition_id
     left_shards, right_shards = stream_shards.split(state.shards, own_id, child_id, stamp)
-    cursors = [_halves(state, each, at_hash, stamp) for each in state.cursors]
+    cursors = [_split_cursor(state, each, at_hash, stamp) for each in state.cursors]
     return Changed(
         replace(
             state,
@@ -188,10 +176,10 @@ def _split(state: PartitionState, at_hash: int, child_id: int, stamp: int) -> Ch
     )
 
 
-def _halves(
+def _split_cursor(
     state: PartitionState, cursor: FeedCursor, at_hash: int, stamp: int
 ) -> tuple[FeedCursor, FeedCursor]:
-    """Return a consumer's cursors for the left and right half. The left keeps the older feed."""
+    """Return a consumer's cursors at the parent, which keeps the older feed, and at the child."""
     middle = place_key(state.descriptor.table_identifier, at_hash).hex()
     right = FeedCursor(cursor.name, stamp, middle)
     if cursor.name == EXPIRIES:
@@ -223,14 +211,6 @@ def _followed(state: PartitionState, cursor: FeedCursor) -> PartitionState:
     return replace(state, spans=archive_spans.remaining(state.spans, state.archived or 0))
 
 
-def _with_learner(state: PartitionState, node_id: str) -> PartitionState:
-    try:
-        descriptor = partition_descriptor.with_learner(state.descriptor, node_id)
-    except ChangeRefused:
-        return state
-    return replace(state, descriptor=descriptor)
-
-
 def _described(state: PartitionState, description: Table, stamp: int) -> PartitionState:
     """Adopt a table description, unless it is of another table with the same name."""
     if description.identifier != state.table.identifier:
@@ -238,10 +218,13 @@ def _described(state: PartitionState, description: Table, stamp: int) -> Partiti
     state = replace(state, description_epoch=state.description_epoch + 1)
     if state.is_of_index:
         return replace(state, table=description)
+    # The description may enable or disable the stream.
+    own_id, label = state.descriptor.partition_id, description.latest_stream_label
+    shards = stream_shards.described(state.shards, own_id, label, description.stream_view, stamp)
     return replace(
         state,
         table=description,
-        shards=_shards_of(state, description, stamp),
+        shards=shards,
         cursors=_cursors_of(state, description, stamp),
         spans=state.spans if description.archive_line == state.table.archive_line else (),
     )
@@ -255,17 +238,6 @@ def begun(state: PartitionState, stamp: int) -> PartitionState:
     return replace(
         described,
         cursors=tuple(replace(each, filled=None) for each in described.cursors),
-    )
-
-
-def _shards_of(state: PartitionState, description: Table, stamp: int) -> Shards:
-    """Return the shards after a description, which may enable or disable the stream."""
-    return stream_shards.described(
-        state.shards,
-        state.descriptor.partition_id,
-        description.latest_stream_label,
-        description.stream_view,
-        stamp,
     )
 
 
@@ -316,28 +288,17 @@ def configured(
     """
     descriptor = state.descriptor
     gone = before.members - after.members
-    voters = after.voters | after.voters_outgoing
     replicas = tuple(
-        Replica(
-            member.replica_id,
-            member.node_id,
-            Role.VOTER if member.replica_id in voters else Role.LEARNER,
-        )
+        replace(member, role=Role.VOTER if after.votes(member.replica_id) else Role.LEARNER)
         for member in descriptor.replicas
         if member.replica_id not in gone
     )
     joint = Joint(after.voters, after.voters_outgoing) if after.joint else None
     if replicas == descriptor.replicas and joint == descriptor.joint:
         return state
-    return replace(
-        state,
-        descriptor=replace(
-            descriptor,
-            replicas=replicas,
-            joint=joint,
-            members_epoch=descriptor.members_epoch + 1,
-        ),
-    )
+    epoch = descriptor.members_epoch + 1
+    descriptor = replace(descriptor, replicas=replicas, joint=joint, members_epoch=epoch)
+    return replace(state, descriptor=descriptor)
 
 
 def first_configuration(descriptor: PartitionDescriptor) -> Configuration:

@@ -10,6 +10,7 @@ greater epoch is the newer, whatever their partitions are called.
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from enum import Enum
 from typing import Any
@@ -25,14 +26,6 @@ class ChangeRefused(ValueError):
 
 class DescriptorRefused(ValueError):
     """Stored or received bytes are not a valid partition descriptor."""
-
-
-class DescriptorFromTheFuture(DescriptorRefused):
-    """The bytes were written by a newer version of Stator."""
-
-    def __init__(self, what: str, version: object, known: int) -> None:
-        super().__init__(f"{what} of version {version!r}, this code reads up to {known}")
-        self.version = version
 
 
 class Role(Enum):
@@ -59,6 +52,17 @@ class HashRange:
 
 
 WHOLE_SPACE = HashRange(0, HASH_SPACE)
+
+
+def gaps_between(ranges: Iterable[HashRange]) -> Iterator[HashRange]:
+    """Yield the hashes that none of these ranges has. They must be sorted by their starts."""
+    place = 0
+    for each in ranges:
+        if place < each.start:
+            yield HashRange(place, each.start)
+        place = max(place, each.end)
+    if place < HASH_SPACE:
+        yield HashRange(place, HASH_SPACE)
 
 
 @dataclass(frozen=True, slots=True)
@@ -286,14 +290,17 @@ def to_json(partition: PartitionDescriptor) -> dict[str, Any]:
 
 
 def from_json(stored: Any) -> PartitionDescriptor:
-    """Read what `to_json` wrote. Raises DescriptorFromTheFuture or DescriptorRefused."""
+    """Read what `to_json` wrote. Raises DescriptorRefused."""
     if not isinstance(stored, dict):
         raise DescriptorRefused("a partition descriptor is a JSON object")
     version = stored.get("version")
     if type(version) is not int or version < 1:
         raise DescriptorRefused(f"a partition descriptor without a version: {version!r}")
     if version > DESCRIPTOR_VERSION:
-        raise DescriptorFromTheFuture("a partition descriptor", version, DESCRIPTOR_VERSION)
+        raise DescriptorRefused(
+            f"a partition descriptor of version {version}, "
+            f"this code reads up to {DESCRIPTOR_VERSION}"
+        )
     try:
         start, end = stored["range"]
         joint = stored["joint"]

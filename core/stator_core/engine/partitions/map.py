@@ -18,8 +18,8 @@ from stator_core.engine.partitions.descriptor import (
     DescriptorRefused,
     HashRange,
     PartitionDescriptor,
+    gaps_between,
 )
-from stator_core.model.keys.key_format import HASH_SPACE
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,16 +69,7 @@ class PartitionMap:
 
     def gaps(self) -> tuple[HashRange, ...]:
         """Return the hashes whose owner was never reported, or only by an outdated descriptor."""
-        found: list[HashRange] = []
-        place = 0
-        for segment in self.segments:
-            if segment.is_whole:
-                if place < segment.start:
-                    found.append(HashRange(place, segment.start))
-                place = segment.end
-        if place < HASH_SPACE:
-            found.append(HashRange(place, HASH_SPACE))
-        return tuple(found)
+        return tuple(gaps_between(each.range for each in self.partitions))
 
     def updated(self, news: PartitionDescriptor) -> PartitionMap:
         """Return a map with `news` wherever it is the newest, or this map if it is nowhere."""

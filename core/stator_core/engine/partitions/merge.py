@@ -129,15 +129,9 @@ def _of_both(cursor: FeedCursor, border: str, stamp: int) -> FeedCursor:
 
 
 def _in_next_epoch(state: PartitionState) -> PartitionState:
-    descriptor = state.descriptor
-    return replace(
-        state,
-        descriptor=replace(
-            descriptor,
-            range_epoch=descriptor.range_epoch + 1,
-            parents=(descriptor.generation,),
-        ),
-    )
+    old = state.descriptor
+    new = replace(old, range_epoch=old.range_epoch + 1, parents=(old.generation,))
+    return replace(state, descriptor=new)
 
 
 def _pair(generation: Generation) -> list[int]:

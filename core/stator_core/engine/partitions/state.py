@@ -80,8 +80,8 @@ class PartitionState:
     @property
     def archived(self) -> int | None:
         """The stamp up to which the archive has its changes, or None if it is not archived."""
-        line = self.table.archive_line
-        cursor = None if line is None else self.cursor(archive_consumer(line))
+        timeline = self.table.archive_line
+        cursor = None if timeline is None else self.cursor(archive_consumer(timeline))
         return None if cursor is None else cursor.delivered
 
     @property
@@ -178,9 +178,9 @@ def index_consumer(identifier: int) -> str:
     return f"{_INDEX}{identifier}"
 
 
-def archive_consumer(line: str) -> str:
+def archive_consumer(timeline: str) -> str:
     """Return the name of the feed consumer for a timeline of the archive."""
-    return f"archive {line}"
+    return f"archive {timeline}"
 
 
 def trigger_cursors(

@@ -17,11 +17,10 @@ from stator_core.engine.placement.view import ClusterView, Partition
 
 def successors(partition: Partition, view: ClusterView, ledger: Ledger) -> list[Replica]:
     """Return the voters that could take over, first those on nodes with the fewest leaders."""
-    assert partition.leader is not None
     able = [
         voter
         for voter in view.good_voters(partition)
-        if voter.node_id != partition.leader.node_id
+        if voter.node_id != partition.leader_node_id
         and view.state_of(voter.node_id) is NodeState.ALIVE
         and not view.nodes[voter.node_id].is_unfit
     ]
@@ -39,8 +38,7 @@ def transfer_from(partition: Partition, view: ClusterView, ledger: Ledger) -> No
 
 def drain_leader(partition: Partition, view: ClusterView, ledger: Ledger) -> None:
     """Move the leader off a draining node."""
-    assert partition.leader is not None
-    if view.state_of(partition.leader.node_id) is not NodeState.DRAINING:
+    if view.state_of(partition.leader_node_id) is not NodeState.DRAINING:
         return
     if partition.descriptor.joint is None and ledger.may_touch(partition):
         transfer_from(partition, view, ledger)
@@ -50,8 +48,7 @@ def drain_leader(partition: Partition, view: ClusterView, ledger: Ledger) -> Non
 
 def part_leader(partition: Partition, view: ClusterView, ledger: Ledger) -> None:
     """Move the leader of a hot half to a node that leads clearly fewer of its table's halves."""
-    assert partition.leader is not None
-    here = partition.leader.node_id
+    here = partition.leader_node_id
     for successor in successors(partition, view, ledger):
         more = view.halves.more_leaders(partition, here, successor.node_id) or 0
         if more >= view.configuration.leader_imbalance_min:
@@ -63,8 +60,7 @@ def part_leader(partition: Partition, view: ClusterView, ledger: Ledger) -> None
 
 def balance_leader(partition: Partition, view: ClusterView, ledger: Ledger) -> None:
     """Move the leader to a node that leads clearly fewer partitions."""
-    assert partition.leader is not None
-    here = partition.leader.node_id
+    here = partition.leader_node_id
     if view.state_of(here) is not NodeState.ALIVE:
         return
     # Asked of thousands of partitions, most of which lie well: successors are looked for last.

@@ -20,7 +20,6 @@ from stator_core.engine.placement.types import (
     AddLearner,
     CreatePartition,
     Decision,
-    DeleteStray,
     Disruptive,
     MarkTableActive,
     MarkTableDeleted,
@@ -116,8 +115,7 @@ class Ledger:
 
     def may_send(self, partition: Partition, *, of_choice: bool) -> bool:
         """Whether the partition's leader has room for one more move."""
-        assert partition.leader is not None
-        return self.sending[partition.leader.node_id] < self._moves_max(of_choice)
+        return self.sending[partition.leader_node_id] < self._moves_max(of_choice)
 
     def may_receive(self, node: Node, *, of_choice: bool) -> bool:
         """Whether the node has room for one more move."""
@@ -158,10 +156,8 @@ class Ledger:
             for report in partition.members.values():
                 # Raft sends snapshots to voters without asking the planner. They take room too.
                 if report.is_rebuilding and not self._gives_replicas_away(report.node_id):
-                    if (
-                        partition.descriptor.replica(report.replica_id)
-                        in partition.descriptor.voters
-                    ):
+                    descriptor = partition.descriptor
+                    if descriptor.replica(report.replica_id) in descriptor.voters:
                         self._count_copying(partition, report.node_id)
 
     def _gives_replicas_away(self, node_id: str) -> bool:
@@ -225,17 +221,11 @@ class Ledger:
                 self._note_transfer(action)
             case CreatePartition() if action.partition_id not in self.view.partitions:
                 self.replica_count.update(r.node_id for r in action.descriptor.replicas)
-                self.leader_count[self.expected_leader(action)] += 1
+                self.leader_count[action.descriptor.replicas[0].node_id] += 1  # It campaigns.
             case MarkTableActive() | MarkTableDeleted():
                 self.marked.add(action.table_identifier)
             case RemoveNode():
                 self.leaving.add(action.node_id)
-            case DeleteStray() | _:
-                pass
-
-    @staticmethod
-    def expected_leader(action: CreatePartition) -> str:
-        return action.descriptor.replicas[0].node_id
 
     def _note_transfer(self, action: TransferLeader) -> None:
         self.transfers += 1

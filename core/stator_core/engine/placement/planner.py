@@ -17,31 +17,20 @@ from stator_core.engine.placement.replicas import REPAIRS, Purpose, ReplicaRules
 from stator_core.engine.placement.splits import SplitRules, desired_moves, hot_halves, merge
 from stator_core.engine.placement.tables import TableRules
 from stator_core.engine.placement.types import (
-    Action,
     CreatePartition,
     Decision,
     Observation,
-    Reason,
     Specification,
     SplitPartition,
 )
 from stator_core.engine.placement.view import ClusterView
 
 
-def plan(specification: Specification, observation: Observation, now: float) -> tuple[Action, ...]:
-    """Return the actions to start. `now` is in seconds, on the clock of the observation's times."""
-    return decide(specification, observation, now).actions
-
-
-def explain(
-    specification: Specification, observation: Observation, now: float
-) -> tuple[Reason, ...]:
-    """Return why actions that seem due are not started now."""
-    return decide(specification, observation, now).reasons
-
-
 def decide(specification: Specification, observation: Observation, now: float) -> Decision:
-    """Return the actions to start, and the reasons why others wait."""
+    """Return the actions to start, and the reasons why others wait.
+
+    `now` is in seconds, on the clock of the observation's times.
+    """
     view = ClusterView(specification, observation, now)
     ledger = Ledger(view)
     tables = TableRules(view, ledger, _next_partition_id(observation, specification))

@@ -145,15 +145,8 @@ class ReplicaRules:
         if self._leads(partition, victim):
             transfer_from(partition, self.view, self.ledger)
             return
-        self.ledger.decide(
-            PromoteLearner(
-                partition.partition_id,
-                partition.descriptor.table_identifier,
-                partition.descriptor.epochs,
-                learner.replica_id,
-                None if victim is None else victim.replica_id,
-            )
-        )
+        replaces = None if victim is None else victim.replica_id
+        self.ledger.decide(PromoteLearner(*partition.as_planned, learner.replica_id, replaces))
 
     @staticmethod
     def _leads(partition: Partition, replica: Replica | None) -> bool:
@@ -161,14 +154,7 @@ class ReplicaRules:
         return leader is not None and replica is not None and leader.node_id == replica.node_id
 
     def _remove(self, partition: Partition, replica: Replica) -> None:
-        self.ledger.decide(
-            RemoveReplica(
-                partition.partition_id,
-                partition.descriptor.table_identifier,
-                partition.descriptor.epochs,
-                replica.replica_id,
-            )
-        )
+        self.ledger.decide(RemoveReplica(*partition.as_planned, replica.replica_id))
 
     # --------------------------------------------------------------------------- voters too many
 
@@ -225,14 +211,7 @@ class ReplicaRules:
                 self.ledger.skip(partition.subject, f"leaders leave {min(busy)} first")
                 return
         if (swap := self._swap_with_room(partition, purpose, victims)) is not None:
-            self.ledger.decide(
-                AddLearner(
-                    partition.partition_id,
-                    partition.descriptor.table_identifier,
-                    partition.descriptor.epochs,
-                    swap.target.node_id,
-                )
-            )
+            self.ledger.decide(AddLearner(*partition.as_planned, swap.target.node_id))
 
     def _may_move(self, partition: Partition) -> bool:
         """Return whether a move may begin.

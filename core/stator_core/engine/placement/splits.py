@@ -62,9 +62,8 @@ class SplitRules:
         One that is too wide for its table's units is cut in the middle first. That needs no
         measured traffic, so it does not wait after the last split.
         """
-        limits = self.view.configuration
+        limits, hashes = self.view.configuration, partition.descriptor.range
         if self.view.is_too_wide(partition) and self._is_made(partition):
-            hashes = partition.descriptor.range
             self._cut(partition, (hashes.start + hashes.end) // 2, self._why_not(partition))
             return
         leader = partition.leader
@@ -85,7 +84,7 @@ class SplitRules:
         if not why_not and not is_big and busiest.hot_key_share > limits.hot_key_share_max:
             share = round(100 * busiest.hot_key_share)
             why_not = f"hot, but one key makes {share} % of the traffic: a split would not help"
-        if not why_not and not self._cuts(partition, at_hash):
+        if not why_not and (at_hash is None or not hashes.start < at_hash < hashes.end):
             why_not = f"too {'big' if is_big else 'hot'}, but no hash cuts it in halves"
         self._cut(partition, at_hash, why_not)
 
@@ -99,13 +98,7 @@ class SplitRules:
             self.ledger.skip(partition.subject, why_not)
         elif self.ledger.may_disturb(partition):
             self.ledger.decide(
-                SplitPartition(
-                    partition.partition_id,
-                    partition.descriptor.table_identifier,
-                    partition.descriptor.epochs,
-                    at_hash,
-                    self.next_partition_id,
-                )
+                SplitPartition(*partition.as_planned, at_hash, self.next_partition_id)
             )
             self.next_partition_id += 1
 
@@ -120,11 +113,6 @@ class SplitRules:
         if not self.view.has_good_majority(partition):
             return "should be split, but too few members have caught up"
         return ""
-
-    @staticmethod
-    def _cuts(partition: Partition, at_hash: int | None) -> bool:
-        range_ = partition.descriptor.range
-        return at_hash is not None and range_.start < at_hash < range_.end
 
 
 # ------------------------------------------------------------------------------------------- merge
@@ -194,13 +182,7 @@ def merge(table: TableSpecification, view: ClusterView, ledger: Ledger) -> None:
         return
     if ledger.may_disturb(left) and ledger.may_disturb(right):
         ledger.decide(
-            MergePartitions(
-                left.partition_id,
-                table.identifier,
-                left.descriptor.epochs,
-                right.partition_id,
-                right.descriptor.epochs,
-            )
+            MergePartitions(*left.as_planned, right.partition_id, right.descriptor.epochs)
         )
 
 

@@ -12,11 +12,15 @@ losing the catalog does not lose the tables too.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator
 from functools import cached_property
 from itertools import pairwise
 
-from stator_core.engine.partitions.descriptor import HashRange, PartitionDescriptor, new_partition
+from stator_core.engine.partitions.descriptor import (
+    HashRange,
+    PartitionDescriptor,
+    gaps_between,
+    new_partition,
+)
 from stator_core.engine.placement.ledger import Ledger
 from stator_core.engine.placement.types import (
     AddLearner,
@@ -44,16 +48,6 @@ def even_ranges(count: int) -> list[HashRange]:
     return [HashRange(start, end) for start, end in pairwise(edges)]
 
 
-def _gaps_between(ranges: Iterable[HashRange]) -> Iterator[HashRange]:
-    place = 0
-    for each in sorted(ranges):
-        if place < each.start:
-            yield HashRange(place, each.start)
-        place = max(place, each.end)
-    if place < HASH_SPACE:
-        yield HashRange(place, HASH_SPACE)
-
-
 class TableRules:
     """The rules for tables and nodes. A plan has one instance, because it hands out ids."""
 
@@ -77,7 +71,7 @@ class TableRules:
                 self.ledger.skip(subject, f"no leader is known for {len(gaps)} ranges of hashes")
             return
         if not gaps:
-            if not self._is_marked(table):
+            if table.identifier not in self.ledger.marked:
                 self.ledger.decide(MarkTableActive(table.identifier))
             return
         if not table.partitions_on_creation:
@@ -99,14 +93,11 @@ class TableRules:
             self._repeat(descriptor)
         # The count may have changed since the first partitions were made, so only the gaps are cut.
         count = 1 if table.pinned else max(table.partitions_on_creation, table.partitions_for_units)
-        for gap in _gaps_between(descriptor.range for descriptor in known):
+        for gap in gaps_between(sorted(descriptor.range for descriptor in known)):
             for range_ in filter(gap.overlaps, even_ranges(count)):
                 self._create(
                     table, HashRange(max(gap.start, range_.start), min(gap.end, range_.end))
                 )
-
-    def _is_marked(self, table: TableSpecification) -> bool:
-        return table.identifier in self.ledger.marked
 
     def _repeat(self, descriptor: PartitionDescriptor) -> None:
         """Send a recorded CreatePartition again, if a live node reports no replica of it."""
@@ -202,8 +193,8 @@ class TableRules:
                 DeletePartition(partition.partition_id, table_identifier, tuple(holders))
             )
             self.deletions += 1
-        table = self.view.tables.get(table_identifier)
-        if table is not None and not left and not busy and not self._is_marked(table):
+        is_marked = table_identifier in self.ledger.marked
+        if table_identifier in self.view.tables and not (left or busy or is_marked):
             self.ledger.decide(MarkTableDeleted(table_identifier))
 
     def _may_delete(self) -> bool:

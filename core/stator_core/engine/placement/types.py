@@ -195,29 +195,29 @@ class CreatePartition:
 
 
 @dataclass(frozen=True, slots=True)
-class AddLearner:
+class _Change:
+    """A change of members or range. The leader refuses it unless it still has these `epochs`."""
+
     partition_id: int
     table_identifier: int
     epochs: Epochs
+
+
+@dataclass(frozen=True, slots=True)
+class AddLearner(_Change):
     node_id: str
 
 
 @dataclass(frozen=True, slots=True)
-class PromoteLearner:
-    partition_id: int
-    table_identifier: int
-    epochs: Epochs
+class PromoteLearner(_Change):
     replica_id: int
     replaces: int | None  # the voter that leaves in the same joint change
 
 
 @dataclass(frozen=True, slots=True)
-class RemoveReplica:
+class RemoveReplica(_Change):
     """Take a member out: a learner that is no longer wanted, or a voter beyond the number."""
 
-    partition_id: int
-    table_identifier: int
-    epochs: Epochs
     replica_id: int
 
 
@@ -231,21 +231,15 @@ class TransferLeader:
 
 
 @dataclass(frozen=True, slots=True)
-class SplitPartition:
-    partition_id: int
-    table_identifier: int
-    epochs: Epochs
+class SplitPartition(_Change):
     at_hash: int
     child_id: int
 
 
 @dataclass(frozen=True, slots=True)
-class MergePartitions:
+class MergePartitions(_Change):
     """The left partition (`partition_id`) takes over the hashes of `right_id`."""
 
-    partition_id: int
-    table_identifier: int
-    epochs: Epochs
     right_id: int
     right_epochs: Epochs
 

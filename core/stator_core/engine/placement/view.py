@@ -12,7 +12,7 @@ from __future__ import annotations
 from collections import Counter
 from dataclasses import dataclass
 
-from stator_core.engine.partitions.descriptor import PartitionDescriptor, Replica
+from stator_core.engine.partitions.descriptor import Epochs, PartitionDescriptor, Replica
 from stator_core.engine.partitions.map import PartitionMap, PartitionReport, from_reports
 from stator_core.engine.placement.readiness import is_too_wide
 from stator_core.engine.placement.types import (
@@ -42,6 +42,17 @@ class Partition:
     @property
     def partition_id(self) -> int:
         return self.descriptor.partition_id
+
+    @property
+    def as_planned(self) -> tuple[int, int, Epochs]:
+        """The first fields of an action that changes it: its id, its table and its epochs."""
+        return self.partition_id, self.descriptor.table_identifier, self.descriptor.epochs
+
+    @property
+    def leader_node_id(self) -> str:
+        """Only for a partition that has a leader, as all of `ClusterView.led` do."""
+        assert self.leader is not None
+        return self.leader.node_id
 
     @property
     def subject(self) -> str:
@@ -85,11 +96,10 @@ class Halves:
         self._leaders: Counter[tuple[Group, str]] = Counter()
 
     def add(self, partition: Partition, *, is_recent: bool) -> None:
-        assert partition.leader is not None
         group = partition.descriptor.table_identifier, is_recent
         self.groups[partition.partition_id] = group
         self.voters.update((group, voter.node_id) for voter in partition.descriptor.voters)
-        self._leaders[group, partition.leader.node_id] += 1
+        self._leaders[group, partition.leader_node_id] += 1
 
     def more_leaders(self, partition: Partition, here: str, there: str) -> int | None:
         """Return how many more of its group `here` leads than `there`, or None without a group."""
@@ -104,7 +114,8 @@ class ClusterView:
     def __init__(self, specification: Specification, observation: Observation, now: float) -> None:
         self.configuration = specification.configuration
         self.now = now
-        self.nodes = {node.node_id: node for node in sorted(observation.nodes, key=_node_id)}
+        nodes = sorted(observation.nodes, key=lambda node: node.node_id)
+        self.nodes = {node.node_id: node for node in nodes}
         self.tables = {table.identifier: table for table in specification.tables}
         assert len(self.tables) == len(specification.tables), "two tables of one identifier"
         self.reports = sorted(
@@ -277,7 +288,3 @@ def majority(voters: int) -> int:
 
 def used_fraction(node: Node) -> float:
     return 1.0 - node.free_bytes / node.capacity_bytes if node.capacity_bytes else 1.0
-
-
-def _node_id(node: Node) -> str:
-    return node.node_id

@@ -9,7 +9,7 @@ not take turns.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Set
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from typing import Any, Final
 
 PRESENT_SECONDS: Final = 1.5  # A standby looks four times a second.
@@ -36,13 +36,7 @@ class Candidate:
     nodes: frozenset[str] | None = None
 
     def to_json(self) -> dict[str, Any]:
-        return {
-            "name": self.name,
-            "has_key": self.has_key,
-            "disk": self.disk,
-            "is_unreached": self.is_unreached,
-            "nodes": None if self.nodes is None else sorted(self.nodes),
-        }
+        return asdict(self) | {"nodes": None if self.nodes is None else sorted(self.nodes)}
 
 
 def from_json(members: Mapping[str, Any]) -> Candidate:

@@ -12,7 +12,6 @@ from hypothesis import strategies as st
 from stator_core.engine.partitions.descriptor import (
     WHOLE_SPACE,
     ChangeRefused,
-    DescriptorFromTheFuture,
     DescriptorRefused,
     Epochs,
     Generation,
@@ -189,7 +188,7 @@ def test_what_is_written_is_read_back(cuts: list[int], joint: bool) -> None:
 
 
 def test_a_descriptor_from_the_future_is_refused_by_name() -> None:
-    with pytest.raises(DescriptorFromTheFuture, match="version 2, this code reads up to 1"):
+    with pytest.raises(DescriptorRefused, match="version 2, this code reads up to 1"):
         from_json(to_json(MUSIC) | {"version": 2})
 
 

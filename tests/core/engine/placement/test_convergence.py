@@ -15,7 +15,6 @@ from hypothesis.stateful import (
     rule,
 )
 
-from stator_core.engine.placement.planner import plan
 from stator_core.engine.placement.types import (
     Configuration,
     Observation,
@@ -24,6 +23,7 @@ from stator_core.engine.placement.types import (
 )
 from support.engine.placement_invariants import check_plan, check_settled, check_world, converge
 from support.engine.placement_world import GIB, Group, Machine, World
+from support.engine.plans import plan
 
 picks = st.integers(0, 1_000)
 

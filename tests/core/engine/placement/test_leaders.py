@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from stator_core.engine.placement.planner import explain, plan
 from stator_core.engine.placement.types import Action, InFlight, TransferLeader
 from support.engine.placement_world import World
+from support.engine.plans import explain, plan
 
 THREE = {"a1": "a", "b1": "b", "c1": "c"}
 

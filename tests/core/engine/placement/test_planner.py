@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from stator_core.engine.placement.planner import decide, explain, plan
+from stator_core.engine.placement.planner import decide
 from stator_core.engine.placement.types import (
     AddLearner,
     CreatePartition,
@@ -13,6 +13,7 @@ from stator_core.engine.placement.types import (
     TransferLeader,
 )
 from support.engine.placement_world import GIB, World
+from support.engine.plans import explain, plan
 
 SIX = {"a1": "a", "a2": "a", "b1": "b", "b2": "b", "c1": "c", "c2": "c"}
 

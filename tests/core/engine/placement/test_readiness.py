@@ -8,13 +8,13 @@ from dataclasses import replace
 
 import pytest
 
-from stator_core.engine.placement.planner import plan
 from stator_core.engine.placement.readiness import partitions_needed, partitions_usable
 from stator_core.engine.placement.tables import even_ranges
 from stator_core.engine.placement.types import Configuration, SplitPartition, TableSpecification
 from stator_core.model.tables.table import Throughput
 from support.engine.placement_invariants import converge, leader_node
 from support.engine.placement_world import World
+from support.engine.plans import plan
 from support.engine.scripted_links import music
 
 TWELVE = {f"{zone}{number}": zone for zone in "abc" for number in range(1, 5)}

@@ -7,7 +7,6 @@ from dataclasses import replace
 import pytest
 
 from stator_core.engine.partitions.descriptor import with_learner
-from stator_core.engine.placement.planner import explain, plan
 from stator_core.engine.placement.types import (
     Action,
     AddLearner,
@@ -18,6 +17,7 @@ from stator_core.engine.placement.types import (
 )
 from support.engine.member_changes import entering_joint
 from support.engine.placement_world import GIB, World
+from support.engine.plans import explain, plan
 
 SIX = {"a1": "a", "a2": "a", "b1": "b", "b2": "b", "c1": "c", "c2": "c"}
 

@@ -8,7 +8,6 @@ from dataclasses import replace
 import pytest
 
 from stator_core.engine.placement.ledger import ONE_AT_A_TIME
-from stator_core.engine.placement.planner import explain, plan
 from stator_core.engine.placement.types import (
     Action,
     AddLearner,
@@ -18,6 +17,7 @@ from stator_core.engine.placement.types import (
 )
 from support.engine.placement_invariants import leader_node
 from support.engine.placement_world import GIB, Group, World
+from support.engine.plans import explain, plan
 
 RANGE_CHANGES = (SplitPartition, MergePartitions)
 THREE = {"a1": "a", "b1": "b", "c1": "c"}

@@ -7,7 +7,6 @@ from dataclasses import replace
 import pytest
 
 from stator_core.engine.partitions.descriptor import HashRange, merge, split, with_learner
-from stator_core.engine.placement.planner import explain, plan
 from stator_core.engine.placement.tables import even_ranges
 from stator_core.engine.placement.types import (
     Action,
@@ -22,6 +21,7 @@ from stator_core.engine.placement.types import (
 from stator_core.model.keys.key_format import HASH_SPACE
 from support.engine.member_changes import without_replica as without
 from support.engine.placement_world import Machine, World
+from support.engine.plans import explain, plan
 
 THREE = {"a1": "a", "b1": "b", "c1": "c"}
 

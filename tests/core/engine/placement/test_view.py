@@ -6,10 +6,10 @@ from dataclasses import replace
 from typing import Any
 
 from stator_core.engine.partitions.descriptor import split, with_learner
-from stator_core.engine.placement.planner import plan
 from stator_core.engine.placement.types import Observation
 from stator_core.engine.placement.view import ClusterView, majority, used_fraction
 from support.engine.placement_world import World
+from support.engine.plans import plan
 
 FOUR = {"a1": "a", "b1": "b", "c1": "c", "c2": "c"}
 

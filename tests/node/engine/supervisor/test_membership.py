@@ -8,7 +8,6 @@ from socket import gethostname
 
 import pytest
 
-from stator_core.engine.placement.planner import plan
 from stator_core.engine.placement.types import Configuration, NodeState
 from stator_core.engine.placement.view import ClusterView as PlannedView
 from stator_core.problems import Cause
@@ -19,6 +18,7 @@ from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.engine.transport.links import Address
 from support import virtual_hosts
 from support.engine.placement_world import World
+from support.engine.plans import plan
 from support.small_cluster import SmallCluster
 
 
