@@ -61,9 +61,9 @@ class Batch:
     is_changed: bool = False  # the partition's state or its members have changed
     operations: list[Operation] = field(default_factory=list)
     groups: list[Group] = field(default_factory=list)  # the groups whose writers wait on this node
+    # The children of its splits: those that get a replica on this node, and those that get none.
     children: list[PartitionState] = field(default_factory=list)
-    # Children that get no replica here.
-    strangers: list[PartitionState] = field(default_factory=list)
+    refused_children: list[PartitionState] = field(default_factory=list)
     absorbed: PartitionState | None = None
     # Called with the batch's last index, when the store holds that entry and no later one.
     when_stored: Callable[[int], None] | None = None

@@ -73,6 +73,20 @@ class Group:
                 if value is not None:
                     known.add(key)
 
+    def answer(self, error: Exception | None = None) -> None:
+        """Give each waiter its answer, or fail them all with `error`."""
+        for pending, answer in self.waiters:
+            try:
+                if error is not None:
+                    pending.fail(error)
+                elif isinstance(answer, bytes):
+                    pending.resolve(answer)
+                else:
+                    pending.fail(answer)
+            except Exception:
+                # One listener's bug must not leave the others waiting for ever.
+                logger.exception("an answer could not be given")
+
 
 class WaitObserver(Protocol):
     """Observes which group a traced request waits for. See `traced_waits.py`."""
@@ -295,8 +309,7 @@ class GroupCommit:
             taken = self.store.offer(group.operations, sync=inline and self._sync)
         except Exception as error:  # noqa: BLE001  # Whatever it is, the group must get it.
             self.storage_failed(error)
-            _answer(group, InternalServerError(STORAGE_FAILED))
-            _read(group)
+            _refuse(group)
             return
         if not taken:
             self.collecting, self._scheduled = group, True
@@ -311,7 +324,7 @@ class GroupCommit:
         if inline:
             self._pace.end()
             # Writes that these answers cause are committed in a later turn, like any others.
-            _answer(group, None)
+            group.answer()
             _read(group)
             return
         self.syncing = group
@@ -326,8 +339,7 @@ class GroupCommit:
         self.syncing = None
         if error is not None:
             self.storage_failed(error, reads_too=True)
-            _answer(group, InternalServerError(STORAGE_FAILED))
-            _read(group)
+            _refuse(group)
             return
         # Reads that waited come first: the next group's writes, not durable yet, must not be seen.
         _read(group)
@@ -336,12 +348,11 @@ class GroupCommit:
         if self.collecting.waiters and self.failed is None and not self._scheduled:
             self._scheduled = True
             self._loop.call_soon(self._commit)
-        _answer(group, None)
+        group.answer()
 
     def _refuse_collected(self) -> None:
         group, self.collecting = self.collecting, Group()
-        _answer(group, InternalServerError(STORAGE_FAILED))
-        _read(group)
+        _refuse(group)
 
     def _reopen(self) -> None:
         """Try to reopen the store. RocksDB's log then decides which writes have survived.
@@ -369,19 +380,9 @@ class GroupCommit:
         self._thread.close()
 
 
-def _answer(group: Group, error: DynamoDBError | None) -> None:
-    """Give each of the group's waiters its answer, or fail them all with `error`."""
-    for pending, answer in group.waiters:
-        try:
-            if error is not None:
-                pending.fail(error)
-            elif isinstance(answer, bytes):
-                pending.resolve(answer)
-            else:
-                pending.fail(answer)
-        except Exception:
-            # One listener's bug must not leave the others waiting forever.
-            logger.exception("an answer could not be given")
+def _refuse(group: Group) -> None:
+    group.answer(InternalServerError(STORAGE_FAILED))
+    _read(group)
 
 
 def _read(group: Group) -> None:

@@ -10,7 +10,6 @@ charges or throttles them. Nothing here knows of Raft: the replica itself is
 from __future__ import annotations
 
 import asyncio
-import itertools
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from typing import Protocol
@@ -44,6 +43,7 @@ from stator_node.engine.disk_reads.misses import PointRead
 from stator_node.engine.disk_reads.waiting import disk_reads_of
 from stator_node.engine.usage.meters import Meters
 from stator_node.interfaces import Clock, Cursor, ItemStore, Operation
+from stator_node.memory import WalkCursor
 from stator_node.pending import Pending, as_pending, failed
 from stator_node.scheduler import scheduler_of
 
@@ -429,41 +429,25 @@ def _walk(store: ItemStore, read: RangeRead) -> Cursor:
     if len(read.ranges) == 1 and not read.interleaved:
         ((start, end),) = read.ranges
         return store.cursor(read.family, start, end, reverse=read.reverse)
-    return RangeWalk(store, read)
+    return WalkCursor(_interleaved(store, read) if read.interleaved else _in_ranges(store, read))
 
 
-class RangeWalk:
-    """An `interfaces.Cursor` over several ranges, or over one local index among others."""
+def _in_ranges(store: ItemStore, read: RangeRead) -> Iterator[tuple[bytes, bytes]]:
+    for start, end in read.ranges:
+        yield from store.cursor(read.family, start, end, reverse=read.reverse)
 
-    def __init__(self, store: ItemStore, read: RangeRead) -> None:
-        self._entries = (
-            self._interleaved(store, read)
-            if read.interleaved
-            else (
-                entry
-                for start, end in read.ranges
-                for entry in store.cursor(read.family, start, end, reverse=read.reverse)
-            )
-        )
 
-    def take(self, count: int) -> list[tuple[bytes, bytes]]:
-        return list(itertools.islice(self._entries, count))
-
-    def __iter__(self) -> Iterator[tuple[bytes, bytes]]:
-        return self._entries
-
-    @staticmethod
-    def _interleaved(store: ItemStore, read: RangeRead) -> Iterator[tuple[bytes, bytes]]:
-        """The entries of one local index: those of the others are jumped over (`read.seek`)."""
-        for start, end in read.ranges:
-            position: bytes | None = start
-            while position is not None and position < end:
-                cursor, position = store.cursor(read.family, position, end), None
-                for key, value in cursor:
-                    position = read.seek(key)
-                    if position is not None:
-                        break
-                    yield key, value
+def _interleaved(store: ItemStore, read: RangeRead) -> Iterator[tuple[bytes, bytes]]:
+    """The entries of one local index: those of the others are jumped over (`read.seek`)."""
+    for start, end in read.ranges:
+        position: bytes | None = start
+        while position is not None and position < end:
+            cursor, position = store.cursor(read.family, position, end), None
+            for key, value in cursor:
+                position = read.seek(key)
+                if position is not None:
+                    break
+                yield key, value
 
 
 def _prefixes(read: RangeRead) -> list[bytes] | None:

@@ -18,7 +18,6 @@ would be wrong there: the next leader may commit the entry, and a retry would wr
 from __future__ import annotations
 
 import asyncio
-import logging
 import zlib
 from collections import Counter, deque
 from collections.abc import Callable, Iterable, Sequence
@@ -30,8 +29,6 @@ from stator_node.engine.commit.group_commit import Group, WaitObserver
 from stator_node.engine.commit.open_records import OpenRecords
 from stator_node.interfaces import Family, ItemStore, Operation
 from stator_node.pending import Pending
-
-logger = logging.getLogger(__name__)
 
 # A group beyond this many bytes is closed: followers should not wait for one huge entry.
 GROUP_BYTES_MAX = 1024 * 1024
@@ -80,16 +77,6 @@ class RaftCommit:
         # Proposed before leadership was lost, by (index, term). Later writes do not see these.
         self._uncertain: dict[tuple[int, int], Group] = {}
         self._uncertain_until = 0  # when they are given up, in milliseconds of Raft's clock
-
-    @property
-    def proposed(self) -> int:
-        """How many groups are on their way through the log."""
-        return len(self._proposed)
-
-    @property
-    def uncertain(self) -> int:
-        """How many groups wait for another leader's log to decide their outcome."""
-        return len(self._uncertain)
 
     @property
     def deadline(self) -> int | None:
@@ -280,7 +267,7 @@ class RaftCommit:
         """
         if self._uncertain:
             for place in [each for each in self._uncertain if each[0] <= index or each[1] < term]:
-                _answer(self._uncertain.pop(place), NotLeading())
+                self._uncertain.pop(place).answer(NotLeading())
 
     def applied(self, group: Group) -> None:
         """Answer the waiters of a group that is committed and applied."""
@@ -292,7 +279,7 @@ class RaftCommit:
             is_gone = value is None and not self.is_in_flight("transactions", key)
             if is_gone and self.applied_record(key) is None:
                 self.open.discard(key)
-        _answer(group, None)
+        group.answer()
 
     def refuse(self, group: Group) -> None:
         """Fail a group that could not be proposed, and all later ones, with NotLeading.
@@ -301,12 +288,12 @@ class RaftCommit:
         """
         behind = self._not_proposed()
         for each in (group, *behind):
-            _answer(each, NotLeading())
+            each.answer(NotLeading())
 
     def refuse_all(self) -> None:
         """Fail the groups that are not in the log yet, as their keys may have left the range."""
         for group in self._not_proposed():
-            _answer(group, NotLeading())
+            group.answer(NotLeading())
 
     def lead_no_more(self, now: int, term: int) -> None:
         """Settle all groups after this replica has stopped leading. `term` is its present term.
@@ -322,9 +309,9 @@ class RaftCommit:
             if own_term < term:
                 self._uncertain[index, own_term] = group
             else:
-                _answer(group, OutcomeUnknown(OUTCOME_UNKNOWN))
+                group.answer(OutcomeUnknown(OUTCOME_UNKNOWN))
         for group in not_begun:
-            _answer(group, NotLeading())
+            group.answer(NotLeading())
 
     def stand_still(self) -> None:
         """Fail all groups at once, because this replica will apply no more entries."""
@@ -344,7 +331,7 @@ class RaftCommit:
     def give_up(self, groups: Iterable[Group]) -> None:
         """Fail proposed groups with OutcomeUnknown, because other replicas may apply them."""
         for group in groups:
-            _answer(group, OutcomeUnknown(OUTCOME_UNKNOWN))
+            group.answer(OutcomeUnknown(OUTCOME_UNKNOWN))
 
     def _not_proposed(self) -> list[Group]:
         """Take away every group that is not in the log yet."""
@@ -370,21 +357,6 @@ class RaftCommit:
         groups.append(self.collecting)
         groups.reverse()
         return groups
-
-
-def _answer(group: Group, error: Exception | None) -> None:
-    """Give each of the group's waiters its answer, or fail them all with `error`."""
-    for pending, answer in group.waiters:
-        try:
-            if error is not None:
-                pending.fail(error)
-            elif isinstance(answer, bytes):
-                pending.resolve(answer)
-            else:
-                pending.fail(answer)
-        except Exception:
-            # One listener's bug must not leave the others waiting for ever.
-            logger.exception("an answer could not be given")
 
 
 def size_of(operations: Sequence[Operation]) -> int:

@@ -112,11 +112,9 @@ async def load_range(
     return await load(store, (), (next_part(family, start, end, size),))
 
 
-def next_part(
-    family: Family, start: bytes, end: bytes, size: int = STEP_BYTES, *, reverse: bool = False
-) -> Walk:
+def next_part(family: Family, start: bytes, end: bytes, size: int = STEP_BYTES) -> Walk:
     """Return the walk of one step. It loads ahead unless it is smaller than STEP_BYTES."""
-    return Walk(family, start, end, reverse, size, AHEAD_BYTES if size >= STEP_BYTES else 0)
+    return Walk(family, start, end, False, size, AHEAD_BYTES if size >= STEP_BYTES else 0)
 
 
 def _checking(store: ItemStore) -> BackgroundReads | None:

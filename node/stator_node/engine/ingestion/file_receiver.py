@@ -63,10 +63,8 @@ class FileReceiver:
         on_kept: Callable[[], None],
     ) -> None:
         self._host = host
-        self._staging, self._transport = (
-            host.snapshot_resources.walker.staging,
-            host.snapshot_resources.files,
-        )
+        self._staging = host.snapshot_resources.walker.staging
+        self._transport = host.snapshot_resources.files
         self._kept = kept
         self._files = FileMaker(host.snapshot_resources.walker, host.snapshot_resources.clients)
         self._room_bytes = room_bytes

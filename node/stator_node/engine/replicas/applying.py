@@ -10,8 +10,7 @@ Invariant: the stored state and the applied index change in the same batch.
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from typing import Generic, Protocol, TypeVar
+from typing import Generic
 
 from stator_core.engine.partitions import changes as partition_changes
 from stator_core.engine.partitions.descriptor import Generation
@@ -26,45 +25,15 @@ from stator_core.model.formats.entry_format import (
     read_header,
 )
 from stator_core.raft.messages import NORMAL, Configuration, Entry
-from stator_core.raft.raft import Raft
 from stator_core.raft.refusals import ReplicaDamaged
 from stator_node.engine.commit.committed import Batch, Committed
-from stator_node.engine.commit.raft_commit import RaftCommit
-from stator_node.engine.replicas.context import ReplicaContext
-from stator_node.engine.storage.log_store import LogStore
+from stator_node.engine.replicas.context import Hosted, ReplicaContext
+from stator_node.engine.replicas.proposing import Proposing
 from stator_node.interfaces import Operation, StorageDamaged
 
 # A restore or import writes large entries. Deleted soon, they never reach one of RocksDB's files.
 FILLING_ENTRIES_KEPT = 16
 FORGOTTEN_ENTRIES_MAX = 4_000  # per compaction: a log kept for a snapshot may be very long
-
-
-class AppliedTo(Protocol):
-    """What applying needs of a replica. It sets state, configuration and `range_since`."""
-
-    partition_id: int
-    raft: Raft
-    log: LogStore
-    commit: RaftCommit
-    state: PartitionState | None
-    configuration: Configuration
-    range_since: int | None
-    rebuilding: bool
-    on_stored: dict[str, Callable[[list[Operation]], None]]
-
-    def record(self) -> Operation: ...
-
-
-class WriteBarrier(Protocol):
-    """Holds writes back until the entry at `barrier` is applied (`proposing.py`)."""
-
-    barrier: int
-    term_start: int
-
-    def pass_barrier(self) -> None: ...
-
-
-Hosted = TypeVar("Hosted", bound=AppliedTo)
 
 
 def are_writes(entries: list[Entry]) -> bool:
@@ -75,10 +44,10 @@ def are_writes(entries: list[Entry]) -> bool:
 
 
 class Applying(Generic[Hosted]):
-    """The state machine of one replica."""
+    """The state machine of one replica. It sets its state, configuration and `range_since`."""
 
     def __init__(
-        self, hosted: Hosted, replica_context: ReplicaContext[Hosted], proposing: WriteBarrier
+        self, hosted: Hosted, replica_context: ReplicaContext[Hosted], proposing: Proposing[Hosted]
     ) -> None:
         self._hosted = hosted
         self._context = replica_context
@@ -208,7 +177,7 @@ class Applying(Generic[Hosted]):
         hosted.state = changed.state
         if changed.child is not None:
             born = self._context.lifecycle.child_born(changed.child, batch.operations, stamp)
-            (batch.children if born else batch.strangers).append(changed.child)
+            (batch.children if born else batch.refused_children).append(changed.child)
         return True
 
     def stored(self, batch: Batch) -> None:
@@ -229,14 +198,14 @@ class Applying(Generic[Hosted]):
             self._proposing.pass_barrier()
         for child in batch.children:
             self._context.lifecycle.child_stored(child)
-        for child in batch.strangers:
+        for child in batch.refused_children:
             self._context.lifecycle.child_refused(child)
         if batch.absorbed is not None:
             self._context.lifecycle.absorbed(batch.absorbed)
         if batch.is_changed:
-            self._context.changed(hosted)
+            self._context.on_changed(hosted)
         if (hosted.state.cursors or hosted.state.table.strong) and hosted.raft.leads:
-            self._context.followed(hosted)
+            self._context.on_feed_changed(hosted)
         is_filled = hosted.state.table.is_being_filled
         every = FILLING_ENTRIES_KEPT if is_filled else self._context.settings.compact_every
         if last - self._compacted_at >= every:
@@ -258,7 +227,7 @@ class Applying(Generic[Hosted]):
             except StorageDamaged as error:
                 raise ReplicaDamaged(f"its locks cannot be read: {error}") from None
         if known.locks or known.decisions:
-            self._context.has_open(hosted)
+            self._context.on_open(hosted)
 
     def _note_change_of_state(self, before: PartitionState) -> None:
         hosted = self._hosted

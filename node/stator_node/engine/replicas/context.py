@@ -1,31 +1,62 @@
-"""What a hosted replica needs from its pod, as Protocols that `ReplicaHost` implements.
+"""What the parts of a replica need from their replica and from their pod.
 
-The replica's type is a parameter, because the pod only gets it handed back.
+These are Protocols because `hosted_replica.py` and `replica_host.py` import those parts. The
+replica's type is a parameter, so that the pod gets a whole `HostedReplica` handed back.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from typing import Protocol, TypeVar
 
 from stator_core.clock import HybridClock
 from stator_core.engine.partitions.state import PartitionState
 from stator_core.model.formats.entry_format import EntryKind
-from stator_core.raft.messages import Message
+from stator_core.raft.messages import Configuration, Message
+from stator_core.raft.raft import Raft
+from stator_core.raft.ready import Ready
 from stator_core.raft.settings import Settings
 from stator_node.engine.commit.committed import Batch
+from stator_node.engine.commit.raft_commit import RaftCommit
 from stator_node.engine.replicas.sync_loop import SyncLoop
+from stator_node.engine.storage.log_store import LogStore
 from stator_node.interfaces import ItemStore, Operation
 
-Hosted_contra = TypeVar("Hosted_contra", contravariant=True)
+
+class ReplicaParts(Protocol):
+    """What `applying.py` and `proposing.py` need of `HostedReplica`."""
+
+    partition_id: int
+    raft: Raft
+    log: LogStore
+    commit: RaftCommit
+    state: PartitionState | None
+    configuration: Configuration
+    range_since: int | None
+    rebuilding: bool
+    writing: int
+    on_stored: dict[str, Callable[[list[Operation]], None]]
+
+    @property
+    def may_propose(self) -> bool: ...
+
+    @property
+    def may_write(self) -> bool: ...
+
+    def handle(self, ready: Ready) -> None: ...
+
+    def record(self) -> Operation: ...
+
+
+Hosted = TypeVar("Hosted", bound=ReplicaParts)
 
 # Applies an entry of one kind. Given the replica, the entry's timestamp and its body, it adds the
 # same writes to the batch on every replica. The store does not show the batch's earlier entries
 # yet. Returns False, having added nothing, if the entry has to wait. Raises EntryRefused.
-Applier = Callable[[Hosted_contra, int, bytes, Batch], bool]
+Applier = Callable[[Hosted, int, bytes, Batch], bool]
 
 
-class Lineage(Protocol):
+class SplitsAndMerges(Protocol):
     """What splits and merges do to the pod's other replicas. `lifecycle.py` implements it."""
 
     def child_born(
@@ -53,7 +84,7 @@ class Lineage(Protocol):
         """End a merged replica whose tombstone is stored. Its items are its neighbour's now."""
 
 
-class ReplicaContext(Protocol[Hosted_contra]):
+class ReplicaContext(Protocol[Hosted]):
     """What a hosted replica needs from its pod."""
 
     store: ItemStore
@@ -64,14 +95,14 @@ class ReplicaContext(Protocol[Hosted_contra]):
     random_below: Callable[[int], int]
     is_unfit: bool  # whether the pod should lead only what no other can
     is_busy: bool  # whether so many partitions are awake that commits of writes go unannounced
+    appliers: dict[EntryKind, Applier[Hosted]]  # the kinds of entry that are registered
+    on_changed: Callable[[Hosted], None]  # Its leader, range, members or table have changed.
+    on_feed_changed: Callable[[Hosted], None]  # A leader with feed consumers has applied entries.
+    on_open: Callable[[Hosted], None]  # A leader has locks or decisions, which recovery must watch.
 
     @property
-    def lifecycle(self) -> Lineage:
+    def lifecycle(self) -> SplitsAndMerges:
         """Creates and ends the pod's replicas."""
-
-    @property
-    def appliers(self) -> Mapping[EntryKind, Applier[Hosted_contra]]:
-        """The kinds of entry that are registered."""
 
     def now(self) -> int:
         """Monotonic milliseconds, for Raft."""
@@ -79,20 +110,11 @@ class ReplicaContext(Protocol[Hosted_contra]):
     def now_milliseconds(self) -> int:
         """Milliseconds since the epoch, for timestamps."""
 
-    def send(self, partition: Hosted_contra, message: Message) -> None:
+    def send(self, partition: Hosted, message: Message) -> None:
         """Send a Raft message. An InstallSnapshot starts the transfer of the applied state."""
 
-    def process_soon(self, partition: Hosted_contra) -> None:
+    def process_soon(self, partition: Hosted) -> None:
         """Call `partition.process()` in a later turn of the event loop."""
 
-    def apply_soon(self, partition: Hosted_contra) -> None:
+    def apply_soon(self, partition: Hosted) -> None:
         """Apply its committed writes at the end of the pod's turn, with those of all others."""
-
-    def followed(self, partition: Hosted_contra) -> None:
-        """Wake the feed consumers, because the leader has applied entries."""
-
-    def has_open(self, partition: Hosted_contra) -> None:
-        """Note that a leader has locks or decisions, which recovery must watch."""
-
-    def changed(self, partition: Hosted_contra) -> None:
-        """Note that the leader, range, members or table have changed."""

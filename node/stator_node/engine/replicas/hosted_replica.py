@@ -49,7 +49,7 @@ from stator_node.engine.replicas.confirmed_reads import PendingReads
 from stator_node.engine.replicas.context import ReplicaContext
 from stator_node.engine.replicas.proposing import Proposing
 from stator_node.engine.replicas.scrub_comparison import Scrubbed
-from stator_node.engine.storage.log_store import LogStore, ReplicaRecord
+from stator_node.engine.storage.log_store import LogStore, ReplicaRecord, replica_operation
 from stator_node.interfaces import Operation, StorageFailed
 from stator_node.pending import Pending
 
@@ -93,9 +93,7 @@ class HostedReplica:
         self.ingestions = 0  # of table files, under way. An entry that names one waits for it.
         self.tickets = Tickets(self.partition_id, 0)  # for such files, of its last term as leader
         self.writing = 0  # how many writes of Readies are not durable yet
-        self.range_since: int | None = (
-            None  # when its range last changed, if that was since this process started
-        )
+        self.range_since: int | None = None  # when its range last changed, if since the start
         # A whole snapshot that waits for `_take_over_if_still`: state, index and newest timestamp.
         self._arrived: tuple[PartitionState, SnapshotMetadata, int] | None = None
         self.next_chunk: tuple[str, int] | None = None  # of a snapshot: transfer and sequence
@@ -279,7 +277,7 @@ class HostedReplica:
             self.commit.open.clear()
             self.commit.lead_no_more(self._context.now(), self.raft.term)
             self._reading.fail()
-        self._context.changed(self)
+        self._context.on_changed(self)
 
     def _persist(self, ready: Ready) -> None:
         assert ready.snapshot is None, "snapshots are taken over beside Raft, see `take_over`"
@@ -346,7 +344,7 @@ class HostedReplica:
         self.state, self.configuration = record.state, record.configuration
         self.raft = self._new_raft()  # It does not lead, and gets no events.
         self._proposing.lead_no_more()
-        self._context.changed(self)
+        self._context.on_changed(self)
 
     def begin_rebuilding(self, until: int, coming: PartitionState | None = None) -> list[Operation]:
         """Pause until a snapshot of at least index `until` arrives.
@@ -391,7 +389,7 @@ class HostedReplica:
         self.raft = self._new_raft()
         self._proposing.lead_no_more()
         self.applying.taken_over()
-        self._context.changed(self)
+        self._context.on_changed(self)
         self._context.process_soon(self)
 
     def snapshot_message(self, receiver: int) -> InstallSnapshot | None:
@@ -405,13 +403,13 @@ class HostedReplica:
     def record(self) -> Operation:
         """Return the write that stores this replica's state and configuration."""
         known = self.replica_id, self.state, self.configuration, self.needs_snapshot
-        return self.log.record(ReplicaRecord(*known, received=self.received))
+        return replica_operation(self.partition_id, ReplicaRecord(*known, received=self.received))
 
     def _new_raft(self) -> Raft:
-        around = self._context
-        around.stamps.observe(self.log.newest_timestamp)
+        context = self._context
+        context.stamps.observe(self.log.newest_timestamp)
         self.log.configuration = lambda: self.configuration
-        start = Start(self.replica_id, self.log.applied, self.configuration, around.now())
-        raft = Raft(start, self.log, around.settings, around.random_below)
-        raft.set_reluctant(around.is_unfit)
+        start = Start(self.replica_id, self.log.applied, self.configuration, context.now())
+        raft = Raft(start, self.log, context.settings, context.random_below)
+        raft.set_reluctant(context.is_unfit)
         return raft

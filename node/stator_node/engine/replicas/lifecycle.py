@@ -30,13 +30,11 @@ from typing import Protocol
 from stator_core.engine.partitions.changes import first_configuration
 from stator_core.engine.partitions.state import PartitionState
 from stator_core.model.formats.log_format import REPLICA_MAX
-from stator_core.raft.messages import (
-    Configuration,
-)
+from stator_core.raft.messages import Configuration
 from stator_core.raft.refusals import ReplicaDamaged
+from stator_node.engine.replicas.context import ReplicaContext
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.owned_data import delete_owned
-from stator_node.engine.replicas.sync_loop import SyncLoop
 from stator_node.engine.storage.log_store import (
     NOTHING_PROMISED,
     ReplicaRecord,
@@ -46,7 +44,7 @@ from stator_node.engine.storage.log_store import (
     replica_operation,
     stored_partitions,
 )
-from stator_node.interfaces import ItemStore, Operation
+from stator_node.interfaces import Operation
 
 logger = logging.getLogger(__name__)
 
@@ -54,16 +52,12 @@ CHILD_CAMPAIGN_SECONDS = 0.02  # until the peers have applied the split, too
 NEW_CAMPAIGN_SECONDS = 0.1  # until the peers have created their replicas
 
 
-class Host(Protocol):
+class Host(ReplicaContext[HostedReplica], Protocol):
     """What this module needs of `ReplicaHost`."""
 
     node_id: str
-    sync: SyncLoop
-    store: ItemStore
     loop: asyncio.AbstractEventLoop
     partitions: dict[int, HostedReplica]
-
-    def now(self) -> int: ...
 
     def adopt(self, partition_id: int, record: ReplicaRecord) -> HostedReplica: ...
 
@@ -215,14 +209,10 @@ class ReplicaLifecycle:
 
     def absorber_of(self, partition_id: int) -> HostedReplica | None:
         """Return the replica here that has absorbed this partition, if any."""
-        return next(
-            (
-                hosted
-                for hosted in self._partitions.values()
-                if hosted.state is not None and partition_id in hosted.state.absorbed
-            ),
-            None,
-        )
+        for hosted in self._partitions.values():
+            if hosted.state is not None and partition_id in hosted.state.absorbed:
+                return hosted
+        return None
 
     def _clear_destroyed(self, partition_id: int, record: ReplicaRecord) -> None:
         """Delete what a destroyed replica has left; only its tombstone stays."""
@@ -240,7 +230,7 @@ class ReplicaLifecycle:
         ]
         delete_owned(self._store, state, others)
 
-    # Splits and merges (`context.Lineage`).
+    # `context.SplitsAndMerges` says what each of the following does, and when it is called.
 
     def child_born(
         self, child: PartitionState, operations: list[Operation], timestamp: int
@@ -281,6 +271,7 @@ class ReplicaLifecycle:
         if blank is not None and blank.writing:
             hosted.raft.started_unsynced(blank.log.hard_state())
         hosted.range_since = self._host.now()
+        # The node that leads the parent campaigns, so that no client waits for an election timeout.
         parent = self._partitions.get(child.descriptor.parent_id or 0)
         if parent is not None and parent.raft.leads:
             self._host.loop.call_later(CHILD_CAMPAIGN_SECONDS, self._host.campaign, hosted)

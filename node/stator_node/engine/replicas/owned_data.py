@@ -7,17 +7,14 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from stator_core.engine.partitions.received import overlap
 from stator_core.engine.partitions.state import PartitionState
 from stator_node.interfaces import ItemStore
 
 
 def share_data(one: PartitionState, other: PartitionState) -> bool:
     """Whether both own some stored key."""
-    return any(
-        family == other_family and start < other_end and other_start < end
-        for family, start, end in one.owned_ranges()
-        for other_family, other_start, other_end in other.owned_ranges()
-    )
+    return bool(overlap(one.owned_ranges(), other.owned_ranges()))
 
 
 def delete_owned(store: ItemStore, state: PartitionState, others: Iterable[PartitionState]) -> None:

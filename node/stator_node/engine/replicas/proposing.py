@@ -7,48 +7,20 @@ not applied yet, because its keys may belong to another partition by then.
 from __future__ import annotations
 
 import contextlib
-from typing import Generic, Protocol, TypeVar
+from typing import Generic
 
 from stator_core.engine.partitions.changes import WRITE_BARRIERS
 from stator_core.engine.partitions.state import PartitionState
 from stator_core.model.formats.entry_format import EntryKind, encode_change, encode_writes
 from stator_core.raft.membership import Change, ChangeKind, MembershipChange
-from stator_core.raft.messages import (
-    Configuration,
-)
-from stator_core.raft.raft import Raft
-from stator_core.raft.ready import Ready
 from stator_core.raft.refusals import NotLeader, Refusal
-from stator_node.engine.commit.raft_commit import RaftCommit, stored_writes
-from stator_node.engine.replicas.context import ReplicaContext
-from stator_node.engine.storage.log_store import LogStore
+from stator_node.engine.commit.raft_commit import stored_writes
+from stator_node.engine.replicas.context import Hosted, ReplicaContext
 
 # While this many writes to the replica's own log are not durable, further items wait and share one.
 PROPOSED_MAX = 2
 # Entries at whose timestamp a shard of the table's stream may end or begin.
 CUTS_THE_FEED = frozenset((EntryKind.DESCRIBE, EntryKind.ROLL))
-
-
-class Proposer(Protocol):
-    """What proposing needs of a replica."""
-
-    raft: Raft
-    log: LogStore
-    commit: RaftCommit
-    state: PartitionState | None
-    configuration: Configuration
-    writing: int
-
-    @property
-    def may_propose(self) -> bool: ...
-
-    @property
-    def may_write(self) -> bool: ...
-
-    def handle(self, ready: Ready) -> None: ...
-
-
-Hosted = TypeVar("Hosted", bound=Proposer)
 
 
 class Proposing(Generic[Hosted]):

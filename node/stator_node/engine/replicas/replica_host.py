@@ -121,7 +121,7 @@ class ReplicaHost:
         self._gone_quiet: set[int] = set()  # since `take_active`
         self._scheduled = False
         self._peer_nodes: dict[tuple[int, int], str] = {}  # (partition, replica): node
-        self._state_asking = SnapshotRequests(links, self._peer_nodes)
+        self._snapshot_requests = SnapshotRequests(links, self._peer_nodes)
         self._outbox = Outbox(links, self._message_lost)
         sync.on_synced = self._outbox.flush  # Acknowledgements need no turn of their own.
         self._stopped = False
@@ -143,11 +143,6 @@ class ReplicaHost:
         """Set the applier for a kind of entry, before `start`. Raises ValueError if it has one."""
         check_free((kind,), self.appliers, OF_THE_PARTITION, (EntryKind.WRITES,))
         self.appliers[kind] = applier
-
-    @property
-    def timed(self) -> int:
-        """How many partitions each tick looks at."""
-        return len(self._timed)
 
     @property
     def is_whole(self) -> bool:
@@ -352,15 +347,6 @@ class ReplicaHost:
         if not self._scheduled:
             self._schedule()
 
-    def followed(self, partition: HostedReplica) -> None:
-        self.on_feed_changed(partition)
-
-    def has_open(self, partition: HostedReplica) -> None:
-        self.on_open(partition)
-
-    def changed(self, partition: HostedReplica) -> None:
-        self.on_changed(partition)
-
     # What arrives.
 
     def raft_received(self, sender: Hello, partition_id: int, message: bytes) -> None:
@@ -462,7 +448,7 @@ class ReplicaHost:
             self.repair(hosted, damage, at_once=True)
         except ReplicaDamaged as damage:
             logger.error("partition %d: %s", hosted.partition_id, damage)
-            self.guard(hosted, lambda: self.rebuild(hosted))
+            self.guard(hosted, self.rebuild, hosted)
         except EntryRefused as refused:
             self._stop_replica(hosted, refused)
         except StorageFailed as error:
@@ -492,7 +478,7 @@ class ReplicaHost:
             if hosted is None:
                 self._timed.discard(partition_id)
             elif hosted.rebuilding:
-                self._state_asking.ask(hosted, now)
+                self._snapshot_requests.ask(hosted, now)
             else:
                 self._tick_one(hosted, now)
         self.is_busy = len(self._timed) >= self.settings.busy_groups
@@ -503,16 +489,16 @@ class ReplicaHost:
     def _tick_one(self, hosted: HostedReplica, now: int) -> None:
         held_since, deadline = hosted.held_since, hosted.deadline()
         if held_since is not None:
-            self._press(hosted, now - held_since)
+            self._retry_held(hosted, now - held_since)
         if deadline is not None and deadline <= now:
             self.guard(hosted, hosted.tick)
         elif deadline is None and held_since is None:
             self._timed.discard(hosted.partition_id)
             self._gone_quiet.add(hosted.partition_id)
 
-    def _press(self, hosted: HostedReplica, held: int) -> None:
+    def _retry_held(self, hosted: HostedReplica, held: int) -> None:
         """Retry an entry that has waited `held` milliseconds, or rebuild if that is too long."""
         if held < HELD_MILLISECONDS_MAX or hosted.ingestions:
             self.process_soon(hosted)
         else:
-            self.guard(hosted, lambda: self.rebuild(hosted))
+            self.guard(hosted, self.rebuild, hosted)

@@ -8,6 +8,7 @@ client reads. Invariant: equal logs give equal digests, whatever else happens me
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from typing import Any
@@ -55,15 +56,7 @@ def outvoted(reports: Sequence[dict[str, Any]]) -> Iterable[int]:
         return ()
     if len({report["scrubbed"]["index"] for report in scrubbed}) != 1:
         return ()
-    by_digest: dict[str, list[int]] = {}
-    for report in scrubbed:
-        by_digest.setdefault(report["scrubbed"]["digest"], []).append(report["replica_id"])
-    winner = max(by_digest.values(), key=len)
-    if len(winner) * 2 <= len(scrubbed):
+    ((winner, count),) = Counter(report["scrubbed"]["digest"] for report in scrubbed).most_common(1)
+    if 2 * count <= len(scrubbed):
         return ()
-    return [
-        replica_id
-        for replica_ids in by_digest.values()
-        if replica_ids is not winner
-        for replica_id in replica_ids
-    ]
+    return [report["replica_id"] for report in scrubbed if report["scrubbed"]["digest"] != winner]

@@ -10,14 +10,12 @@ from typing import Final, Protocol, TypeVar, TypeVarTuple
 from stator_core.engine.full_disk import Space
 from stator_core.engine.partitions.state import PartitionState
 from stator_core.engine.scheduling import Clients
-from stator_core.raft.settings import Settings
+from stator_node.engine.replicas.context import ReplicaContext
 from stator_node.engine.replicas.file_transport import FileTransport
 from stator_node.engine.replicas.hosted_replica import HostedReplica
-from stator_node.engine.replicas.sync_loop import SyncLoop
 from stator_node.engine.storage.worker.range_walks import ALWAYS_WORTH_A_WORKER, Walker
 from stator_node.engine.transport.byte_limit import ByteLimit
 from stator_node.engine.transport.links import Links
-from stator_node.interfaces import ItemStore
 from stator_node.scheduler import scheduler_of
 
 T = TypeVar("T")
@@ -26,24 +24,16 @@ Arguments = TypeVarTuple("Arguments")
 SMALL_FILE_BYTES: Final = 4 << 20
 
 
-class Host(Protocol):
+class Host(ReplicaContext[HostedReplica], Protocol):
     """What snapshots need of `ReplicaHost`."""
 
     node_id: str
     links: Links
-    settings: Settings
-    store: ItemStore
-    sync: SyncLoop
     space: Space
     loop: asyncio.AbstractEventLoop
     partitions: dict[int, HostedReplica]
-    random_below: Callable[[int], int]
-
-    def now(self) -> int: ...
 
     def served(self) -> float: ...
-
-    def process_soon(self, partition: HostedReplica) -> None: ...
 
     async def caught_up(self, partition_id: int, index: int) -> HostedReplica | None: ...
 

@@ -37,13 +37,13 @@ from stator_core.model.formats.entry_format import (
 )
 from stator_core.raft.messages import InstallSnapshot
 from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.commit.raft_commit import size_of
 from stator_node.engine.commit.sliced_walk import one_by_one
 from stator_node.engine.disk_reads.background import ReadAhead
+from stator_node.engine.replicas.file_transport import TransferFailed, ask
 from stator_node.engine.transport.byte_limit import ByteLimit
-from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.links import Links
 from stator_node.interfaces import ItemStore, KeyRange, StorageDamaged, StorageFailed
-from stator_node.pending import wait
 from stator_node.scheduler import running_scheduler
 
 logger = logging.getLogger(__name__)
@@ -156,100 +156,70 @@ async def send_snapshot(
     A chunk takes pieces of `content` until it has `chunk_bytes`. What `content` reads of `store` is
     loaded before. Raises StorageDamaged.
     """
-    chunks = _Chunks(state, timestamp, content, message, chunk_bytes, store)
-    chunks.members |= {"sender": links.hello.sender_id, "size_bytes": size_bytes}
-    chunks.members |= {"secret": secret} if secret else {}
+    members: dict[str, Any] = {
+        "transfer": uuid.uuid4().hex,
+        "until": message.snapshot.index,
+        "timestamp": timestamp,
+        "state": partition_state.to_json(state).decode(),
+        "message": None,
+        "sequence": -1,
+        "sender": links.hello.sender_id,
+        "size_bytes": size_bytes,
+    } | ({"secret": secret} if secret else {})
+    pieces, code = _Pieces(state, content, store), OperationCode.SNAPSHOT_CHUNK
     try:
-        while (chunk := await chunks.next()) is not None:
+        await pieces.read_next()
+        while members["message"] is None:
+            members["sequence"] += 1
+            writes = await pieces.take(chunk_bytes)
+            if pieces.next is None:
+                members["message"] = base64.b64encode(raft_message_format.encode(message)).decode()
+            chunk = encode_chunk(members, writes)
             if limit is not None:
                 await limit.take(len(chunk))
-            answer = await wait(
-                links.request(
-                    node_id,
-                    partition_id,
-                    OperationCode.SNAPSHOT_CHUNK,
-                    0,
-                    chunk,
-                    CHUNK_SECONDS_MAX,
-                )
-            )
-            if answer.status is not Status.RESULT:
-                reason = answer.body[:200].decode("utf-8", "replace") or answer.status.name
+            if await ask(links, node_id, partition_id, code, chunk, CHUNK_SECONDS_MAX) == ALL_HERE:
                 break
-            if answer.body == ALL_HERE:
-                return True
-        else:
-            return True
     except StorageDamaged:
         raise
-    except StorageFailed as error:
-        reason = str(error)
-    logger.warning(
-        "snapshot of partition %d for node %s broke off: %s", partition_id, node_id, reason
-    )
-    return False
+    except (StorageFailed, TransferFailed) as error:
+        logger.warning(
+            "snapshot of partition %d for node %s broke off: %s", partition_id, node_id, error
+        )
+        return False
+    return True
 
 
-class _Chunks:
-    """Makes the bodies of a transfer's requests, in the scheduler's slices."""
+class _Pieces:
+    """Reads a snapshot's content in the scheduler's slices. Its methods raise StorageFailed."""
 
     def __init__(
-        self,
-        state: PartitionState,
-        timestamp: int,
-        content: Iterator[list[StoredWrite]],
-        message: InstallSnapshot,
-        chunk_bytes: int,
-        store: ItemStore | None,
+        self, state: PartitionState, content: Iterator[list[StoredWrite]], store: ItemStore | None
     ) -> None:
-        self.members: dict[str, Any] = {
-            "transfer": uuid.uuid4().hex,
-            "until": message.snapshot.index,
-            "timestamp": timestamp,
-            "state": partition_state.to_json(state).decode(),
-            "message": None,
-            "sequence": -1,
-        }
         self._content = content
         self._loading = None if store is None else ReadAhead(store)
         self._rest: list[KeyRange] = [*state.content_ranges()]
-        self._message = message
-        self._chunk_bytes = chunk_bytes
-        self._ahead: list[StoredWrite] | None = None  # read early, to know which chunk is last
+        self.next: list[StoredWrite] | None = None  # read early, to know which chunk is last
 
-    async def next(self) -> bytes | None:
-        """Return the next chunk, or None after the last. Raises StorageFailed."""
-        members = self.members
-        if members["message"] is not None:
-            return None
-        members["sequence"] += 1
-        if members["sequence"] == 0:
-            await self._read_ahead()
+    async def take(self, chunk_bytes: int) -> list[StoredWrite]:
+        """Join pieces until they have `chunk_bytes`, or none is left."""
         writes: list[StoredWrite] = []
         size = 0
-        while (piece := self._ahead) is not None:
+        while (piece := self.next) is not None:
             writes += piece
-            size += _size_of(piece)
-            await self._read_ahead()
-            if size >= self._chunk_bytes:
+            size += size_of(piece)
+            await self.read_next()
+            if size >= chunk_bytes:
                 break
-        if self._ahead is None:
-            encoded = raft_message_format.encode(self._message)
-            members["message"] = base64.b64encode(encoded).decode()
-        return encode_chunk(members, writes)
+        return writes
 
-    async def _read_ahead(self) -> None:
+    async def read_next(self) -> None:
         if self._loading is not None:
-            if self._ahead:
-                self._loading.note(_size_of(self._ahead))
-                self._rest = _behind(self._rest, self._ahead[-1])
+            if self.next:
+                self._loading.note(size_of(self.next))
+                self._rest = _behind(self._rest, self.next[-1])
             await self._loading.load(*self._rest)
-        await running_scheduler().give_way(WorkClass.REPAIR, len(self._ahead or ()))
-        self._ahead = next(self._content, None)
-
-
-def _size_of(piece: list[StoredWrite]) -> int:
-    return sum([len(key) + len(value or b"") for _, key, value in piece])
+        await running_scheduler().give_way(WorkClass.REPAIR, len(self.next or ()))
+        self.next = next(self._content, None)
 
 
 def _behind(ranges: list[KeyRange], last: StoredWrite) -> list[KeyRange]:

@@ -21,6 +21,7 @@ from stator_core.engine.partitions.received import Received
 from stator_core.engine.partitions.state import PartitionState
 from stator_core.raft.messages import InstallSnapshot
 from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.commit.raft_commit import size_of
 from stator_node.engine.replicas.arrival import Arrival
 from stator_node.engine.replicas.file_transport import TransferFailed, ask
 from stator_node.engine.replicas.hosted_replica import HostedReplica
@@ -38,7 +39,7 @@ from stator_node.engine.replicas.snapshot_transfer import (
     send_snapshot,
 )
 from stator_node.engine.storage.log_store import ended_record, replica_operation
-from stator_node.interfaces import Operation, StorageDamaged
+from stator_node.interfaces import StorageDamaged
 
 logger = logging.getLogger(__name__)
 
@@ -189,11 +190,9 @@ class Snapshots:
         elif hosted.next_chunk != (chunk.transfer, chunk.sequence):
             raise ChunkRefused("this is not the chunk that comes next")
         hosted.next_chunk = chunk.transfer, chunk.sequence + 1
-        operations: list[Operation] = [*chunk.writes]
-        self._host.store.write(operations, sync=False)
+        self._host.store.write(chunk.writes, sync=False)
         if hosted.arrival is not None:
-            size = sum([len(key) + len(value or b"") for _, key, value in operations])
-            hosted.arrival.add(self._host.now(), size)
+            hosted.arrival.add(self._host.now(), size_of(chunk.writes))
         if chunk.message is not None:
             hosted.next_chunk, hosted.whole_since = None, self._resources.walker.mark()
             snapshot = chunk.message.snapshot

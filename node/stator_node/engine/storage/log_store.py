@@ -170,11 +170,6 @@ class LogStore:
         self._forgotten = 0  # those that a `wipe` has replaced
 
     @property
-    def is_empty(self) -> bool:
-        """Whether this replica has never been written to."""
-        return self._before == (0, 0) and self._last == 0 and self._hard_state == NEW_HARD_STATE
-
-    @property
     def promised(self) -> HardState:
         """The newest term and vote, those of writes under way included."""
         return self._submitted_hard_state
@@ -330,10 +325,6 @@ class LogStore:
         self._hard_state = HardState(term, vote=0, commit=self._hard_state.commit)
         self._submitted_hard_state = self._hard_state
         return [self._hard_state_operation(self._hard_state)]
-
-    def record(self, record: ReplicaRecord) -> Operation:
-        """Return the operation that writes the replica's own record."""
-        return replica_operation(self.partition_id, record)
 
     def compact(self, to: int) -> list[Operation]:
         """Forget the entries up to `to`, which are applied."""

@@ -9,7 +9,7 @@ cluster or zone is refused and left untouched.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from pathlib import Path
 
 from stator_node.engine.storage.folder import (
@@ -72,13 +72,7 @@ def read(path: Path) -> NodeIdentity | None:
 
 
 def _write(path: Path, identity: NodeIdentity) -> None:
-    content: dict[str, object] = {
-        "version": IDENTITY_VERSION,
-        "cluster_id": identity.cluster_id,
-        "zone": identity.zone,
-        "node_id": identity.node_id,
-    }
     try:
-        write_with_checksum(path / FILE_NAME, content)
+        write_with_checksum(path / FILE_NAME, {"version": IDENTITY_VERSION, **asdict(identity)})
     except OSError as error:
         raise FolderRefused(f"cannot write {path / FILE_NAME}: {error}") from error

@@ -28,9 +28,7 @@ LOOK_SECONDS_MIN = 0.05
 LOOK_SECONDS_MAX = 1.0
 FULL_LOOK_SECONDS = 0.1
 RECLAIM_SECONDS = 1.0  # between two rounds of compactions
-RESTS_PER_ROUND = (
-    4  # Until the disk is full, a round is followed by a rest this many times as long.
-)
+RESTS_PER_ROUND = 4  # Until the disk is full, a round is followed by a rest so many times as long.
 LOG_ALONE: tuple[Family, ...] = ("log",)
 # Space is given back before the disk is full, so that no write is refused for what was deleted.
 RECLAIM_BELOW_RESERVES = 1.5

@@ -24,6 +24,6 @@ async def _begin(host: ReplicaHost, clock: AgreedClock) -> None:
     host.knows_time = True
     for hosted in tuple(host.partitions.values()):
         if hosted.may_propose:
-            host.changed(hosted)
-            host.followed(hosted)
+            host.on_changed(hosted)
+            host.on_feed_changed(hosted)
             host.process_soon(hosted)

@@ -108,7 +108,7 @@ def test_writers_see_the_newest_of_several_groups_in_flight(writer: Writer) -> N
         assert writer.commit.item(b"k") == value
     writer.put(b"k", b"collected")
 
-    assert writer.commit.proposed == 3
+    assert len(writer.commit._proposed) == 3
     assert writer.commit.item(b"k") == b"collected"
     assert writer.commit.group_of(b"k") is writer.commit.collecting
     writer.commit.take()
@@ -145,7 +145,7 @@ def test_groups_leave_the_overlay_one_by_one_as_they_are_applied(writer: Writer)
     assert writer.commit.group_of(b"k") is None
 
     assert writer.commit.item(b"k") == b"second"
-    assert writer.commit.proposed == 0
+    assert len(writer.commit._proposed) == 0
 
 
 def test_index_entries_in_flight_are_seen_newest_first(writer: Writer) -> None:
@@ -210,7 +210,7 @@ def test_lost_leadership_tells_begun_from_not_begun(writer: Writer) -> None:
     assert not begun.done, "its entry may yet come, from another leader"
     assert [error_of(pending) for pending in closed + collected] == [NotLeading] * 3
     assert not writer.commit.has_more()
-    assert writer.commit.proposed == 0
+    assert len(writer.commit._proposed) == 0
     assert writer.commit.item(b"a") is None
     assert writer.commit.group_at(1, 2) is None
     again = writer.put(b"a", b"v")
@@ -233,7 +233,7 @@ def test_the_next_leaders_log_says_what_became_of_a_write(writer: Writer) -> Non
     assert writer.commit.uncertain_at(2, 5) is None, "the next leader's own entry"
     writer.commit.applied_up_to(2, 5)
     assert [error_of(pending) for pending in replaced] == [NotLeading] * 2
-    assert writer.commit.uncertain == 0
+    assert len(writer.commit._uncertain) == 0
 
 
 def test_an_entry_of_a_later_term_ends_all_behind_it_of_an_earlier_one(writer: Writer) -> None:
@@ -280,7 +280,7 @@ def test_a_leader_that_gives_up_in_its_own_term_does_not_wait(writer: Writer) ->
     writer.commit.lead_no_more(NOW, 2)
 
     assert error_of(begun) is OutcomeUnknown
-    assert writer.commit.uncertain == 0
+    assert len(writer.commit._uncertain) == 0
 
 
 def test_a_write_that_nobody_tells_of_is_unknown_in_the_end(writer: Writer) -> None:
@@ -293,7 +293,7 @@ def test_a_write_that_nobody_tells_of_is_unknown_in_the_end(writer: Writer) -> N
     writer.commit.tick(NOW + UNCERTAIN_MILLISECONDS_MAX)
 
     assert error_of(begun) is OutcomeUnknown
-    assert writer.commit.uncertain == 0
+    assert len(writer.commit._uncertain) == 0
     assert writer.commit.uncertain_at(1, 2) is None
 
 

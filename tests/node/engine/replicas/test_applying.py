@@ -234,7 +234,7 @@ async def test_another_attribute_of_expiry_leaves_no_entry_of_the_former(pod, mo
 )
 @on_lone_pod
 async def test_a_leader_has_its_open_records_watched_and_forgets_them_when_deposed(pod, record):
-    pod.host.has_open = (watched := []).append
+    pod.host.on_open = (watched := []).append
     await lead_after_another(pod, 2**62, record)
     pod.depose()
     await settled()
@@ -244,7 +244,10 @@ async def test_a_leader_has_its_open_records_watched_and_forgets_them_when_depos
 @pytest.mark.parametrize("cursors", [(), (FeedCursor("index 4", 0),)])
 @on_lone_pod
 async def test_only_a_leader_with_feed_consumers_wakes_them(pod, cursors):
-    pod.host.followed, pod.hosted.state = (woken := []).append, replace(STATE, cursors=cursors)
+    pod.host.on_feed_changed, pod.hosted.state = (
+        (woken := []).append,
+        replace(STATE, cursors=cursors),
+    )
     pod.put()
     await settled()
     await commit_from_another(pod, write_of(b"a"))

@@ -184,13 +184,13 @@ def test_a_write_of_a_leader_that_is_deposed_is_done_once_and_not_in_doubt(
                     ReturnValues="UPDATED_NEW",
                 )
             )
-            await cluster.until(lambda: hosted.commit.proposed)
+            await cluster.until(lambda: hosted.commit._proposed)
             heir = min(hosted.configuration.voters - {hosted.replica_id})
             send(hosted, TimeoutNow(hosted.replica_id, heir, hosted.raft.term))
             await cluster.until(lambda: not hosted.raft.leads)
             monkeypatch.undo()
             assert (await writing)["Attributes"] == {"n": {"N": "1"}}
-            assert hosted.commit.uncertain == 0
+            assert len(hosted.commit._uncertain) == 0
 
     virtual_hosts.run(run())
 

@@ -354,7 +354,7 @@ def test_quiet_partitions_are_not_looked_at_and_wake_when_their_leader_is_gone()
         async with SmallCluster(settings=replace(FAST, quiesce_after=100)) as cluster:
             await cluster.create_table()
             nodes = [pod.node for pod in cluster.pods if pod.node is not None]
-            await cluster.until(lambda: all(node.host.timed == 0 for node in nodes))
+            await cluster.until(lambda: all(not node.host._timed for node in nodes))
             leader = cluster.leader()
             await leader.kill()
             left = [pod.node for pod in cluster.pods if pod.node is not None]
@@ -362,6 +362,6 @@ def test_quiet_partitions_are_not_looked_at_and_wake_when_their_leader_is_gone()
             await cluster.execute("PutItem", TableName="Music", Item={"pk": {"S": "a"}})
 
             await leader.start()
-            await cluster.until(lambda: all(node.host.timed == 0 for node in left))
+            await cluster.until(lambda: all(not node.host._timed for node in left))
 
     virtual_hosts.run(run())

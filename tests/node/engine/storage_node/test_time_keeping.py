@@ -214,11 +214,11 @@ async def test_a_leader_that_was_elected_before_the_time_was_known_begins_its_wo
     keep_time(pod.node, clock)
     await settled()
     assert not pod.hosted.may_propose
-    told = []
-    for name in ("changed", "followed", "process_soon"):
+    told, names = [], ["on_changed", "on_feed_changed", "process_soon"]
+    for name in names:
         setattr(pod.host, name, lambda _, name=name: told.append(name))
 
     clock.known.set()
     await asyncio.sleep(0)
 
-    assert pod.hosted.may_propose and told == ["changed", "followed", "process_soon"]
+    assert pod.hosted.may_propose and told == names

@@ -23,7 +23,7 @@ import time
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import IO, Any, Final, NoReturn, TypeVar
+from typing import IO, Final, Generic, NoReturn, TypeVar
 
 from stator_core.engine.scheduling import WORKER_SHARE
 from stator_node import freed_memory
@@ -78,8 +78,8 @@ class Keys:
 
 
 @dataclass(frozen=True)
-class Call:
-    work: Callable[..., Steps[Any]] = field(repr=False)
+class Call(Generic[T]):
+    work: Callable[..., Steps[T]] = field(repr=False)
     takes_store: bool = True
     core_share: float | None = WORKER_SHARE  # None: no limit
 
@@ -89,8 +89,8 @@ class Working:
 
 
 @dataclass(frozen=True)
-class Done:
-    value: Any
+class Done(Generic[T]):
+    value: T
 
 
 @dataclass(frozen=True)
@@ -141,7 +141,7 @@ def _work(incoming: IO[bytes], outgoing: IO[bytes]) -> NoReturn:
         keys: Keys = pickle.load(incoming)
         store = view if keys.decrypting is None else keys.decrypting(view)
     while True:
-        call: Call = pickle.load(incoming)
+        call: Call[object] = pickle.load(incoming)
         steps = call.work(store) if call.takes_store else call.work()
         if call.core_share != share.share:
             share = _CoreShare(call.core_share)  # It owes nothing for the calls before.
@@ -149,7 +149,7 @@ def _work(incoming: IO[bytes], outgoing: IO[bytes]) -> NoReturn:
         del call, steps  # The next call's megabytes take their place.
 
 
-def _result_of(steps: Steps[Any], share: _CoreShare, outgoing: IO[bytes]) -> Any:
+def _result_of(steps: Steps[object], share: _CoreShare, outgoing: IO[bytes]) -> object:
     said_at = time.monotonic()
     while True:
         try:

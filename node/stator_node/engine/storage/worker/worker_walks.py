@@ -161,13 +161,12 @@ class WorkerWalker(Walker):
 
     async def recent(self, job: RangeJob[T]) -> T:
         if (done := await self._walk(job)) is not None:
-            value: T = done.value
-            return value
+            return done.value
         return await super().recent(job)
 
     def still(self, job: RangeJob[T], partition_id: int) -> asyncio.Task[Walked[T]]:
         store = self.store
-        if not (isinstance(store, WatchedItemStore) and self._suits(job.size_bytes)):
+        if not (isinstance(store, WatchedItemStore) and self.has_worker(job.size_bytes)):
             return super().still(job, partition_id)
         if len(store.watchers) >= WATCHED_MAX:
             return super().still(job, partition_id)
@@ -187,9 +186,6 @@ class WorkerWalker(Walker):
         task.add_done_callback(lambda _: watching.close())  # It may be cancelled before it begins.
         return task
 
-    def has_worker(self, job_bytes: int) -> bool:
-        return self._suits(job_bytes)
-
     def mark(self) -> int:
         return self._views
 
@@ -204,8 +200,7 @@ class WorkerWalker(Walker):
         call = Call(portion, core_share=_share_of(work_class, clients))
         if (done := await self._portion(call, since, job_bytes)) is None:
             return await super().read(portion, since, job_bytes, work_class)
-        value: T = done.value
-        return value
+        return done.value
 
     async def compute(
         self,
@@ -217,8 +212,7 @@ class WorkerWalker(Walker):
         call = Call(portion, takes_store=False, core_share=_share_of(work_class, clients))
         if (done := await self._portion(call, None, job_bytes)) is None:
             return await super().compute(portion, job_bytes, work_class, clients)
-        value: T = done.value
-        return value
+        return done.value
 
     def close(self) -> None:
         """End the worker, if there is one, and start no other."""
@@ -226,20 +220,20 @@ class WorkerWalker(Walker):
         self._end_worker()
         self._thread.submit(int).result()
 
-    def _suits(self, size_bytes: int) -> bool:
+    def has_worker(self, job_bytes: int) -> bool:
         is_paused = asyncio.get_running_loop().time() < self._paused_until
         has_memory = self._write_buffers_bytes >= WRITE_BUFFERS_BYTES_MIN
-        return has_memory and size_bytes >= self.bytes_min and not is_paused
+        return has_memory and job_bytes >= self.bytes_min and not is_paused
 
     async def _walk(
         self,
-        job: RangeJob[Any],
+        job: RangeJob[T],
         overwritten: Overwritten | None = None,
         applied: tuple[int, int] | None = None,
-    ) -> Done | None:
+    ) -> Done[T] | None:
         """Have a worker do a walk. Return None if the event loop must do it."""
 
-        async def attempt() -> Done | None:
+        async def attempt() -> Done[T] | None:
             if overwritten is not None and overwritten.is_given_up:
                 return None
             if (worker := await self._worker_for(self.mark(), job.size_bytes)) is None:
@@ -247,7 +241,7 @@ class WorkerWalker(Walker):
             if (old_values := {} if overwritten is None else overwritten.hand_over()) is None:
                 return None
             call = Call(partial(folded, job, old_values, applied))
-            done: Done = await self._in_thread(worker.ask, call)
+            done: Done[T] = await self._in_thread(worker.ask, call)
             return done
 
         self._walks += 1
@@ -256,26 +250,26 @@ class WorkerWalker(Walker):
         finally:
             self._walks -= 1
 
-    async def _portion(self, call: Call, since: int | None, job_bytes: int) -> Done | None:
+    async def _portion(self, call: Call[T], since: int | None, job_bytes: int) -> Done[T] | None:
         """Have a worker do a portion. Return None if the event loop must do it.
 
         That is also so while a walk has the worker, because a walk may take long.
         """
 
-        async def attempt() -> Done | None:
+        async def attempt() -> Done[T] | None:
             worker = await self._worker_for(since, job_bytes)
             return None if worker is None else await self._in_thread(worker.ask, call)
 
         return None if self._walks else await self._in_turn(attempt, job_bytes, stays=True)
 
     async def _in_turn(
-        self, attempt: Callable[[], Awaitable[Done | None]], size_bytes: int, *, stays: bool
-    ) -> Done | None:
+        self, attempt: Callable[[], Awaitable[Done[T] | None]], size_bytes: int, *, stays: bool
+    ) -> Done[T] | None:
         """Run an attempt under the lock, with retries. `stays` keeps the worker for a while."""
-        if not self._suits(size_bytes):
+        if not self.has_worker(size_bytes):
             return None
         async with self._turn:
-            while self._suits(size_bytes):
+            while self.has_worker(size_bytes):
                 done = None
                 if self._idle is not None:
                     self._idle.cancel()
