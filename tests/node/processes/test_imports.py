@@ -11,8 +11,8 @@ from support.blackbox import Connection, Stator
 # Patterns of modules and packages, by what needs them. `stator_` is left out of our own.
 NEEDED_BY = {
     "a cluster": [
-        r"node\.engine\.(storage_node|supervisor|routing|cluster\.view|transport\.server)",
-        r"node\.engine\.replicas\.(host|hosted)|core\.raft|core\.engine\.placement",
+        r"node\.engine\.(storage_node|supervisor|routing|cluster_client\.view|transport\.server)",
+        r"node\.engine\.replicas\.(replica_host|hosted_replica)|core\.raft|core\.engine\.placement",
         r"node\.processes\.(local_zones|storage|supervisor|gateway)",
     ],
     "the operator": [r"node\.features\.operator_api\.(?!feature|owners)\w+|operator|kubernetes"],
@@ -30,7 +30,7 @@ NEEDED_BY = {
     "a vector index": [r"numpy|faiss|node\.features\.vectors\.(?!feature)\w+"],
     "the console": [r"jinja2|node\.features\.console"],
     "a migration": [r"boto3|botocore|node\.features\.migration\.(?!settings)\w+"],
-    "seeds and imports": [r"node\.item_files|node\.processes\.seeds"],
+    "seeds and imports": [r"node\.item_files|node\.processes\.table_seeds"],
     "backups": [r"sqlite3|node\.features\.backups\.(archive|jobs\.(?!operations)\w+)"],
     "alarms, scaling and cost": [
         r"node\.features\.(monitoring\.cloudwatch|capacity\.(scaling|cost\.costs))"
