@@ -218,7 +218,7 @@ class PartitionCall(Pending[bytes]):
             return
         if ages:
             ages[node_id] = None
-        view.forget_leader(self._partition.partition_id, node_id)
+        view.hints.forget(self._partition.partition_id, node_id)  # It is not believed to lead.
         if status is Status.REDIRECT:
             view.learn(body)
             self._again(at_once=self._tries <= 2)

@@ -6,14 +6,14 @@ Its cached properties are the types that the planner and the steps of a merge wo
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
 
 from stator_core.engine.partitions import descriptor as partition_descriptor
 from stator_core.engine.partitions import state as partition_state
-from stator_core.engine.partitions.descriptor import PartitionDescriptor
+from stator_core.engine.partitions.descriptor import HashRange, PartitionDescriptor
 from stator_core.engine.partitions.merge_steps import ReplicaSeen
 from stator_core.engine.placement.types import Receiving, ReplicaReport
 from stator_core.model.feeds import stream_shards
@@ -133,14 +133,20 @@ def parse_replica(
     return ReportedReplica(node_id, said, descriptor, described, started_at)
 
 
+def cover_all_hashes(ranges: Iterable[HashRange]) -> bool:
+    """Return whether these sorted ranges cover every hash exactly once."""
+    place = 0
+    for held in ranges:
+        if held.start != place:
+            return False
+        place = held.end
+    return place == HASH_SPACE
+
+
 def holds_everywhere(leaders: Sequence[ReportedReplica], holds: Callable[[Members], bool]) -> bool:
     """Return whether these leaders, in order, cover all hashes, and `holds` is true of each."""
-    place = 0
-    for replica in leaders:
-        if replica.descriptor.range.start != place or not holds(replica.said):
-            return False
-        place = replica.descriptor.range.end
-    return place == HASH_SPACE
+    is_whole = cover_all_hashes(each.descriptor.range for each in leaders)
+    return is_whole and all(holds(each.said) for each in leaders)
 
 
 def _place(text: str | None) -> int | None:

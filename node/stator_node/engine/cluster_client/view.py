@@ -14,7 +14,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass, field
 from itertools import islice
 from typing import Any
@@ -154,13 +154,17 @@ class ClusterView:
         if found.role == "node":
             self.join(found.sender_id, found.zone, address)
 
+    def meet(self, members: Mapping[str, Mapping[str, Any]]) -> None:
+        """Add the unknown pods of a list of `members`. A known one may have a newer address."""
+        for node_id, member in members.items():
+            if node_id not in self.nodes:
+                self.join(node_id, member["zone"], Address(member["host"], member["port"]))
+                self.nodes[node_id].pod = member.get("pod", "")
+
     def meet_listed(self) -> None:
         """Add the pods that are known only from other pods' lists of members."""
         for node in self.fresh():
-            for node_id, member in node.members.items():
-                if node_id not in self.nodes:
-                    self.join(node_id, member["zone"], Address(member["host"], member["port"]))
-                    self.nodes[node_id].pod = member.get("pod", "")
+            self.meet(node.members)
 
     def leave(self, node_id: str) -> None:
         """Forget a pod that is gone for good."""
@@ -256,10 +260,6 @@ class ClusterView:
         self.maps[identifier] = known.updated(descriptor)
         if leader is not None:
             self.hints.note(LeaderHint(descriptor.partition_id, leader, term))
-
-    def forget_leader(self, partition_id: int, node_id: str) -> None:
-        """Stop believing that this node leads the partition, because it has not served."""
-        self.hints.forget(partition_id, node_id)
 
     def statistics(self, table: Table) -> TableStatistics:
         """Add up the counts and sizes that the table's partitions have reported."""
@@ -367,7 +367,9 @@ class ClusterView:
         is_informed, answered = self._is_informed(), list[NodeView]()
 
         async def ask(node: NodeView) -> None:
-            await self._ask(node, with_members=not is_informed)
+            # The members show whether a silent pod has since been removed.
+            book, more = node.book, {} if is_informed else {"members": True}
+            self._take_answer(node, book, await wait(self._request(node, more)))
             answered.append(node)
             if not is_informed and not eagerly and len(self.nodes) > MANY_NODES:
                 await asyncio.sleep(LOOK_SECONDS)  # Whole reports take long to combine.
@@ -392,12 +394,6 @@ class ClusterView:
         """Send one request to a node. Return its result as parsed JSON, or None without one."""
         answer = await wait(self.links.request(node_id, partition_id, code, 0, body, seconds))
         return orjson.loads(answer.body) if answer.status is Status.RESULT else None
-
-    async def _ask(self, node: NodeView, *, with_members: bool) -> None:
-        """Fetch one report. `with_members` shows whether a silent pod has since been removed."""
-        book = node.book
-        answer = await wait(self._request(node, {"members": True} if with_members else {}))
-        self._take_answer(node, book, answer)
 
     def _ask_to_hold(self, node: NodeView, seconds: float) -> None:
         """Ask for a report that the pod may hold for `seconds`. Older releases answer at once."""

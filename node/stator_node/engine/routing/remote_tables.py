@@ -15,12 +15,7 @@ from typing import Any
 
 import orjson
 
-from stator_core.errors import (
-    DynamoDBError,
-    InternalServerError,
-    ResourceNotFoundException,
-    ServiceUnavailable,
-)
+from stator_core.errors import InternalServerError, ResourceNotFoundException, ServiceUnavailable
 from stator_core.services import IAM
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import refused_error
@@ -103,8 +98,10 @@ class RemoteTables:
             if loop.time() >= deadline:
                 raise ServiceUnavailable(IAM_AWAY if name.startswith(f"{IAM}:") else AWAY)
             await asyncio.sleep(AGAIN_SECONDS)
+        if answer.status is Status.REFUSED:
+            raise refused_error(answer.body)
         if answer.status is not Status.RESULT:
-            raise _error(answer)
+            raise InternalServerError(UNKNOWN_OUTCOME)
         if name == "DescribeTable":
             # A client that sees ACTIVE writes at once: this gateway must know the table by then.
             await self._look()
@@ -129,9 +126,3 @@ class RemoteTables:
         if name == "DescribeTable":
             seconds += SETTLING_SECONDS_AFTER  # The supervisor may wait for the next state.
         return await self.ask(OperationCode.TABLE_OPERATION, asked, seconds)
-
-
-def _error(answer: Answer) -> DynamoDBError:
-    if answer.status is Status.REFUSED:
-        return refused_error(answer.body)
-    return InternalServerError(UNKNOWN_OUTCOME)

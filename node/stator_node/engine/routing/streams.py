@@ -11,10 +11,9 @@ cover every hash. Then it also knows each shard's parents and children.
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterator
 from typing import Protocol
 
-from stator_core.engine.partitions.descriptor import HashRange
 from stator_core.errors import InternalServerError, ServiceUnavailable
 from stator_core.model.feeds import stream, stream_shards
 from stator_core.model.feeds.stream import Stream
@@ -26,6 +25,7 @@ from stator_core.model.tables.table import Table
 from stator_core.requests.streams.get_records import FeedPage
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import PartitionCalls
+from stator_node.engine.cluster_client.reports import cover_all_hashes
 from stator_node.engine.cluster_client.view import ClusterView, FeedView
 from stator_node.engine.commit.storage_errors import DAMAGED
 from stator_node.engine.feeds.feed_reading import ChangesPage, read_answer, read_changes_body
@@ -90,7 +90,7 @@ class ClusterStreams:
             for feed in self._view.feeds.values()
             if feed.table.identifier == stream.table.identifier
         )
-        if stream.shards and not _are_whole(sorted(heard, key=lambda held: held.start)):
+        if stream.shards and not cover_all_hashes(sorted(heard, key=lambda held: held.start)):
             raise ServiceUnavailable(SHARDS_UNKNOWN)
 
     def read(
@@ -141,19 +141,6 @@ class ClusterStreams:
             return False
         if all(each.shard_id != shard.shard_id or each.is_open for each in feed.shards):
             return False
-        known = self._view.maps.get(feed.descriptor.table_identifier)
-        if known is None:
-            return False
-        partitions = list(known.partitions_of(0, HASH_SPACE))
+        partitions = self._view.partitions_of(feed.descriptor.table_identifier, 0, HASH_SPACE)
         heard = all(each.partition_id in self._view.feeds for each in partitions)
-        return heard and _are_whole(each.range for each in partitions)
-
-
-def _are_whole(ranges: Iterable[HashRange]) -> bool:
-    """Return whether these sorted ranges cover every hash exactly once."""
-    place = 0
-    for held in ranges:
-        if held.start != place:
-            return False
-        place = held.end
-    return place == HASH_SPACE
+        return heard and cover_all_hashes(each.range for each in partitions)

@@ -337,10 +337,9 @@ class PartitionLoads:
         if not self._is_walk_due(load, applied):
             return
         size_bytes = max(load.size_bytes, sample.stored_bytes)
-        if load.is_spared and can_walk_wait(load.walk, sample):
-            if not self._quiet.allows_first_walk:
-                return
-            self._quiet.begins_first_walk(size_bytes)
+        can_wait = load.is_spared and can_walk_wait(load.walk, sample)
+        if can_wait and not self._quiet.admits_first_walk(size_bytes):
+            return
         load.is_spared = False
         load.walk_at = began + UNREADABLE_SECONDS  # This stays if the walk fails.
         count = await self._walker.recent(counted.job(size_bytes))

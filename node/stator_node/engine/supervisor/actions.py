@@ -116,7 +116,7 @@ class ClusterActions:
                 return await self._ask_leader(partition_id, OperationCode.TRANSFER_LEADER, members)
             case DeleteStray(partition_id=partition_id, node_id=node_id, replica_id=stray):
                 # Only up to this replica id: the node may have become a member again meanwhile.
-                return await self._destroy(node_id, partition_id, stray)
+                return await self.destroy(node_id, partition_id, stray)
 
     async def go_on(self, step: merge_steps.Step) -> bool:
         """Ask for the next step of a merge."""
@@ -157,9 +157,10 @@ class ClusterActions:
         code = OperationCode.TELL_ADDRESSES
         await asyncio.gather(*(self.ask(node_id, 0, code, body) for node_id in fresh))
 
-    async def destroy_empty(self, node_id: str, partition_id: int, replica_id: int) -> bool:
-        """Have a node destroy a replica that never had a state."""
-        return await self._destroy(node_id, partition_id, replica_id)
+    async def destroy(self, node_id: str, partition_id: int, replica_id: int) -> bool:
+        """Have a node destroy its replica of the partition, unless that has a greater id."""
+        body = orjson.dumps({"replica_id": replica_id})
+        return await self.ask(node_id, partition_id, OperationCode.DESTROY_REPLICA, body)
 
     async def ask(
         self,
@@ -184,11 +185,6 @@ class ClusterActions:
         return hint is not None and await self.ask(
             hint.node_id, partition_id, operation, orjson.dumps(members)
         )
-
-    async def _destroy(self, node_id: str, partition_id: int, replica_id: int) -> bool:
-        """Have a node destroy its replica of the partition, unless that has a greater id."""
-        body = orjson.dumps({"replica_id": replica_id})
-        return await self.ask(node_id, partition_id, OperationCode.DESTROY_REPLICA, body)
 
 
 def _pair(epochs: Epochs) -> list[int]:

@@ -75,7 +75,7 @@ class Election:
     """The view of `calls` must use `SupervisorLinks`, under a name that has never led."""
 
     def __init__(
-        self, folder: ItemStore, calls: PartitionCalls, pool_key: PoolKey, around: Surroundings
+        self, folder: ItemStore, calls: PartitionCalls, pool_key: PoolKey, context: Surroundings
     ) -> None:
         self._folder = folder
         self._view: ClusterView = calls.view
@@ -83,7 +83,7 @@ class Election:
         self._chance = calls.chance
         self._client = SystemClient(calls)
         self._pool_key = pool_key
-        self._context = around
+        self._context = context
         self._name = self._view.links.hello.sender_id
         self._began = self._rests_until = self._awaited_until = 0.0
         self._created_at = -ELECTING_SECONDS
@@ -138,13 +138,13 @@ class Election:
         head = lease.head
         if head.is_whole:
             await self._check_key()
-        around, before, self._renewals = self._context, self._renewals, lease.renewals
+        context, before, self._renewals = self._context, self._renewals, lease.renewals
         at_once = (
-            around.is_alone or head.supervisor == self._name or around.is_dead(head.supervisor)
+            context.is_alone or head.supervisor == self._name or context.is_dead(head.supervisor)
         )
         if not lease.is_free and not at_once:
             if before is not None and lease.renewals > before:
-                around.on_standby(fitness is None or not fitness.disk.trouble)
+                context.on_standby(fitness is None or not fitness.disk.trouble)
             return None
         if fitness is not None and head.is_whole:
             if fitness.defers(view, lease):
@@ -224,13 +224,7 @@ class Election:
         if not old_record.is_there(self._folder):
             self._began_empty = True
             self._await_record_elsewhere()
-            await old_record.rebuild(
-                self._folder,
-                view,
-                self._waited(),
-                self._context.lost_seconds,
-                self._context.unanswered(),
-            )
+            await self._rebuild_record(self._waited())
         old_record.check(self._folder, view)
         if self._can_move():
             await self._create(is_new=not old_record.is_there(self._folder))
@@ -283,16 +277,14 @@ class Election:
                 raise NotYet(
                     "another supervisor has begun to move its record in, and is waited for"
                 )
-            await old_record.rebuild(
-                self._folder,
-                self._view,
-                -left,
-                self._context.lost_seconds,
-                self._context.unanswered(),
-            )
+            await self._rebuild_record(-left)
         old_record.check(self._folder, self._view)
         self._context.before_move()
         folder_copy.mark(self._folder, FolderState.MOVING)
+
+    async def _rebuild_record(self, waited: float) -> None:
+        lost_seconds, unanswered = self._context.lost_seconds, self._context.unanswered()
+        await old_record.rebuild(self._folder, self._view, waited, lost_seconds, unanswered)
 
     def _nodes(self) -> int:
         """Count the nodes. An address where nobody answers may be that of a known one."""

@@ -33,13 +33,7 @@ class Scrubs:
         self._view = view
         self._actions = actions
         self._clock = clock
-        self._scrub_seconds = SCRUB_SECONDS
         self._scrub_at: dict[int, float] = {}  # by partition: when its replicas are compared next
-
-    def every(self, seconds: float) -> None:
-        """Compare the replicas of each partition this often, from now on."""
-        self._scrub_seconds = seconds
-        self._scrub_at.clear()
 
     async def round(self) -> None:
         """Start the scrubs that are due, and rebuild replicas that differ from their majority."""
@@ -56,9 +50,9 @@ class Scrubs:
                     await self._actions.ask(node_id, partition_id, OperationCode.REBUILD, b"{}")
                     self._scrub_at[partition_id] = now
             # Spread the first scrubs out, or the pool would read all its data at once.
-            first = now + self._scrub_seconds * (0.5 + partition_id * GOLDEN_RATIO % 1)
+            first = now + SCRUB_SECONDS * (0.5 + partition_id * GOLDEN_RATIO % 1)
             if now >= self._scrub_at.setdefault(partition_id, first):
-                self._scrub_at[partition_id] = now + self._scrub_seconds
+                self._scrub_at[partition_id] = now + SCRUB_SECONDS
                 leaders = [node_id for node_id, replica in replicas if replica["leads"]]
                 for node_id in leaders:
                     await self._actions.ask(node_id, partition_id, OperationCode.SCRUB, b"{}")
@@ -123,4 +117,4 @@ async def clear_empty(catalog: Catalog, view: ClusterView, actions: ClusterActio
             and replica_id < descriptor.next_replica_id
         )
         if was_removed or partition_id in absorbed:
-            await actions.destroy_empty(node_id, partition_id, replica_id)
+            await actions.destroy(node_id, partition_id, replica_id)

@@ -17,7 +17,6 @@ from stator_node.engine.cluster_client.view import ClusterView, NodeView
 from stator_node.engine.supervisor.actions import ClusterActions
 from stator_node.engine.supervisor.record import SupervisorRecord
 from stator_node.engine.system_partition.client import StoreAway
-from stator_node.engine.transport.links import Address
 from stator_node.interfaces import Clock, ItemStore
 
 logger = logging.getLogger(__name__)
@@ -44,10 +43,7 @@ class Membership:
         self._actions = actions
         self._clock = clock
         self._node_since: dict[str, tuple[NodeState, float]] = {}
-        for node_id, each in self._record.members.items():
-            if node_id not in view.nodes:  # A node that was met may have a newer address.
-                view.join(node_id, each["zone"], Address(each["host"], each["port"]))
-                view.nodes[node_id].pod = each["pod"]
+        view.meet(record.members)
 
     @property
     def members(self) -> dict[str, dict[str, Any]]:

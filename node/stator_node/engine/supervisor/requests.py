@@ -36,7 +36,7 @@ from stator_node.engine.system_partition.leadership import Unconfirmed
 from stator_node.engine.transport.frame_format import Hello, Status
 from stator_node.engine.transport.server import Request
 from stator_node.interfaces import Caller, Clock, StorageFailed
-from stator_node.pending import Pending, as_pending, wait
+from stator_node.pending import answer_to
 
 logger = logging.getLogger(__name__)
 
@@ -102,9 +102,7 @@ class SupervisorRequests:
             request.answer(Status.UNAVAILABLE, b"")
             return
         try:
-            answer = operation(body, caller)
-            answer = await wait(answer) if isinstance(answer, Pending) else answer
-            request.answer(Status.RESULT, answer)
+            request.answer(Status.RESULT, await answer_to(operation(body, caller)))
         except StoreAway:
             request.answer(Status.UNAVAILABLE, b"")
         except Unconfirmed:
@@ -174,8 +172,8 @@ class SupervisorRequests:
 
     async def _as_client(self, operation: str, body: Members) -> Members:
         try:
-            answer = as_pending(self._tables[operation](body, Caller("", "", "")))
-            return dict(orjson.loads(await wait(answer)))
+            answer = await answer_to(self._tables[operation](body, Caller("", "", "")))
+            return dict(orjson.loads(answer))
         except DynamoDBError as error:
             raise NotPossible(error.message) from None
 

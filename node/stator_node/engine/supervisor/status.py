@@ -11,7 +11,6 @@ from collections.abc import Iterable
 from typing import Any
 
 from stator_core.clock import milliseconds_of
-from stator_core.engine.partitions import descriptor as partition_descriptor
 from stator_core.engine.partitions.descriptor import HashRange, PartitionDescriptor, Role
 from stator_core.engine.partitions.state import index_consumer
 from stator_core.engine.placement.types import NodeState, Receiving
@@ -19,7 +18,7 @@ from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER, SYSTE
 from stator_core.model.keys import key_format
 from stator_core.model.tables.status import DELETED, DELETED_MARK
 from stator_node.engine.cluster_client.reports import ReportedReplica
-from stator_node.engine.cluster_client.view import RESOURCES, ClusterView, NodeView
+from stator_node.engine.cluster_client.view import RESOURCES, ClusterView
 from stator_node.printing import host_and_port
 
 Report = dict[str, Any]
@@ -79,10 +78,9 @@ def partitions_with(view: ClusterView, now: float, identifiers: Iterable[int]) -
 
 def _lines(view: ClusterView, now: float, replicas: Iterable[ReportedReplica]) -> list[Report]:
     fresh = {node.node_id for node in view.fresh()}
-    reports: dict[int, list[tuple[NodeView, Report]]] = {}
+    reports: dict[int, list[ReportedReplica]] = {}
     for each in replicas:
-        said = view.nodes[each.node_id], each.said
-        reports.setdefault(each.descriptor.partition_id, []).append(said)
+        reports.setdefault(each.descriptor.partition_id, []).append(each)
     return [_partition(of_partition, view, fresh, now) for of_partition in reports.values()]
 
 
@@ -140,35 +138,26 @@ def _name(replica: Report) -> str:
 
 
 def _partition(
-    reports: list[tuple[NodeView, Report]], view: ClusterView, fresh: set[str], now: float
+    reports: list[ReportedReplica], view: ClusterView, fresh: set[str], now: float
 ) -> Report:
-    leading = [
-        (replica["term"], node.node_id, replica)
-        for node, replica in reports
-        if replica["leads"] and node.node_id in fresh
-    ]
-    _, leader, led = max(leading, key=lambda each: each[0], default=(0, None, None))
-    if led is not None:
-        descriptor = partition_descriptor.from_json(led["descriptor"])
-    else:
-        descriptor = max(
-            (partition_descriptor.from_json(replica["descriptor"]) for _, replica in reports),
-            key=lambda each: each.seniority,
-        )
-    newest = led or max((replica for _, replica in reports), key=lambda each: int(each["applied"]))
-    by_node = {node.node_id: replica for node, replica in reports if node.node_id in fresh}
+    leading = (each for each in reports if each.said["leads"] and each.node_id in fresh)
+    leader = max(leading, key=lambda each: each.said["term"], default=None)
+    led = None if leader is None else leader.said
+    descriptor = (leader or max(reports, key=lambda each: each.descriptor.seniority)).descriptor
+    newest = (leader or max(reports, key=lambda each: each.said["applied"])).said
+    by_node = {each.node_id: each.said for each in reports if each.node_id in fresh}
     return {
         "partition_id": descriptor.partition_id,
         "table": _name(newest),
         "range": [f"{descriptor.range.start:017x}", f"{descriptor.range.end:017x}"],
         "range_epoch": descriptor.range_epoch,
         "members_epoch": descriptor.members_epoch,
-        "leader": leader,
+        "leader": None if leader is None else leader.node_id,
         "term": newest["term"],
         "items": newest["item_count"],
         "size_bytes": newest["size_bytes"],
         "operations_per_second": round(newest["operations_per_second"], 1),
-        "indexes": _indexes(led),
+        "indexes": {} if led is None else _indexes(led, descriptor.range),
         "stream": _stream(newest, led, by_node.values(), now),
         "time_to_live": None if led is None else led.get("time_to_live"),
         "replicas": _members(descriptor, led, by_node, view),
@@ -206,12 +195,9 @@ def _age(stamp: int, now: float) -> int:
     return max(0, int(now * 1000) - milliseconds_of(stamp))
 
 
-def _indexes(led: Report | None) -> dict[str, Report]:
+def _indexes(led: Report, range_: HashRange) -> dict[str, Report]:
     """How far each global index is behind the changes of a partition, and how far it is filled."""
-    if led is None:
-        return {}
     cursors = {each["name"]: each["filled"] for each in led["followers"]}
-    range_ = partition_descriptor.from_json(led["descriptor"]).range
     return {
         index["name"]: {
             "lag_seconds": round(lag["seconds"], 3),

@@ -83,27 +83,19 @@ class ClusterTableWork:
         """Wait for the partitions of the index, and until those of the table have filled them."""
         tables, ready = self._catalog.tables, self._supervisor.ready
 
-        def is_wanted(present: Table) -> bool:
+        def is_wanted() -> bool:
+            present = tables[table.name]
             known = present.index(index.name)
             return present.status != "DELETING" and known is not None and known.status == "CREATING"
 
-        def filling(present: Table) -> Table | None:
-            if not is_wanted(present):
-                return None
-            return table_status.index_backfilling(present, index.name)
+        async def change(step: Callable[[Table, str], Table]) -> None:
+            await self._change(table.name, lambda it: step(it, index.name) if is_wanted() else None)
 
-        def filled(present: Table) -> Table | None:
-            if not is_wanted(present):
-                return None
-            return table_status.index_active(present, index.name)
-
-        await _until(lambda: index.identifier in ready or not is_wanted(tables[table.name]))
-        await self._change(table.name, filling)
-        while not self._supervisor.descriptions.has_filled(table, index):
-            if not is_wanted(tables[table.name]):
-                return  # The index or the table is being deleted.
-            await asyncio.sleep(LOOK_SECONDS)
-        await self._change(table.name, filled)
+        await _until(lambda: index.identifier in ready or not is_wanted())
+        await change(table_status.index_backfilling)
+        has_filled = self._supervisor.descriptions.has_filled
+        await _until(lambda: has_filled(table, index) or not is_wanted())
+        await change(table_status.index_active)
 
     async def _change(self, name: str, change: Callable[[Table], Table | None]) -> None:
         """Send the changed description to all partitions, then record it.
@@ -117,11 +109,11 @@ class ClusterTableWork:
             if after is None:
                 return
             await self._described(after)
-            if self._catalog.tables[name] is before:
+            if is_current := self._catalog.tables[name] is before:
                 self._catalog.save(after)
-                self._supervisor.descriptions.saved(after)
-                return
             self._supervisor.descriptions.saved(after)  # Let the recorded one be sent again.
+            if is_current:
+                return
 
     async def _described(self, table: Table) -> None:
         """Wait until every partition's leader has this description, and this process sees that.
@@ -139,9 +131,8 @@ class ClusterTableWork:
             await asyncio.sleep(LOOK_SECONDS)
 
     async def _tell_leaders(self, table: Table) -> None:
-        while True:
-            if await self._supervisor.descriptions.describe(table):
-                return
+        describe = self._supervisor.descriptions.describe
+        while not await describe(table):  # noqa: ASYNC110  # Each try sends it anew.
             await asyncio.sleep(LOOK_SECONDS)
 
     def statistics(self, table: Table) -> TableStatistics:
@@ -157,8 +148,5 @@ class ClusterTableWork:
 
 
 async def _until(is_so: Callable[[], bool]) -> None:
-    """Poll until the condition holds. It depends on other processes, so no event tells."""
-    while True:
-        if is_so():
-            return
+    while not is_so():  # noqa: ASYNC110  # It depends on other processes, so no event tells.
         await asyncio.sleep(LOOK_SECONDS)

@@ -10,8 +10,8 @@ from collections.abc import Iterator
 
 from stator_core.engine.placement.readiness import is_too_wide, partitions_needed, partitions_usable
 from stator_core.engine.placement.types import Configuration
-from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.table import Index, Table
+from stator_node.engine.cluster_client.reports import cover_all_hashes
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.supervisor.membership import Membership
 from stator_node.engine.tables.catalog import Catalog
@@ -58,15 +58,11 @@ class Warming:
         count = min(partitions_needed(part, self._configuration), self._usable or 1)
         if count == 1 or (part.identifier, count) in self._ready:
             return True
-        place = 0
-        for leader in self._view.leaders_of(part.identifier):
-            hashes = leader.descriptor.range
-            if hashes.start != place or is_too_wide(hashes.end - hashes.start, count):
-                return False
-            place = hashes.end
-        if place == HASH_SPACE:
-            self._ready.add((part.identifier, count))
-        return place == HASH_SPACE
+        led = [leader.descriptor.range for leader in self._view.leaders_of(part.identifier)]
+        if not cover_all_hashes(led) or any(is_too_wide(it.end - it.start, count) for it in led):
+            return False
+        self._ready.add((part.identifier, count))
+        return True
 
 
 def _parts(table: Table) -> Iterator[Table | Index]:

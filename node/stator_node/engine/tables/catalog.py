@@ -17,6 +17,7 @@ import orjson
 
 from stator_core.errors import ResourceNotFoundException
 from stator_core.model.formats import item_format
+from stator_core.model.keys.key_format import successor
 from stator_core.model.tables import table
 from stator_core.model.tables.status import not_found
 from stator_core.model.tables.table import Table
@@ -24,9 +25,7 @@ from stator_node.engine.commit.storage_errors import inaccessible
 from stator_node.interfaces import ItemStore, Operation
 
 TABLE_PREFIX = b"table/"
-TABLE_END = b"table0"  # the byte after "/"
 DELETED_PREFIX = b"deleted/"
-DELETED_END = b"deleted0"
 IDENTIFIERS_KEY = b"identifiers"
 FIRST_IDENTIFIER = 1
 
@@ -35,16 +34,10 @@ SERVING = frozenset(("ACTIVE", "UPDATING"))
 
 
 def read_descriptors(
-    store: ItemStore,
+    store: ItemStore, prefix: bytes = TABLE_PREFIX
 ) -> Iterator[tuple[str, Table | item_format.Damaged | ValueError]]:
     """Yield each stored table's name, with its descriptor or the error of reading it."""
-    return _read(store, TABLE_PREFIX, TABLE_END)
-
-
-def _read(
-    store: ItemStore, prefix: bytes, end: bytes
-) -> Iterator[tuple[str, Table | item_format.Damaged | ValueError]]:
-    for key, stored in store.cursor("meta", prefix, end):
+    for key, stored in store.cursor("meta", prefix, successor(prefix)):
         name = key[len(prefix) :].decode("utf-8", "replace")
         try:
             payload = item_format.payload_of(key, stored)
@@ -82,7 +75,7 @@ class Catalog:
             if not isinstance(descriptor, Table):
                 raise descriptor
             self._remember(descriptor)
-        for _, descriptor in _read(store, DELETED_PREFIX, DELETED_END):
+        for _, descriptor in read_descriptors(store, DELETED_PREFIX):
             if not isinstance(descriptor, Table):
                 raise descriptor
             self.deleted[descriptor.identifier] = descriptor
@@ -161,9 +154,7 @@ class Catalog:
     def remove(self, name: str) -> None:
         """Forget a table durably. Its items must be gone already. Raises StorageFailed."""
         self._write([("meta", TABLE_PREFIX + name.encode(), None)], self.tables[name], gone=True)
-        del self.tables[name]
-        self.with_policies.discard(name)
-        self._serving.pop(name, None)
+        self._forget(name)
 
     def save_deleted(self, descriptor: Table) -> None:
         """Store a deleted table's descriptor, and free its name. Raises StorageFailed."""
@@ -175,9 +166,7 @@ class Catalog:
         self._store.write(operations, sync=True)
         self.deleted[descriptor.identifier] = descriptor
         if is_named:
-            del self.tables[descriptor.name]
-            self.with_policies.discard(descriptor.name)
-            self._serving.pop(descriptor.name, None)
+            self._forget(descriptor.name)
 
     def remove_deleted(self, descriptor: Table) -> None:
         """Forget a deleted table once nothing of it is left. Raises StorageFailed."""
@@ -207,6 +196,11 @@ class Catalog:
             beside, stored = self.feeds.described(descriptor, gone=gone)
             self._store.write([*operations, *beside], sync=True)
             stored()
+
+    def _forget(self, name: str) -> None:
+        del self.tables[name]
+        self.with_policies.discard(name)
+        self._serving.pop(name, None)
 
     def _remember(self, descriptor: Table) -> None:
         self.tables[descriptor.name] = descriptor

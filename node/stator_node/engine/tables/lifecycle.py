@@ -165,11 +165,8 @@ class TableLifecycle:
     def operations(self) -> dict[str, StreamOperation]:
         """The operations by DynamoDB's names."""
 
-        def change(operation: str) -> StreamOperation:
-            return lambda body, caller: self.carry_out(operation, body, caller)
-
         return {
-            **{operation: change(operation) for operation in CHANGES},
+            **{name: partial(self.carry_out, name) for name in CHANGES},
             **{name: partial(no_regions.answer, name) for name in no_regions.OPERATIONS},
             **self._reading.operations(),
             "DescribeTable": self._describe,
@@ -211,11 +208,11 @@ class TableLifecycle:
 
         Raises DynamoDBError where it would be refused.
         """
-        return self._prepared(operation)(body, caller, itertools.count(FIRST_IDENTIFIER))
+        return self._change(operation, body, caller, itertools.count(FIRST_IDENTIFIER))
 
     def carry_out(self, operation: str, body: dict[str, Any], caller: Caller) -> bytes:
         """Execute one of `CHANGES`, and return its answer. Raises DynamoDBError, StorageFailed."""
-        change = self._prepared(operation)(body, caller, self._catalog.identifiers())
+        change = self._change(operation, body, caller, self._catalog.identifiers())
         self.save(change.after)
         return change.answer
 
@@ -233,7 +230,9 @@ class TableLifecycle:
 
     # Operations.
 
-    def _prepared(self, operation: str) -> Preparing:
+    def _change(
+        self, operation: str, body: dict[str, Any], caller: Caller, identifiers: Iterator[int]
+    ) -> Change:
         preparing: dict[str, Preparing] = {
             "CreateTable": self._creation,
             "UpdateTable": self._update,
@@ -245,13 +244,10 @@ class TableLifecycle:
             "DeleteResourcePolicy": self._policy_deletion,
         }
 
-        def prepared(body: dict[str, Any], caller: Caller, identifiers: Iterator[int]) -> Change:
-            change = self._possible(preparing[operation](body, caller, identifiers))
-            if change.before is not None:
-                change = replace(change, after=change.after.succeeding(change.before))
-            return self.amend(self._within_quotas(change, caller), caller)
-
-        return prepared
+        change = self._possible(preparing[operation](body, caller, identifiers))
+        if change.before is not None:
+            change = replace(change, after=change.after.succeeding(change.before))
+        return self.amend(self._within_quotas(change, caller), caller)
 
     def _possible(self, change: Change) -> Change:
         if change.after.vector_indexes and not (change.before and change.before.vector_indexes):

@@ -36,9 +36,9 @@ class QuietStart:
         """Charge the bytes that were read in the first minute to learn a range's size."""
         self.bytes_left = max(0, self.bytes_left - size_bytes)
 
-    @property
-    def allows_first_walk(self) -> bool:
-        return self._clock.monotonic() >= self._next_walk_at
-
-    def begins_first_walk(self, size_bytes: int) -> None:
-        self._next_walk_at = self._clock.monotonic() + size_bytes / FIRST_WALKS_BYTES_PER_SECOND
+    def admits_first_walk(self, size_bytes: int) -> bool:
+        """Return whether a range's first walk may begin now. If so, the next one waits for it."""
+        now = self._clock.monotonic()
+        if is_due := now >= self._next_walk_at:
+            self._next_walk_at = now + size_bytes / FIRST_WALKS_BYTES_PER_SECOND
+        return is_due

@@ -133,10 +133,9 @@ class TableCounter:
             if not is_walk_due(walk, sample, changes, self._clock.now(), is_busy=is_busy):
                 continue
             size_bytes = max(sample.stored_bytes, carried_on(walk, sample).size)
-            if identifier in self._inherited and can_walk_wait(walk, sample):
-                if not self._quiet.allows_first_walk:
-                    continue
-                self._quiet.begins_first_walk(size_bytes)
+            can_wait = identifier in self._inherited and can_walk_wait(walk, sample)
+            if can_wait and not self._quiet.admits_first_walk(size_bytes):
+                continue
             self._inherited.discard(identifier)
             counted.walks[identifier] = await self._walk(_range_of(table, index), size_bytes)
             counted.walked_writes[identifier], counted.sampled = writes, None

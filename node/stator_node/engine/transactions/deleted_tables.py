@@ -19,6 +19,7 @@ from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import PartitionCalls, Scattered
+from stator_node.engine.cluster_client.reports import cover_all_hashes
 from stator_node.engine.cluster_client.view import TRANSACTIONS, ClusterView
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.transactions import fan_out
@@ -62,11 +63,10 @@ def _is_lost(view: ClusterView, identifier: int) -> bool:
 
 async def is_settled(partition_calls: PartitionCalls, identifier: int) -> bool | None:
     """Return whether all partitions are DELETING with no open decision. None if one is silent."""
-    place, is_whole = 0, True
-    for partition in partition_calls.view.partitions_of(identifier, 0, HASH_SPACE):
-        is_whole &= partition.range.start == place
-        place = partition.range.end
-        ends = [place_key(identifier, each) for each in (partition.range.start, place - 1)]
+    ranges = [each.range for each in partition_calls.view.partitions_of(identifier, 0, HASH_SPACE)]
+    is_whole = cover_all_hashes(ranges)
+    for held in ranges:
+        ends = [place_key(identifier, each) for each in (held.start, held.end - 1)]
         asked = fan_out.send(
             partition_calls, OperationCode.IS_SETTLED, ends, keys_body(ends), ANSWER_SECONDS
         )
@@ -75,7 +75,7 @@ async def is_settled(partition_calls: PartitionCalls, identifier: int) -> bool |
                 return False
         except (DynamoDBError, Scattered):
             is_whole = False
-    return True if is_whole and place == HASH_SPACE else None
+    return True if is_whole else None
 
 
 def announce_gone(view: ClusterView, catalog: Catalog, leaving: Container[int]) -> None:

@@ -94,7 +94,6 @@ class Link:
         self.has_failed = False  # a connection has ended, or was not made
         self.peer: Hello | None = None  # the other side's latest HELLO
         self.answered_at = -math.inf  # when the latest PING was sent that has been answered
-        self.round_trip_ms = 0.0
         self.refused: str | None = None  # the other side's last refusal
         self.links = links
         self._attempt = _Attempt(self)
@@ -200,13 +199,9 @@ class Link:
             # Back off after a short connection too, or a peer that drops each would cause a storm.
             lasted = attempt.was_up and loop.time() - began > RECONNECT_SECONDS_MAX
             pause = RECONNECT_SECONDS_MIN if lasted else min(pause * 2, RECONNECT_SECONDS_MAX)
-            if await self._rest(pause * (0.5 + self.links.chance())):
+            if await wait_until_set(self._woken, pause * (0.5 + self.links.chance())):
                 # The node runs but may not listen yet, so start the backoff again.
                 pause = RECONNECT_SECONDS_MIN
-
-    async def _rest(self, seconds: float) -> bool:
-        """Pause between two attempts, and return whether `wake` ended the pause."""
-        return await wait_until_set(self._woken, seconds)
 
     def wake(self) -> None:
         """End the pause before the next attempt, because the node has just been heard."""
@@ -261,9 +256,8 @@ class Link:
         self._settle(number, status, payload[ANSWER_BODY])
 
     def ponged(self, payload: bytes) -> None:
-        """Note the round trip and the time that this PONG tells. Raises struct.error."""
+        """Note which PING this PONG answers, and the time that it tells. Raises struct.error."""
         self.answered_at = CLOCK.unpack_from(payload)[0] / 1000
-        self.round_trip_ms = (self.links.clock.monotonic() - self.answered_at) * 1000
         if self.links.on_time is not None:
             told = payload[CLOCK.size + len(ASKS_TIME) :]
             self.links.on_time(self.node_id, self.answered_at, told)

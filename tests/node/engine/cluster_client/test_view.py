@@ -209,7 +209,7 @@ def test_a_leader_that_has_fallen_silent_is_soon_not_believed(seen: Seen) -> Non
     table = music()
     descriptor = partition(table)
     seen.receive(n1=[replica(table, descriptor, leads=True, term=7)])
-    seen.view.forget_leader(1, "n1")
+    seen.view.hints.forget(1, "n1")
 
     seen.clock.advance(REPORT_AGE_SECONDS_MAX + 0.1)
     view = seen.receive(n2=[replica(table, descriptor)])
@@ -316,9 +316,9 @@ def test_only_the_leader_that_is_named_is_forgotten(seen: Seen) -> None:
     descriptor = partition(table)
     view = seen.receive(n1=[replica(table, descriptor, leads=True)])
 
-    view.forget_leader(1, "n2")
+    view.hints.forget(1, "n2")
     assert view.leader(descriptor) == "n1"
-    view.forget_leader(1, "n1")
+    view.hints.forget(1, "n1")
     assert view.leader(descriptor) is None
 
 

@@ -90,7 +90,7 @@ def test_the_leader_is_asked_with_what_the_decision_was_made_by(
 
 @pytest.mark.parametrize("action", [action for action, _, _ in FOR_THE_LEADER])
 def test_without_a_leader_nobody_is_asked(steered: Steered, action: Any) -> None:
-    steered.view.forget_leader(7, "n2")
+    steered.view.hints.forget(7, "n2")
 
     assert not run(steered.actions.execute(action))
     assert steered.links.asked == []

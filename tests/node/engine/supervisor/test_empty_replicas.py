@@ -12,7 +12,7 @@ class Actions:
     def __init__(self):
         self.destroyed = []
 
-    async def destroy_empty(self, *replica):
+    async def destroy(self, *replica):
         self.destroyed.append(replica)
 
 

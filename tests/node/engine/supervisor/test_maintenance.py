@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+from stator_node.engine.supervisor import maintenance
 from support import virtual_hosts
 from support.small_cluster import SmallCluster
 
 
-def test_a_replica_with_other_bytes_is_rebuilt() -> None:
+def test_a_replica_with_other_bytes_is_rebuilt(monkeypatch) -> None:
     async def run() -> None:
         async with SmallCluster() as cluster:
             await cluster.create_table()
@@ -18,7 +19,8 @@ def test_a_replica_with_other_bytes_is_rebuilt() -> None:
             wanted = list(leader.store.cursor("items", b"", b"\xff"))
             await cluster.until(lambda: list(wrong.store.cursor("items", b"", b"\xff")) == wanted)
             wrong.store.write([("items", wanted[3][0], None)], sync=True)
-            cluster.supervisor.scrubs.every(0.5)
+            monkeypatch.setattr(maintenance, "SCRUB_SECONDS", 0.5)
+            cluster.supervisor.scrubs._scrub_at.clear()
             await cluster.until(lambda: list(wrong.store.cursor("items", b"", b"\xff")) == wanted)
             await cluster.until(lambda: not wrong.partitions[1].rebuilding)
 

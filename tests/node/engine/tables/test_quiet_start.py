@@ -22,7 +22,6 @@ def test_a_first_walk_waits_for_the_minute_and_for_the_size_of_the_last_one():
     quiet = QuietStart(clock)
     for seconds in (QUIET_SECONDS, 10):
         clock.advance(seconds - 1)
-        assert not quiet.allows_first_walk
+        assert not quiet.admits_first_walk(0)
         clock.advance(1)
-        assert quiet.allows_first_walk
-        quiet.begins_first_walk(10 * FIRST_WALKS_BYTES_PER_SECOND)
+        assert quiet.admits_first_walk(10 * FIRST_WALKS_BYTES_PER_SECOND)

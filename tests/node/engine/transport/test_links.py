@@ -322,7 +322,7 @@ def test_a_frozen_peer_is_dropped_within_about_a_second() -> None:
             await until(lambda: a.links.is_up("b"))
             link = a.links.link("b")
             assert link is not None
-            await until(lambda: link.round_trip_ms > 0)
+            await until(lambda: link.answered_at > 0)
             process.send_signal(signal.SIGSTOP)
             began = time.monotonic()
             asked = a.ask("b", seconds=30.0)
@@ -378,15 +378,15 @@ def test_a_node_that_speaks_before_it_listens_is_asked_again_at_once(
 ) -> None:
     """A process that starts has links before it has a server."""
     pauses: list[float] = []
-    honest = links_module.Link._rest
+    honest = links_module.wait_until_set
 
-    async def counted(link: links_module.Link, seconds: float) -> bool:
+    async def counted(woken: asyncio.Event, seconds: float) -> bool:
         pauses.append(seconds)
-        return await honest(link, seconds)
+        return await honest(woken, seconds)
 
     async def story() -> None:
         a = await Pod("a").start()
-        monkeypatch.setattr(links_module.Link, "_rest", counted)
+        monkeypatch.setattr(links_module, "wait_until_set", counted)
         with socket.socket() as taken:
             taken.bind((HOST, 0))
             port = taken.getsockname()[1]
