@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 import pytest
 
 from stator_core.capacity import (
     consumed,
     index_units,
     index_write_units,
+    merge_consumed,
     read_units,
     write_units,
 )
@@ -103,3 +106,33 @@ def test_units_are_printed_as_floats() -> None:
     assert type(answer["CapacityUnits"]) is float
     assert type(answer["Table"]["CapacityUnits"]) is float
     assert type(answer["GlobalSecondaryIndexes"]["g"]["CapacityUnits"]) is float
+
+
+def test_every_number_is_added_up_table_by_table_and_index_by_index() -> None:
+    one = {
+        "TableName": "Music",
+        "CapacityUnits": 3.0,
+        "Table": {"CapacityUnits": 1.0},
+        "GlobalSecondaryIndexes": {"of-a": {"CapacityUnits": 2.0}},
+    }
+    two = {
+        "TableName": "Music",
+        "CapacityUnits": 5.0,
+        "Table": {"CapacityUnits": 1.0},
+        "GlobalSecondaryIndexes": {"of-b": {"CapacityUnits": 4.0}},
+    }
+    assert merge_consumed([one, two]) == {
+        "TableName": "Music",
+        "CapacityUnits": 8.0,
+        "Table": {"CapacityUnits": 2.0},
+        "GlobalSecondaryIndexes": {
+            "of-a": {"CapacityUnits": 2.0},
+            "of-b": {"CapacityUnits": 4.0},
+        },
+    }
+
+
+def test_adding_up_changes_none_of_the_parts() -> None:
+    part: dict[str, Any] = {"CapacityUnits": 1.0, "Table": {"CapacityUnits": 1.0}}
+    merge_consumed([part, part])
+    assert part == {"CapacityUnits": 1.0, "Table": {"CapacityUnits": 1.0}}

@@ -193,7 +193,7 @@ class ClusterWorld:
         if (self.world.seed + 1) % SLOW_READS_EVERY == 0:
             chance = random.Random(f"reads {self.world.seed} {node.name} {node.lives}")
             RandomReads(node.loop, chance).disk_reads.serve(store)
-        product = storage_node.build(
+        product = storage_node.Node(
             store,
             hello,
             node.time,

@@ -246,7 +246,7 @@ class LargePool:
     def _boot_pod(self, node):
         hello, chance = self._hello(node, "node"), self.world.random
         parts = node.disk, hello, node.clock, self._settings, chance
-        product = storage_node.build(*parts, thread=ExecutorSyncs)
+        product = storage_node.Node(*parts, thread=ExecutorSyncs)
         role = storage_role(Features(), product)
 
         async def serve() -> None:

@@ -1,6 +1,6 @@
 """Three storage pods, a gateway and a supervisor in one event loop: run it by `virtual_hosts`.
 
-The pods are what `node.build` makes, over memory stores; the gateway is a `ClusterRouter`.
+The pods are the product's `Node`s over memory stores; the gateway is a `ClusterRouter`.
 Elections are faster than in production, and all share the loop's clock. For faults of disks, clocks
 and networks there is the simulator; this is for what the modules promise when nothing is broken but
 a pod at a time. The record stays in the supervisor's own store, as before it has moved: for the
@@ -30,7 +30,7 @@ from stator_node.engine.operations.streams import StreamOperations
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.routing.router import ClusterRouter
 from stator_node.engine.routing.streams import ClusterStreams
-from stator_node.engine.storage_node.node import Node, build
+from stator_node.engine.storage_node.node import Node
 from stator_node.engine.supervisor import old_record
 from stator_node.engine.supervisor.supervisor import Supervisor
 from stator_node.engine.supervisor.table_work import ClusterTableWork
@@ -83,7 +83,7 @@ class Pod:
 
     async def start(self) -> None:
         hello = Hello(CLUSTER, self.node_id, "node", self.zone)
-        self.node = build(
+        self.node = Node(
             self.store,
             hello,
             self.clock,

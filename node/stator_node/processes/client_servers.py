@@ -1,7 +1,7 @@
 """Opens and closes the HTTP and gRPC servers together, for every way to run a gateway.
 
-In: an executor and the settings of the command line, from `serving.py`. Out: two ports that are
-served, and the line that says so. Invariant: either both servers are open or none.
+`serving.py` gives it an executor and the settings. It also prints the line that says that the ports
+are served. Invariant: either both servers are open or none.
 """
 
 from __future__ import annotations
@@ -13,7 +13,6 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from stator_node.api.access_keys import AccessKeys
-from stator_node.api.certificate_files import CertificateFiles
 from stator_node.api.grpc.server import GrpcServer
 from stator_node.api.http.cors import Cors
 from stator_node.api.http.request import ExtraEndpoint
@@ -25,7 +24,7 @@ from stator_node.interfaces import Clock, Executor, RefusalCallback, ignore_refu
 from stator_node.listening import reachable
 from stator_node.printing import announce, host_and_port
 from stator_node.processes.tracing import Tracing
-from stator_node.roles.role import CannotStart, cannot_listen
+from stator_node.roles.role import CannotStart, cannot_listen, cannot_start
 from stator_node.roles.settings import GatewaySettings, LocalSettings
 
 if TYPE_CHECKING:
@@ -61,7 +60,8 @@ class ClientServers:
         turned_away: RefusalCallback = ignore_refusal,
     ) -> ClientServers:
         """Listen on both ports. Raises CannotStart."""
-        certificate = _certificate(settings.https)
+        with cannot_start(CertificateRefused):
+            certificate = None if settings.https is None else ServerCertificate(settings.https)
         account, region = settings.account, settings.region
         verifier = SignatureVerifier(access_keys, clock, account=account)
         tracing = Tracing(settings.telemetry)
@@ -140,11 +140,3 @@ class ClientServers:
             self.renewal.cancel()
         await asyncio.gather(self.http.stop(DRAIN_SECONDS), self.grpc.stop(DRAIN_SECONDS))
         await self.tracing.close()
-
-
-def _certificate(files: CertificateFiles | None) -> ServerCertificate | None:
-    """What clients are shown, if anything. Raises CannotStart."""
-    try:
-        return None if files is None else ServerCertificate(files)
-    except CertificateRefused as error:
-        raise CannotStart(str(error)) from error

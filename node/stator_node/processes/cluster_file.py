@@ -1,8 +1,7 @@
 """`cluster.json`: where the supervisor of a machine's cluster listens, and who its pods were.
 
-In: what `local_zones.py` knows, written whenever it changes, in one step. Out: the same for
-`stator cluster` (`cluster.py`), which finds the supervisor by it, and for the next start,
-which knows by it whose folder was emptied meanwhile. Invariant: a reader sees one whole version.
+`local_zones.py` writes it whenever that changes. `stator cluster` finds the supervisor by it, and
+the next start learns from it whose folder was emptied. Invariant: a reader sees one whole version.
 """
 
 from __future__ import annotations

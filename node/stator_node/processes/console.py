@@ -12,7 +12,7 @@ from stator_node.features.console.settings import ConsoleSettings
 from stator_node.listening import reachable
 from stator_node.printing import announce, host_and_port
 from stator_node.processes import process
-from stator_node.roles.role import CannotStart, cannot_listen
+from stator_node.roles.role import cannot_listen, cannot_start
 
 
 def run(settings: ConsoleSettings) -> int:
@@ -27,10 +27,8 @@ async def serve(
     process.stop_on_signals(stopped)
     if settings.with_parent:
         process.stop_at_end_of_input(stopped)
-    try:
+    with cannot_start(TrustRefused):
         trust = Trust(settings.endpoint_certificate)
-    except TrustRefused as error:
-        raise CannotStart(str(error)) from None
     host, flag = settings.host, "--console-port" if settings.with_parent else "--port"
     names = host.lower(), *settings.allowed_hosts
     given = settings.endpoint, settings.region, names, trust.context

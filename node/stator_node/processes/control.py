@@ -79,9 +79,9 @@ def cluster_control(
         {name: leadership.confirmed(each) for name, each in operations.items()}
         for operations in (role.operations, role.internal)
     )
-    # Counts are no record, and must not be sent twice.
+    # These two skip the confirmation. Counts are no record, and must not be sent twice.
     internal[PUSH_DELTAS] = role.internal[PUSH_DELTAS]
-    # Nor is the pool's state, which is wanted most while the control store is away.
+    # The pool's state is no record either, and is wanted most while the control store is away.
     of_clients["StatorDescribePool"] = role.operations["StatorDescribePool"]
     # Only gateways of other processes are told the account, with its secrets.
     operations = of_clients | internal if is_pod else of_clients

@@ -36,7 +36,7 @@ from stator_node.processes.features import Features
 from stator_node.processes.serving import serving
 from stator_node.processes.tracing import trace_partition_calls
 from stator_node.roles.gateway import ControlLink, GatewayRole
-from stator_node.roles.role import CannotStart
+from stator_node.roles.role import cannot_start
 from stator_node.roles.settings import GatewaySettings
 
 # So long a gateway waits for the cluster's time before it listens. Then it answers by its own.
@@ -67,10 +67,8 @@ def _old_read_families(view: ClusterView) -> Iterator[Family]:
 
 async def _serve(settings: GatewaySettings) -> int:
     features = Features(settings)
-    try:
+    with cannot_start(TlsRefused):
         tls = for_connecting(settings.tls)
-    except TlsRefused as error:
-        raise CannotStart(str(error)) from error
     health, health_server = await process.open_health(settings.health_port, settings.telemetry)
     clock, chance = AgreedClock(SystemClock()), random.Random()
     names = (feature.gateway_name for feature in features.all if feature.gateway_name)

@@ -50,7 +50,7 @@ from stator_node.processes.serving import gateway_beside, serve_locally
 from stator_node.processes.tracing import trace_commit
 from stator_node.roles.control import ControlRole, LocalData, NoStorageNodes, table_lifecycle
 from stator_node.roles.gateway import GatewayRole
-from stator_node.roles.role import CannotStart
+from stator_node.roles.role import CannotStart, cannot_start
 from stator_node.roles.settings import LocalSettings
 from stator_node.scheduler import scheduler_of
 
@@ -67,10 +67,8 @@ async def _serve(settings: LocalSettings) -> int:
     if settings.preload:
         importlib.import_module("stator_node.engine.operations.statements")
     verify = f"\nRun `stator verify {settings.folder}` to see what is damaged."
-    try:
+    with cannot_start(FolderRefused):
         folder = DataFolder(settings.folder, create=True, now=SystemClock().now())
-    except FolderRefused as error:
-        raise CannotStart(str(error)) from error
     try:
         budget = MemoryBudget.of(allowance(settings.memory))
         encryption, settings = features.encryption.open_local(folder, settings)

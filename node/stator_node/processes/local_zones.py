@@ -53,7 +53,7 @@ from stator_node.processes.gateway import cluster_router
 from stator_node.processes.node_processes import HOST, NodeProcesses, folder_of
 from stator_node.processes.serving import gateway_beside, serve_locally
 from stator_node.roles.control import ClusterData
-from stator_node.roles.role import CannotStart
+from stator_node.roles.role import CannotStart, cannot_start
 from stator_node.roles.settings import LocalSettings
 from stator_node.telemetry.settings import TelemetrySettings
 
@@ -76,29 +76,26 @@ async def _serve(settings: LocalSettings) -> int:
     clock = AgreedClock(SystemClock())
     _check_not_of_one_process(settings.folder)
     features = Features(settings)
-    try:
+    with cannot_start(FolderRefused):
         folder = DataFolder(settings.folder / "control", create=True, now=clock.now())
         make_private(settings.folder)
-    except FolderRefused as error:
-        raise CannotStart(str(error)) from error
-    try:
-        encryption, settings = features.encryption.open_local(folder, settings)
-        store = encryption.over(ControlStore(folder.database_path, forgetful=encryption.forgetful))
-    except StorageDamaged as error:
-        folder.close()
-        raise CannotStart(damaged_files.of_control_store(error, folder)) from error
-    except (FolderRefused, StorageFailed) as error:
-        folder.close()
-        raise CannotStart(str(error)) from error
-    try:
-        return await _serve_cluster(settings, store, folder, clock, features)
-    except (TlsRefused, PoolKeyRefused, RecordRefused) as error:
-        raise CannotStart(str(error)) from error
-    except (Damaged, LogDamaged, StorageDamaged, ValueError) as error:
-        raise CannotStart(damaged_files.of_control_store(error, folder)) from error
-    finally:
-        store.close()
-        folder.close()
+    with folder:
+        try:
+            encryption, settings = features.encryption.open_local(folder, settings)
+            below = ControlStore(folder.database_path, forgetful=encryption.forgetful)
+            store = encryption.over(below)
+        except StorageDamaged as error:
+            raise CannotStart(damaged_files.of_control_store(error, folder)) from error
+        except (FolderRefused, StorageFailed) as error:
+            raise CannotStart(str(error)) from error
+        try:
+            return await _Zones(settings, features, folder, clock).run(store)
+        except (TlsRefused, PoolKeyRefused, RecordRefused) as error:
+            raise CannotStart(str(error)) from error
+        except (Damaged, LogDamaged, StorageDamaged, ValueError) as error:
+            raise CannotStart(damaged_files.of_control_store(error, folder)) from error
+        finally:
+            store.close()
 
 
 def _check_not_of_one_process(folder: Path) -> None:
@@ -157,15 +154,13 @@ class ClusterFileWriter:
 
 
 def _cluster_id(settings: LocalSettings, control: DataFolder) -> str:
-    """That which the nodes' folders have: they outlive a control folder that is lost.
+    """Return the id in the nodes' folders, because they outlive a control folder that is lost.
 
     Raises CannotStart.
     """
     folders = [folder_of(settings.folder, number) for number in range(1, settings.zones + 1)]
-    try:
+    with cannot_start(FolderRefused):
         found = {each.cluster_id for folder in folders if (each := node_identity.read(folder))}
-    except FolderRefused as error:
-        raise CannotStart(str(error)) from error
     if len(found) > 1:
         named = ", ".join(sorted(found))
         raise CannotStart(f"{settings.folder} is put together of several clusters: {named}")
@@ -208,102 +203,95 @@ def telemetry_flags(telemetry: TelemetrySettings) -> list[str]:
     return [*flags, f"--trace-sample-ratio={telemetry.trace_sample_ratio}"]
 
 
-async def _start(
-    processes: NodeProcesses, view: ClusterView, election: Election, clock: AgreedClock
-) -> Leadership:
-    """Start the nodes and hear them: they listen soon, but without news no table is known."""
-    await processes.start()
-    leadership, begun = await election.lead(), clock.monotonic()
-    await view.first_reports(lambda: clock.monotonic() - begun < NEWS_SECONDS_MAX)
-    await clock.until_known()
-    return leadership
+class _Zones:
+    """Starts the storage processes, leads them and serves clients, and ends them."""
 
-
-async def _serve_cluster(
-    settings: LocalSettings,
-    store: DiskStore,
-    folder: DataFolder,
-    clock: AgreedClock,
-    features: Features,
-) -> int:
-    """Start the nodes, serve, end them."""
-    chance, tls = random.Random(), settings.tls
-    cluster_id = _cluster_id(settings, folder)
-    hello = Hello(cluster_id, f"gateway-{os.getpid()}", "gateway", GATEWAY_ZONE)
-    links = SupervisorLinks(hello, clock, chance.random, tls=for_connecting(tls))
-    view = ClusterView(links, clock, GATEWAY_ZONE)
-    record, lost = ClusterFileWriter(folder, tls), LostNodes()
-
-    def joined(node_id: str, zone: str, address: Address) -> None:
-        view.join(node_id, zone, address)
-        record.note(zone, Place(node_id, address.host, address.port))
-
-    processes = NodeProcesses(
-        settings.folder,
-        settings.zones,
-        cluster_id,
-        record.before,
-        joined,
-        lost,
-        tls=tls,
-        options=node_flags(settings, features),
-    )
-    processes.on_note = view.notes.take
-    stopped, code = asyncio.Event(), 0
-    process.stop_on_signals(stopped)
-    around = Surroundings(CONFIGURATION.dead_node_seconds, True, before_move=folder.mark_copy)
-    calls = PartitionCalls(view, clock, chance.random)
-    following = clock.follow(view, view.problems)
-    try:
-        election = Election(store, calls, PoolKey(settings.pool_key), around)
-        if leadership := await process.unless(stopped, _start(processes, view, election, clock)):
-            parts = leadership, view, record, lost, processes, features
-            code = await _serve_clients(settings, *parts, stopped)
-    finally:
-        following.cancel()
-        await processes.stop()
-        links.close()
-    store.flush()
-    return code
-
-
-async def _serve_clients(
-    settings: LocalSettings,
-    leadership: Leadership,
-    view: ClusterView,
-    record: ClusterFileWriter,
-    lost: LostNodes,
-    processes: NodeProcesses,
-    features: Features,
-    stopped: asyncio.Event,
-) -> int:
-    """Run the control and gateway roles. Returns the exit code."""
-    clock = MovableClock(view.links.clock) if settings.test_clock else view.links.clock
-    placement = CONFIGURATION
-    if (reads := settings.split_operations) is not None:
-        writes = reads * placement.split_write_units / placement.split_read_units
-        placement = replace(
-            placement,
-            split_read_units=reads,
-            split_write_units=writes,
-            split_rest_seconds=SPLIT_REST_SECONDS,
+    def __init__(
+        self, settings: LocalSettings, features: Features, folder: DataFolder, clock: AgreedClock
+    ) -> None:
+        self._settings = settings
+        self._features = features
+        self._folder = folder
+        self._clock = clock
+        cluster_id, tls = _cluster_id(settings, folder), settings.tls
+        hello = Hello(cluster_id, f"gateway-{os.getpid()}", "gateway", GATEWAY_ZONE)
+        links = SupervisorLinks(hello, clock, random.Random().random, tls=for_connecting(tls))
+        self._view = ClusterView(links, clock, GATEWAY_ZONE)
+        self._record, self._lost = ClusterFileWriter(folder, tls), LostNodes()
+        self._processes = NodeProcesses(
+            settings.folder,
+            settings.zones,
+            cluster_id,
+            self._record.before,
+            self._joined,
+            self._lost,
+            tls=tls,
+            options=node_flags(settings, features),
         )
-    control = cluster_control(settings, features, leadership, view, placement, clock)
-    role, partition_calls = control.role, control.data.partition_calls
-    processes.may_replace = partial(is_dispensable, control.data)
-    role.run(partial(lost.give_up, control.data.supervisor.membership))
-    role.run(partial(_stop_if_replaced, leadership, stopped))
-    role.at_start(partial(record.serve, control.server))
-    if isinstance(clock, MovableClock):
-        role.run(ClusterClock(clock, view).run)
-    router = partial(cluster_router, features, partition_calls, role.catalog, clock)
-    asked = waiting_for_store(control.operations), waiting_for_store(control.internal)
-    gateway = gateway_beside(settings, role, *asked, view.links.clock)
-    try:
-        await serve_locally(settings, features, role, gateway, router, stopped, view=view)
-        return 1 if leadership.ended.is_set() else 0
-    finally:
-        await leadership.stop()
+        self._processes.on_note = self._view.notes.take
+        self._stopped = asyncio.Event()
+
+    async def run(self, store: DiskStore) -> int:
+        """Returns the exit code."""
+        process.stop_on_signals(self._stopped)
+        following, code = self._clock.follow(self._view, self._view.problems), 0
+        try:
+            if leadership := await process.unless(self._stopped, self._start(store)):
+                code = await self._serve_clients(leadership)
+        finally:
+            following.cancel()
+            await self._processes.stop()
+            self._view.links.close()
+        store.flush()
+        return code
+
+    def _joined(self, node_id: str, zone: str, address: Address) -> None:
+        self._view.join(node_id, zone, address)
+        self._record.note(zone, Place(node_id, address.host, address.port))
+
+    async def _start(self, store: DiskStore) -> Leadership:
+        """Start the nodes and wait for their reports, without which no table is known."""
+        view, clock, mark_copy = self._view, self._clock, self._folder.mark_copy
+        context = Surroundings(CONFIGURATION.dead_node_seconds, True, before_move=mark_copy)
+        calls = PartitionCalls(view, clock, view.links.chance)
+        election = Election(store, calls, PoolKey(self._settings.pool_key), context)
+        await self._processes.start()
+        leadership, begun = await election.lead(), clock.monotonic()
+        await view.first_reports(lambda: clock.monotonic() - begun < NEWS_SECONDS_MAX)
+        await clock.until_known()
+        return leadership
+
+    async def _serve_clients(self, leadership: Leadership) -> int:
+        """Run the control and gateway roles. Returns the exit code."""
+        settings, features, view = self._settings, self._features, self._view
+        clock = MovableClock(self._clock) if settings.test_clock else view.links.clock
+        control = cluster_control(settings, features, leadership, view, _placement(settings), clock)
+        role, partition_calls = control.role, control.data.partition_calls
+        self._processes.may_replace = partial(is_dispensable, control.data)
+        role.run(partial(self._lost.give_up, control.data.supervisor.membership))
+        role.run(partial(_stop_if_replaced, leadership, self._stopped))
+        role.at_start(partial(self._record.serve, control.server))
+        if isinstance(clock, MovableClock):
+            role.run(ClusterClock(clock, view).run)
+        router = partial(cluster_router, features, partition_calls, role.catalog, clock)
+        asked = waiting_for_store(control.operations), waiting_for_store(control.internal)
+        gateway = gateway_beside(settings, role, *asked, self._clock)
+        try:
+            await serve_locally(settings, features, role, gateway, router, self._stopped, view=view)
+            return 1 if leadership.ended.is_set() else 0
+        finally:
+            await leadership.stop()
+
+
+def _placement(settings: LocalSettings) -> Configuration:
+    if (reads := settings.split_operations) is None:
+        return CONFIGURATION
+    return replace(
+        CONFIGURATION,
+        split_read_units=reads,
+        split_write_units=reads * CONFIGURATION.split_write_units / CONFIGURATION.split_read_units,
+        split_rest_seconds=SPLIT_REST_SECONDS,
+    )
 
 
 def is_dispensable(data: ClusterData, node_id: str) -> bool:

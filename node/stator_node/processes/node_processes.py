@@ -1,10 +1,10 @@
 """The storage processes of one machine: started, watched, started again.
 
-In: a folder and a number of zones, from `local_zones.py`. Each zone has one `stator node` process
-with a folder of its own; one that ends is started again in the same folder. Out: who they are and
-where they listen, told to the cluster's view. Processes end with this one: they hold the other end
-of a pipe. The folder of one that ends for a damaged file is set aside when that is safe, and it
-starts as a new node. Invariants: a process is only ever ended by its own id; no folder is deleted.
+Each zone of `local_zones.py` has one `stator node` process with a folder of its own, and the view
+is told where it listens. One that ends is started again in the same folder. If it ended for a
+damaged file, the folder is set aside when that is safe, and it starts as a new node. The processes
+end with this one, because they hold the other end of a pipe.
+Invariants: a process is only ever ended by its own id; no folder is deleted.
 """
 
 from __future__ import annotations

@@ -12,7 +12,7 @@ import signal
 import socket
 import sys
 import time
-from collections.abc import Coroutine
+from collections.abc import Awaitable, Coroutine
 from typing import Any, Final, TypeVar
 
 import uvloop
@@ -66,15 +66,21 @@ def stop_on_signals(stopped: asyncio.Event) -> None:
         loop.add_signal_handler(number, stopped.set)
 
 
-async def unless(stopped: asyncio.Event, work: Coroutine[Any, Any, T]) -> T | None:
-    """The result of the work; None: it was cancelled, because the event was set first."""
-    working, stopping = asyncio.create_task(work), asyncio.create_task(stopped.wait())
+async def first_of(*happenings: Awaitable[object]) -> None:
+    """Wait for whatever happens first, and cancel the rest."""
+    tasks = [asyncio.ensure_future(each) for each in happenings]
     try:
-        await asyncio.wait((working, stopping), return_when=asyncio.FIRST_COMPLETED)
-        return working.result() if working.done() else None
+        await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
     finally:
-        working.cancel()
-        stopping.cancel()
+        for task in tasks:
+            task.cancel()
+
+
+async def unless(stopped: asyncio.Event, work: Coroutine[Any, Any, T]) -> T | None:
+    """Return the work's result, or cancel it and return None if the event is set first."""
+    working = asyncio.create_task(work)
+    await first_of(working, stopped.wait())
+    return working.result() if working.done() else None
 
 
 def stop_at_end_of_input(stopped: asyncio.Event) -> None:
@@ -90,7 +96,7 @@ def stop_at_end_of_input(stopped: asyncio.Event) -> None:
 
 
 def settle() -> None:
-    """All that lasts is there: the garbage collector need not look at it again."""
+    """Call this after the start: the garbage collector then skips all that exists so far."""
     dataclass_code.save()
     gc.collect()
     gc.freeze()

@@ -13,10 +13,9 @@ import contextlib
 import logging
 import os
 import random
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable
 from functools import partial
 from pathlib import Path
-from typing import Any
 
 from stator_core.engine.hanging_disk import LATE_SECONDS
 from stator_core.problems import Cause, Problem
@@ -26,7 +25,6 @@ from stator_node.engine.cluster_client import metrics
 from stator_node.engine.cluster_client.agreed_clock import AgreedClock
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.view import RESOURCES
-from stator_node.engine.disk_reads.misses import Misses
 from stator_node.engine.disk_reads.waiting import ThreadedReads
 from stator_node.engine.object_store.bucket import Store
 from stator_node.engine.object_store.store import open_store
@@ -42,9 +40,10 @@ from stator_node.engine.storage.staged_files.folder_staging import FolderStaging
 from stator_node.engine.storage.volume import Volume
 from stator_node.engine.storage.worker.overwritten import WatchedItemStore
 from stator_node.engine.storage.worker.worker_walks import WorkerWalker
+from stator_node.engine.storage_node.catching_up import until_caught_up
 from stator_node.engine.storage_node.fence import Fence
 from stator_node.engine.storage_node.metrics import storage_families
-from stator_node.engine.storage_node.node import Node, build
+from stator_node.engine.storage_node.node import Node
 from stator_node.engine.storage_node.resource_use import ResourceUse
 from stator_node.engine.storage_node.time_keeping import keep_time
 from stator_node.engine.transport.frame_format import Hello
@@ -59,7 +58,7 @@ from stator_node.printing import announce, host_and_port
 from stator_node.processes import damaged_files, process
 from stator_node.processes.features import Features
 from stator_node.processes.tracing import Tracing
-from stator_node.roles.role import CannotStart
+from stator_node.roles.role import CannotStart, cannot_start
 from stator_node.roles.settings import NodeSettings, RegionSettings
 from stator_node.roles.storage import StorageRole
 
@@ -69,9 +68,7 @@ MOVER_SCRATCH = "snapshot-worker"
 MOVER_IDLE_SECONDS = 30.0  # It makes the files of restores too, which come many seconds apart.
 MOVER_READ_AHEAD_BYTES = 512 << 10
 LEFTOVER_SECONDS = 0.1
-PROBE_SECONDS = (
-    5.0  # An idle node syncs this often, so it learns of a hanging disk before a client.
-)
+PROBE_SECONDS = 5.0  # An idle node syncs this often, to find a hanging disk before a client does.
 LAST_SYNC_SECONDS = 15.0
 # Peers and gateways find a storage pod also while it is not ready, so this takes no service away.
 UNREADY_WITH = frozenset((Cause.CLOCK_WRONG, Cause.DISK_HANGING))
@@ -113,7 +110,7 @@ async def _serve(settings: NodeSettings, on_damage: Callable[[Problem], None]) -
         if fence.is_up():
             health.fences()
             logger.warning("this pod is fenced: it serves nothing until the fence is down")
-            await _first(fence.goes_down(), stopped.wait())
+            await process.first_of(fence.until(is_up=False), stopped.wait())
         return 0 if stopped.is_set() else await _serve_folder(settings, health, stopped, fence)
     except Exception as error:
         if (damage := damaged_files.damage_in(error)) is None:
@@ -132,10 +129,8 @@ async def _serve_folder(
     settings: NodeSettings, health: Health, stopped: asyncio.Event, fence: Fence
 ) -> int:
     """Serve what is in the folder until there is a reason not to. Returns the exit code."""
-    try:
+    with cannot_start(FolderRefused):
         folder = DataFolder(settings.folder, create=True, now=SystemClock().now())
-    except FolderRefused as error:
-        raise CannotStart(str(error)) from error
     try:
         identity = NodeIdentity(settings.cluster_id, settings.zone, folder.folder_id)
         node_identity.take(folder.path, identity)
@@ -151,12 +146,15 @@ async def _serve_folder(
     except (FolderRefused, StorageFailed, TlsRefused) as error:
         folder.close()
         raise CannotStart(str(error)) from error
-    disk_reads = _disk_reads(encryption.misses_over(RocksMisses(rocks)), store, unwatched)
+    misses = encryption.misses_over(RocksMisses(rocks))
+    disk_reads = ThreadedReads(asyncio.get_running_loop(), misses)
+    disk_reads.serve(store)
+    disk_reads.serve(unwatched)  # The encryption of plain data has only this one.
     workers = _Workers(store, queued, budget, encryption)
     try:
         objects, agreed = open_store(settings.store), AgreedClock(SystemClock(), folder.folder_id)
         clock: Clock = MovableClock(agreed) if settings.test_clock else agreed
-        node = build(
+        node = Node(
             store,
             Hello(settings.cluster_id, folder.folder_id, "node", settings.zone),
             clock,
@@ -176,8 +174,8 @@ async def _serve_folder(
         _watch_space(node, Volume(folder.path, settings.disk_reserve), queued.database)
         role = storage_role(features, node, objects, settings.regions, folder.path)
         role.add_metrics(disk_reads.families)
-        node.background.append(asyncio.create_task(_sync_leftovers(queued, node)))
-        node.background.append(asyncio.create_task(_probe_idle_disk(node)))
+        node.run(_sync_leftovers(queued, node))
+        node.run(_probe_idle_disk(node))
         await _serve_until(settings, role, health, stopped, fence)
         if damage := damaged_files.damage_in(node.failure):
             raise damage
@@ -194,13 +192,6 @@ async def _serve_folder(
         disk_reads.close()
         store.close()
         folder.close()
-
-
-def _disk_reads(misses: Misses, store: ItemStore, unwatched: ItemStore) -> ThreadedReads:
-    disk_reads = ThreadedReads(asyncio.get_running_loop(), misses)
-    disk_reads.serve(store)
-    disk_reads.serve(unwatched)  # The encryption of plain data has only this one.
-    return disk_reads
 
 
 class _Workers:
@@ -266,20 +257,19 @@ async def _serve_until(
     # Under a name of its own: at one of the addresses it meets itself.
     looking = Hello(settings.cluster_id, process.process_name("looking"), "gateway", settings.zone)
     peers = Seeds(settings.seeds, looking, node.members.met, links.is_direct, lambda: links.tls)
-    loop = asyncio.get_running_loop()
-    node.background.append(loop.create_task(peers.run()))
+    node.run(peers.run())
     process.settle()
     role.add_metrics(lambda: storage_families(node.requests.report()))
     health.problems, health.unready_with = node.host.problems, UNREADY_WITH
     health.catches_up(node.hand_over, role.families)
     told = health.metrics.figures or tuple
     node.requests.register({OperationCode.FIGURES: partial(metrics.answer, told)})
-    node.background.append(loop.create_task(_become_ready(node, health)))
+    node.run(_become_ready(node, health))
     announce(
         f"Stator node {links.hello.sender_id} is ready "
         f"on {host_and_port(settings.host, node.server.port)}"
     )
-    await _first(node.ended.wait(), stopped.wait(), fence.goes_up())
+    await process.first_of(node.ended.wait(), stopped.wait(), fence.until(is_up=True))
     health.ends()
     await node.stop()
     if not node.failed and not await _has_working_disk(node):
@@ -294,11 +284,11 @@ def _watch_space(node: Node, volume: Volume, database: RocksItemStore) -> None:
     spaces = node.spaces
     watch = SpaceWatch(volume, database, node.host.problems, spaces.measured, spaces.shorten_logs)
     node.reserve_bytes = node.requests.reported["reserve_bytes"] = lambda: watch.reserve_bytes
-    node.background.append(asyncio.create_task(watch.run()))
+    node.run(watch.run())
 
 
 async def _sync_leftovers(store: QueuedStore, node: Node) -> None:
-    """Bring what was applied last to the disk: a restart then shows it without a leader's word."""
+    """Sync what was applied last, so that after a restart it is served without any leader."""
     while True:
         await asyncio.sleep(LEFTOVER_SECONDS)
         if store.has_unsynced:
@@ -326,21 +316,11 @@ async def _has_working_disk(node: Node) -> bool:
     synced = asyncio.Event()
     node.host.sync.append((), synced.set)
     seconds = LATE_SECONDS if Cause.DISK_HANGING in node.host.problems else LAST_SYNC_SECONDS
-    await _first(synced.wait(), node.ended.wait(), asyncio.sleep(seconds))
+    await process.first_of(synced.wait(), node.ended.wait(), asyncio.sleep(seconds))
     return synced.is_set() or node.failed
 
 
 async def _become_ready(node: Node, health: Health) -> None:
     """Have the pod count as ready once it has what its peers have."""
-    await node.catching_up.run()
+    await until_caught_up(node.host, node.view)
     health.has_caught_up()
-
-
-async def _first(*happenings: Coroutine[Any, Any, object]) -> None:
-    """Wait for whatever happens first."""
-    tasks = [asyncio.ensure_future(each) for each in happenings]
-    try:
-        await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
-    finally:
-        for task in tasks:
-            task.cancel()

@@ -48,7 +48,7 @@ from stator_node.processes import cluster_file, damaged_files, process
 from stator_node.processes.cluster_file import ClusterFile, Place
 from stator_node.processes.control import cluster_control
 from stator_node.processes.features import Features
-from stator_node.roles.role import CannotStart, Role
+from stator_node.roles.role import CannotStart, Role, cannot_start
 from stator_node.roles.settings import SupervisorSettings
 
 logger = logging.getLogger(__name__)
@@ -68,24 +68,18 @@ def placement_of(settings: SupervisorSettings) -> Configuration:
 async def _serve(settings: SupervisorSettings) -> int:
     features = Features(settings)
     health, health_door = await process.open_health(settings.health_port, settings.telemetry)
-    try:
+    with cannot_start(FolderRefused):
         # As in a folder of `stator local --zones 3`, so that `stator cluster` finds its way.
-        control = settings.folder / "control"
-        folder = DataFolder(control, create=True, now=SystemClock().now())
-    except FolderRefused as error:
-        raise CannotStart(str(error)) from error
+        folder = DataFolder(settings.folder / "control", create=True, now=SystemClock().now())
     try:
         encryption = features.encryption.open(folder, settings)
         below = ControlStore(folder.database_path, forgetful=encryption.forgetful)
-        store = encryption.over(below)
-        try:
+        with contextlib.closing(encryption.over(below)) as store:
             supervising = _Supervising(settings, features, folder, store, health)
             below.failures.on_damage = supervising.met_damage
             await supervising.run()
             store.flush()
             return 0
-        finally:
-            store.close()
     except (Damaged, LogDamaged, StorageFailed, ValueError) as error:
         raise CannotStart(damaged_files.of_control_store(error, folder)) from error
     except (FolderRefused, TlsRefused, PoolKeyRefused, RecordRefused) as error:
@@ -226,12 +220,8 @@ async def _listen(settings: SupervisorSettings, server: FrameServer) -> None:
     except OSError as error:
         where = host_and_port(settings.host, settings.port)
         raise CannotStart(f"cannot listen on {where}: {error}") from error
-    _say_where(settings, server.hello, server.port)
-
-
-def _say_where(settings: SupervisorSettings, hello: Hello, port: int) -> None:
-    """For `stator cluster`, run beside it on its folder."""
-    place = Place(hello.sender_id, settings.host, port)
+    # Tell `stator cluster`, which is run beside the supervisor on its folder, where it listens.
+    place = Place(server.hello.sender_id, settings.host, server.port)
     content = ClusterFile(settings.cluster_id, place, {}, settings.tls)
     try:
         cluster_file.write(settings.folder / "control", content)

@@ -51,7 +51,7 @@ class Tracing:
             handler.setFormatter(WithTraceIds())
 
     def before(self, executor: Executor) -> Executor:
-        """What the servers ask in its place."""
+        """Return the executor for the servers: this one, wrapped if tracing is on."""
         if self._tracer is None:
             return executor
         from stator_node.telemetry.traced_executor import TracedExecutor

@@ -1,7 +1,7 @@
 """What `verify.py` reads in a cluster's folders alone: replicas with their logs, and records.
 
-In: a store, and where to say what is damaged and what is worth a note. Out: the states of the
-replicas whose items can be checked. Reads only. Invariant: a replica that is left out is named.
+It only reads, and gives the states of the replicas whose items can be checked. Invariant: a replica
+that is left out is named, as damaged or in a note.
 """
 
 from __future__ import annotations

@@ -25,7 +25,7 @@ from stator_node.interfaces import AskRegion, Caller, Clock, ItemStore, RegionLi
 from stator_node.problems import Problems
 from stator_node.roles.archived_records import ArchivedRecords
 from stator_node.roles.deferred import DeferredParts
-from stator_node.roles.role import CannotStart, Role, Work
+from stator_node.roles.role import Role, Work, cannot_start
 from stator_node.roles.settings import LocalSettings, SupervisorSettings
 
 if TYPE_CHECKING:
@@ -123,10 +123,8 @@ class ControlRole(Role):
         self.leadership = leadership
         self.view = view
         self.clock = clock
-        try:
+        with cannot_start(PoolKeyRefused):
             self.pool_key = PoolKey(settings.pool_key)
-        except PoolKeyRefused as error:
-            raise CannotStart(str(error)) from None
         self.caller = Caller(settings.caller_name, settings.account, settings.region)
         # Those that clients get. A feature may replace one with its own.
         self.operations: dict[str, StreamOperation] = {**life.operations()}
@@ -141,7 +139,7 @@ class ControlRole(Role):
         self.listeners: dict[str, RegionListener] = {}  # by the member of a Region's message
 
     def run_with_minutes(self, work: Work) -> None:
-        """`run`, for what would take CloudWatch's minutes for missing while they are loaded."""
+        """Like `run`, but wait until CloudWatch's minutes are loaded, or they would seem lost."""
 
         async def later() -> None:
             await self.leadership.minutes_loaded()

@@ -81,7 +81,7 @@ class DeferredParts:
             raise InternalServerError(NOT_LOADED)
 
     def attach(self) -> None:
-        """Those that still wait. A failure lasts: a second try would begin some work twice."""
+        """Attach the waiting parts. A failure lasts: a second try would begin some work twice."""
         if not self._parts:
             return
         parts, self._parts = self._parts, []

@@ -22,6 +22,15 @@ class CannotStart(Exception):
 
 
 @contextmanager
+def cannot_start(*refusals: type[Exception]) -> Iterator[None]:
+    """Turn these errors into CannotStart. Their texts must say what to do."""
+    try:
+        yield
+    except refusals as error:
+        raise CannotStart(str(error)) from error
+
+
+@contextmanager
 def cannot_listen(host: str, port: int, flag: str) -> Iterator[None]:
     """Raises CannotStart where a server within cannot have its port."""
     try:
@@ -45,18 +54,21 @@ class Role:
         self._metrics: list[Metrics] = []
 
     def at_start(self, open_: Callable[[], Awaitable[object]]) -> None:
-        """Before the background work begins. It may raise CannotStart."""
+        """Have `open_` awaited before the background work begins. It may raise CannotStart."""
         self._opens.append(open_)
 
     def run(self, work: Work) -> None:
-        """In the background, until the role stops."""
+        """Run `work` in the background, from the role's start until it stops."""
         if self._tasks is None:
             self._work.append(work)
         else:
             self._tasks.append(asyncio.create_task(work()))
 
     def at_stop(self, close: Callable[[], Awaitable[object] | None]) -> None:
-        """The last is closed first. Those from before the start follow the background work."""
+        """Have `close` called at the stop, in reverse order of these calls.
+
+        Those that were given before the start are called after the background work has ended.
+        """
 
         async def closing() -> None:
             if (closed := close()) is not None:

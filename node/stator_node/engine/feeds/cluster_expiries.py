@@ -13,6 +13,7 @@ of two (`agreed_time.py`), so it can only delay a deletion.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from dataclasses import asdict
 from typing import Any
 
 from stator_core.engine.partitions.changes import follow_body
@@ -24,17 +25,13 @@ from stator_core.model.tables.table import Table
 from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.feeds.expiry_filling import fill_slice
-from stator_node.engine.feeds.expiry_sweep import (
-    ROUND_SECONDS,
-    Expiries,
-    Pass,
-)
+from stator_node.engine.feeds.expiry_sweep import Expiries, Pass
 from stator_node.engine.feeds.index_feeder import IndexFeeder
 from stator_node.engine.feeds.sources import settle
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.engine.tables.catalog import SERVING
-from stator_node.interfaces import Clock, StorageDamaged
+from stator_node.interfaces import StorageDamaged
 
 FOLLOW_SLICES = 10  # between two FOLLOW entries; a new leader may repeat that many
 
@@ -43,16 +40,10 @@ class ClusterExpiries(Expiries):
     """The indexes by expiry of all partitions that this pod leads, and their sweep."""
 
     def __init__(
-        self,
-        host: ReplicaHost,
-        feeder: IndexFeeder,
-        writes: dict[int, int],
-        clock: Clock,
-        *,
-        round_seconds: float = ROUND_SECONDS,
+        self, host: ReplicaHost, feeder: IndexFeeder, writes: dict[int, int], round_seconds: float
     ) -> None:
         """`writes` counts writes by table identifier, as for `ItemExecutor`."""
-        super().__init__(writes, clock, round_seconds)
+        super().__init__(writes, host.clock, round_seconds)
         self._host = host
         self._feeder = feeder
 
@@ -63,7 +54,7 @@ class ClusterExpiries(Expiries):
         cursor = None if state is None else state.cursor(EXPIRIES)
         if counts is None or cursor is None:
             return None
-        return {**counts.report(), "filled": cursor.filled is None}
+        return {**asdict(counts), "filled": cursor.filled is None}
 
     def _partitions(self) -> Iterator[ClusterSweptPartition]:
         for hosted in tuple(self._host.partitions.values()):
@@ -133,8 +124,10 @@ class ClusterSweptPartition:
         raise NotLeading
 
 
-class FillPass:
+class FillPass(Pass):
     """Backfills one partition's index by expiry, from the key in its cursor."""
+
+    _partition: ClusterSweptPartition
 
     def __init__(self, partition: ClusterSweptPartition) -> None:
         assert partition.hosted.state is not None
@@ -143,15 +136,7 @@ class FillPass:
         self._position: bytes | None = None
         self._slices = 0
 
-    async def slice(self) -> bool:
-        """Fill one batch. Raises DynamoDBError, NotLeading, Refusal, StorageFailed."""
-        try:
-            return await self._fill()
-        except StorageDamaged as error:
-            self._partition.damaged(error)
-            raise
-
-    async def _fill(self) -> bool:
+    async def _advance(self) -> bool:
         partition, hosted = self._partition, self._partition.hosted
         if self._position is None:
             if partition.cursor() is None:

@@ -21,7 +21,7 @@ import logging
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any, Protocol
+from typing import Protocol
 
 import orjson
 
@@ -58,13 +58,6 @@ class SweepCounts:
     stale: int = 0  # entries removed because no item matched them
     backlog_seconds: float = 0.0  # how long the oldest entry had been due in the last round
 
-    def report(self) -> dict[str, Any]:
-        return {
-            "deleted": self.deleted,
-            "stale": self.stale,
-            "backlog_seconds": self.backlog_seconds,
-        }
-
 
 class SweptPartition(Protocol):
     """A partition as the sweep needs it."""
@@ -82,14 +75,24 @@ class SweptPartition(Protocol):
         """Report an item, or a block of the disk, that cannot be read and is left alone."""
 
 
-class Pass(Protocol):
-    """Work that is done slice by slice."""
+class Pass(ABC):
+    """Work on one partition that is done slice by slice."""
+
+    _partition: SweptPartition
 
     async def slice(self) -> bool:
         """Do some work in the scheduler's slices, and return whether the pass is over.
 
-        Raises whatever keeps it from going on.
+        Raises whatever keeps it from going on, such as DynamoDBError, NotLeading or StorageFailed.
         """
+        try:
+            return await self._advance()
+        except StorageDamaged as error:
+            self._partition.damaged(error)
+            raise
+
+    @abstractmethod
+    async def _advance(self) -> bool: ...
 
 
 class SliceSizes:
@@ -123,7 +126,7 @@ class _Batch:
     removals: list[tuple[Pending[bytes], int]] = field(default_factory=list)  # with their counts
 
 
-class SweepPass:
+class SweepPass(Pass):
     """One walk over what is due in one partition."""
 
     def __init__(
@@ -136,15 +139,7 @@ class SweepPass:
         self._position = b""
         counts.backlog_seconds = 0.0
 
-    async def slice(self) -> bool:
-        """Delete some of what is due. Raises DynamoDBError, StorageFailed, NotLeading."""
-        try:
-            return await self._sweep()
-        except StorageDamaged as error:
-            self._partition.damaged(error)
-            raise
-
-    async def _sweep(self) -> bool:
+    async def _advance(self) -> bool:
         batch, is_over = _Batch(SLICE_ENTRIES), False
         while not is_over and batch.entries_left > 0 and batch.item_bytes < SLICE_BYTES_MAX:
             await running_scheduler().next_slice(WorkClass.EXPIRY)

@@ -23,7 +23,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import math
-from collections.abc import Awaitable, Callable, Iterator
+from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import partial
 
@@ -37,17 +37,15 @@ from stator_core.model.keys.key_format import hash_of
 from stator_core.model.tables.table import Index, Table
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import PartitionCalls, Scattered
-from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.feeds.consumer import BatchConsumer, Consumers, NotTaken
 from stator_node.engine.feeds.fill_turns import FillTurns
 from stator_node.engine.feeds.index_rounds import Filled, IndexRounds
 from stator_node.engine.feeds.local_index_filling import LocalIndexFilling
-from stator_node.engine.feeds.portions import Changes, FeedReader, Items, Limit
+from stator_node.engine.feeds.portions import Changes, Items, Limit
 from stator_node.engine.feeds.sources import HostedSource
 from stator_node.engine.ingestion.file_sinks import ClusterFileSink
 from stator_node.engine.replicas.replica_host import ReplicaHost
-from stator_node.interfaces import Clock
 from stator_node.pending import wait
 
 logger = logging.getLogger(__name__)
@@ -77,19 +75,18 @@ class IndexLag:
 class IndexFeeder:
     """Runs the `IndexConsumer`s of all partitions that one pod leads."""
 
-    def __init__(
-        self, host: ReplicaHost, view: ClusterView, partition_calls: PartitionCalls, clock: Clock
-    ) -> None:
-        self._host = host
-        self._view = view
+    file_sink: ClusterFileSink  # `node.py` sets it, once the node takes table files
+
+    def __init__(self, host: ReplicaHost, partition_calls: PartitionCalls) -> None:
+        self.resources = host.snapshot_resources
+        self._clock = host.clock
+        self._view = partition_calls.view
         self._calls = partition_calls
-        self._clock = clock
         self._lag_seconds_max = LAG_SECONDS_MAX
         self._global: Consumers[IndexConsumer] = Consumers()
         self._local: Consumers[LocalIndexFilling] = Consumers()
         self._looked_at = -LOOK_SECONDS
         self.fill_turns = FillTurns()
-        self.file_sink = ClusterFileSink(partition_calls)  # `node.py` sets one that copies less.
 
     def wake(self, source: HostedSource) -> None:
         """Wake or start the consumers of a led partition."""
@@ -128,11 +125,6 @@ class IndexFeeder:
     def now_milliseconds(self) -> int:
         return int(self._clock.now() * 1000)
 
-    def rounds(
-        self, reader: FeedReader, deliver: Callable[[list[IndexEntry]], Awaitable[None]]
-    ) -> IndexRounds:
-        return IndexRounds(reader, self._host.snapshot_resources, self.file_sink, deliver)
-
     async def deliver(self, identifier: int, entries: list[IndexEntry], sent_at: int) -> bool:
         """Send entries to the partitions of an index, and return whether all were stored."""
         parts: dict[int, list[IndexEntry]] = {}
@@ -164,8 +156,7 @@ class IndexFeeder:
 
     async def _look(self) -> None:
         """Refresh the view of the cluster, with pauses of LOOK_SECONDS."""
-        now = self._clock.monotonic()
-        pause = self._looked_at + LOOK_SECONDS - now
+        pause = self._looked_at + LOOK_SECONDS - self._clock.monotonic()
         if pause > 0:
             await asyncio.sleep(pause)
         self._looked_at = self._clock.monotonic()
@@ -191,7 +182,7 @@ class IndexConsumer(BatchConsumer):
         self._seen_clear = False
         self._waits_since: float | None = None  # by the loop's time, if its beginning was seen
         self._began_at = self.now()
-        self._rounds = feeder.rounds(self.reader, self._deliver)
+        self._rounds = IndexRounds(self.reader, feeder.resources, feeder.file_sink, self._deliver)
         # The last round's result and stamp, until the changes up to that stamp are delivered.
         self._filled: tuple[Filled, int] | None = None
         # How long changes have waited for a round, also a former leader's. That throttles no write.

@@ -9,7 +9,7 @@ the old mark is found, and the index is made again from the start.
 from __future__ import annotations
 
 import logging
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 
 import orjson
 
@@ -21,15 +21,10 @@ from stator_core.model.tables.table import Table
 from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.commit.storage_errors import name_of
 from stator_node.engine.feeds.expiry_filling import fill_slice
-from stator_node.engine.feeds.expiry_sweep import (
-    ROUND_SECONDS,
-    Expiries,
-    Pass,
-    SweptPartition,
-)
+from stator_node.engine.feeds.expiry_sweep import ROUND_SECONDS, Expiries, Pass
 from stator_node.engine.feeds.sources import settle
 from stator_node.engine.tables.catalog import SERVING, Catalog
-from stator_node.interfaces import Clock, ItemStore, StorageDamaged
+from stator_node.interfaces import Clock, StorageDamaged
 
 logger = logging.getLogger(__name__)
 
@@ -65,52 +60,38 @@ class LocalExpiries(Expiries):
         super().__init__(executor.writes, clock, round_seconds)
         self._catalog = catalog
         self._executor = executor
-        self._marks = Marks(executor.commit.store)
+        self._marks = {
+            int.from_bytes(key[len(MARK_PREFIX) :], "big"): mark
+            for key, mark in executor.store.cursor("meta", MARK_PREFIX, MARK_END)
+        }
 
     def _fills(self) -> Sequence[Pass]:
-        tables = tuple(self._catalog.tables.values())
-        self._marks.forget_others({table.identifier for table in tables})
+        tables = {table.identifier: table for table in self._catalog.tables.values()}
+        for identifier in self._marks.keys() - tables.keys():
+            self._put_mark(identifier, b"")
         return [
-            FillPass(self._catalog, self._executor, self._marks, table)
-            for table in tables
-            if table.status in SERVING and self._marks.of(table) != setting_of(table)
+            FillPass(self._partition(table), setting_of(table), self._put_mark)
+            for identifier, table in tables.items()
+            if table.status in SERVING and self._marks.get(identifier, b"") != setting_of(table)
         ]
 
-    def _partitions(self) -> Sequence[SweptPartition]:
+    def _partitions(self) -> Sequence[LocalSweptPartition]:
         return [
-            LocalSweptPartition(self._catalog, self._executor, table)
+            self._partition(table)
             for table in self._catalog.tables.values()
             if table.expires_by is not None and table.status in SERVING
         ]
 
+    def _partition(self, table: Table) -> LocalSweptPartition:
+        return LocalSweptPartition(self._catalog, self._executor, table)
 
-class Marks:
-    """The setting for which each table's index is complete."""
-
-    def __init__(self, store: ItemStore) -> None:
-        """Raises StorageFailed."""
-        self._store = store
-        self._marks = {
-            int.from_bytes(key[len(MARK_PREFIX) :], "big"): mark
-            for key, mark in store.cursor("meta", MARK_PREFIX, MARK_END)
-        }
-
-    def of(self, table: Table) -> bytes:
-        """Return the setting that this table's index was filled for, or b"" without an index."""
-        return self._marks.get(table.identifier, b"")
-
-    def put(self, identifier: int, setting: bytes) -> None:
+    def _put_mark(self, identifier: int, setting: bytes) -> None:
         """Store a mark durably; an empty one is deleted. Raises StorageFailed."""
-        self._store.write([("meta", mark_key(identifier), setting or None)], sync=True)
+        self._executor.store.write([("meta", mark_key(identifier), setting or None)], sync=True)
         if setting:
             self._marks[identifier] = setting
         else:
             self._marks.pop(identifier, None)
-
-    def forget_others(self, identifiers: set[int]) -> None:
-        """Delete the marks of all tables but these. Raises StorageFailed."""
-        for identifier in self._marks.keys() - identifiers:
-            self.put(identifier, b"")
 
 
 class LocalSweptPartition:
@@ -122,9 +103,15 @@ class LocalSweptPartition:
         self._catalog = catalog
         self._name = table.name
 
+    def served(self) -> Table | None:
+        """Return the table of this name, if it is served and still the same one."""
+        table = self._catalog.tables.get(self._name)
+        if table is None or table.identifier != self.partition_id or table.status not in SERVING:
+            return None
+        return table
+
     def table(self) -> Table | None:
-        """Return the table, or None unless it is still the same one, served, and expires."""
-        table = _serving(self._catalog, self._name, self.partition_id)
+        table = self.served()
         return None if table is None or table.expires_by is None else table
 
     def holds(self, item_key: bytes) -> bool:
@@ -138,54 +125,40 @@ class LocalSweptPartition:
         logger.error("%s is left alone by time to live: %s", name, error)
 
 
-class FillPass:
+class FillPass(Pass):
     """Empties one table's index by expiry, and fills it again if time to live is on."""
 
-    def __init__(
-        self, catalog: Catalog, executor: ItemExecutor, marks: Marks, table: Table
-    ) -> None:
-        self._catalog = catalog
-        self._commit = executor.commit
-        self._marks = marks
-        self._partition = LocalSweptPartition(catalog, executor, table)
-        self._name = table.name
-        self._setting = setting_of(table)
-        self._range: tuple[bytes, bytes] | None = None  # what is still to be walked
+    _partition: LocalSweptPartition
 
-    async def slice(self) -> bool:
-        """Begin, or go on with the next items. Raises DynamoDBError, StorageFailed."""
-        identifier = self._partition.partition_id
-        if self._range is None:
-            await settle(self._commit)
-        table = _serving(self._catalog, self._name, identifier)
+    def __init__(
+        self, partition: LocalSweptPartition, setting: bytes, put_mark: Callable[[int, bytes], None]
+    ) -> None:
+        self._partition = partition
+        self._setting = setting
+        self._put_mark = put_mark
+        self._position: bytes | None = None
+
+    async def _advance(self) -> bool:
+        partition, commit = self._partition, self._partition.executor.commit
+        if self._position is None:
+            await settle(commit)
+        table = partition.served()
         if table is None or setting_of(table) != self._setting:
             return True  # The setting has changed, so the next round starts again.
-        if self._range is None:
-            bounds = expiry.partition_bounds(identifier)
-            self._commit.store.delete_range("expiries", *bounds)
-            ((start, end),) = keys.scan_bounds(table, None)
-            self._range = start, end
+        if self._position is None:
+            commit.store.delete_range("expiries", *expiry.partition_bounds(table.identifier))
         if self._setting:
-            start, end = self._range
-            position = await fill_slice(
-                self._commit,
+            ((start, end),) = keys.scan_bounds(table, None)
+            self._position = await fill_slice(
+                commit,
                 table,
-                identifier,
-                start,
+                table.identifier,
+                self._position or start,
                 end,
-                self._partition.damaged,
-                lambda: self._partition.table() is table,
+                partition.damaged,
+                lambda: partition.table() is table,
             )
-            if position is not None:
-                self._range = position, end
+            if self._position is not None:
                 return False
-        self._marks.put(identifier, self._setting)
+        self._put_mark(table.identifier, self._setting)
         return True
-
-
-def _serving(catalog: Catalog, name: str, identifier: int) -> Table | None:
-    """Return the table of that name, if it is served and still has that identifier."""
-    table = catalog.tables.get(name)
-    if table is None or table.identifier != identifier or table.status not in SERVING:
-        return None
-    return table

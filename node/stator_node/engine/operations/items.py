@@ -9,7 +9,7 @@ handled again.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -41,14 +41,14 @@ from stator_core.requests.ranges.read import RangeRead
 from stator_node.engine.commit.item_executor import Charge, ItemExecutor
 from stator_node.engine.commit.storage_errors import STORAGE_ERRORS, for_client
 from stator_node.engine.disk_reads.misses import Walk
-from stator_node.engine.operations.batch_totals import merge_metrics
-from stator_node.pending import Pending, after
+from stator_node.pending import Pending, after, then
 
 if TYPE_CHECKING:
     from stator_node.engine.operations.key_guard import KeyGuard
 
 Answer = bytes | Pending[bytes]
 ItemOperation = Callable[[dict[str, Any]], Answer]
+ParseWrite = Callable[[dict[str, Any]], WriteRequest]
 
 
 # Members that a gateway adds to a Scan, beside PAGE_BYTES. The first two are the hashes, in
@@ -83,26 +83,18 @@ class ItemOperations:
     def by_name(self) -> dict[str, ItemOperation]:
         """The operations by DynamoDB's names."""
         return {
-            "PutItem": self._put_item,
+            "PutItem": partial(self._write, put_item.parse),
             "GetItem": self._get_item,
-            "UpdateItem": self._update_item,
-            "DeleteItem": self._delete_item,
+            "UpdateItem": partial(self._write, update_item.parse),
+            "DeleteItem": partial(self._write, delete_item.parse),
             "Query": self._query,
             "Scan": self._scan,
             "BatchGetItem": self._batch_get_item,
             "BatchWriteItem": self._batch_write_item,
         }
 
-    def _put_item(self, body: dict[str, Any]) -> Answer:
-        return self._write(put_item.parse(body))
-
-    def _update_item(self, body: dict[str, Any]) -> Answer:
-        return self._write(update_item.parse(body))
-
-    def _delete_item(self, body: dict[str, Any]) -> Answer:
-        return self._write(delete_item.parse(body))
-
-    def _write(self, request: WriteRequest) -> Answer:
+    def _write(self, parse: ParseWrite, body: dict[str, Any]) -> Answer:
+        request = parse(body)
         table = self._serving(request.table_name)
         request.check(table)
         if (disk := self._executor.disk_reads).is_checking:
@@ -268,16 +260,7 @@ class ItemOperations:
             disk.need([read for each in writes for read in self._executor.reads_of(*each)])
         if self._guard is not None:
             self._guard.check_all([keys.item_key(of, write.key_item()) for of, write in writes])
-        answer: Pending[bytes] = Pending()
-
-        def written(done: Pending[list[bytes]]) -> None:
-            if done.error is not None:
-                answer.fail(done.error)
-            else:
-                answer.resolve(_batch_write_answer(request, tables, done.result()))
-
-        self._executor.write_all(writes).listen(written)
-        return answer
+        return then(self._executor.write_all(writes), partial(_batch_write_answer, request, tables))
 
 
 def _walks(read: RangeRead) -> list[Walk]:
@@ -329,3 +312,8 @@ def _batch_write_answer(
         consumed if request.return_consumed_capacity != "NONE" else None,
         metrics,
     )
+
+
+def merge_metrics(parts: Iterable[dict[str, Any]]) -> list[dict[str, Any]]:
+    """Return the last ItemCollectionMetrics of each item collection."""
+    return list({repr(part["ItemCollectionKey"]): part for part in parts}.values())

@@ -19,7 +19,7 @@ import orjson
 from stator_core.capacity import write_units
 from stator_core.clock import HybridClock
 from stator_core.engine.full_disk import FULL
-from stator_core.engine.partitions.partition import NOTHING, View, evaluate_plain_put, point_reads
+from stator_core.engine.partitions.partition import NOTHING, evaluate_plain_put, point_reads
 from stator_core.errors import InternalServerError, ResourceNotFoundException, ServiceUnavailable
 from stator_core.model.formats import item_format
 from stator_core.model.keys.key_format import identifier_of
@@ -27,12 +27,10 @@ from stator_core.model.tables.table import Table
 from stator_core.requests.items.get_item import GetItem
 from stator_core.requests.items.put_item import PutItem
 from stator_core.requests.members.return_values import NONE
-from stator_node.engine.commit.raft_commit import RaftCommit
+from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.commit.storage_errors import STORAGE_ERRORS, STORAGE_FAILED, for_client
-from stator_node.engine.disk_reads.waiting import DiskReads
 from stator_node.engine.operations.items import Answer, ItemOperation
 from stator_node.engine.operations.key_guard import KeyGuard
-from stator_node.engine.usage.meters import Meters
 from stator_node.interfaces import Clock
 
 # The key's length, and the item's size as DynamoDB counts it. The key and the item's JSON follow.
@@ -61,29 +59,25 @@ class PlainOperations:
         self,
         table: Callable[[], Table],
         guard: KeyGuard,
-        commit: RaftCommit,
-        view: View,
+        executor: ItemExecutor,
         stamps: HybridClock,
         clock: Clock,
-        writes: dict[int, int],
         usual_put: ItemOperation,
-        meters: Meters,
-        disk_reads: DiskReads,
     ) -> None:
         """`table` raises ResourceNotFoundException while the table is not served.
 
-        `writes` counts writes by table identifier; `usual_put` takes a JSON body.
+        The parts of `executor` are used directly, to save its calls. `usual_put` takes a JSON body.
         """
         self._table = table
         self._guard = guard
-        self._commit = commit
-        self._view = view
+        self._commit = executor.commit
+        self._view = executor.view
         self._stamps = stamps
         self._clock = clock
-        self._writes = writes
+        self._writes = executor.writes
         self._usual_put = usual_put
-        self._meter_of = meters.of
-        self._disk = disk_reads
+        self._meter_of = executor.meters.of
+        self._disk = executor.disk_reads
 
     def put(self, body: bytes) -> Answer:
         """Store the item. Raises DynamoDBError, OutsideRange, or struct.error for a short body."""

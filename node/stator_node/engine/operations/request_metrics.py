@@ -18,14 +18,9 @@ import orjson
 from stator_core.errors import DynamoDBError
 from stator_core.model.samples import events, of_table, series, value
 from stator_core.model.tables.table import Table
+from stator_core.requests.references.members import OF_ONE_TABLE
 from stator_node.engine.operations.request_counts import RequestCounts
-from stator_node.engine.operations.request_tables import (
-    OF_ONE_TABLE,
-    ONLY_TABLE,
-    Body,
-    stream_of,
-    tables_of,
-)
+from stator_node.engine.operations.request_tables import ONLY_TABLE, Body, stream_of, tables_of
 from stator_node.interfaces import Caller, Clock, Executor
 from stator_node.pending import Pending
 
@@ -57,7 +52,7 @@ class CountedExecutor:
         self._monotonic = clock.monotonic
         self._tables = tables
         self._counts = counts = RequestCounts(tables, clock)
-        self._usual = {each: counts.usual[each] for each in (*OF_ONE_TABLE, *ONLY_TABLE)}
+        self._usual = {each: counts.usual[each] for each in (*sorted(OF_ONE_TABLE), *ONLY_TABLE)}
         self.families, self.samples = counts.families, counts.samples
         self.answered = counts.answered
 

@@ -15,12 +15,10 @@ from stator_core.limits import (
     TRANSACTION_ACTIONS_MAX,
 )
 from stator_core.model.feeds.stream import read_iterator
+from stator_core.requests.references.members import OF_ONE_TABLE
 
 Body = dict[str, Any]
 
-OF_ONE_TABLE: Final = (
-    "GetItem", "PutItem", "UpdateItem", "DeleteItem", "Query", "Scan", "SearchVectors",
-)  # fmt: skip
 STATEMENTS_KEPT: Final = 256
 SHORT_STATEMENT_CHARACTERS: Final = 1_024
 _COMMENT = r"--[^\r\n]*+|/\*.*?(?:\*/|\Z)"

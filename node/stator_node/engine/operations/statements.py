@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING
 
 from stator_core.errors import DynamoDBError
 from stator_core.model.tables.table import Table
@@ -19,11 +18,9 @@ from stator_core.requests.partiql.plans import Plans
 from stator_core.requests.partiql.transaction import Transaction
 from stator_core.requests.partiql.writes import as_reported
 from stator_node.engine.operations.items import Answer
+from stator_node.engine.operations.transactions import TransactionEngine
 from stator_node.interfaces import Caller
 from stator_node.pending import Pending, all_ended, then
-
-if TYPE_CHECKING:
-    from stator_node.engine.operations.transaction_engine import TransactionEngine
 
 Execute = Callable[[str, Body, Caller], Answer]
 

@@ -6,21 +6,34 @@ it. So a call that is refused, or cancelled for its keys, reads no item and leav
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import Any, Protocol
 
 from stator_core.errors import ResourceNotFoundException
 from stator_core.model.tables.arn import region_in_arns
 from stator_core.model.tables.table import Table
 from stator_core.requests.references.resolver import is_foreign
 from stator_core.requests.transactions import transact_get_items, transact_write_items
+from stator_core.requests.transactions.actions import Action, Token, Written
 from stator_node.engine.operations.items import Answer
 from stator_node.interfaces import Caller
 from stator_node.pending import Pending, then
 
-if TYPE_CHECKING:
-    from stator_node.engine.operations.transaction_engine import TransactionEngine
+Found = tuple[bytes, int] | None  # an item's JSON and its size; None: there is no item
+
+
+class TransactionEngine(Protocol):
+    """Runs a checked transaction: `transactions/one_process.py` or `transactions/coordinator.py`.
+
+    Each method raises, or fails with, DynamoDBError.
+    """
+
+    def write(self, actions: Sequence[Action], token: Token | None) -> Pending[Written]:
+        """Apply all of these actions or none. No two may be for the same item."""
+
+    def read(self, items: Sequence[tuple[Table, bytes]]) -> Pending[list[Found]]:
+        """Read the items under these stored keys at one moment. Over 4 MB in all is refused."""
 
 
 class TransactionOperations:

@@ -10,12 +10,12 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Mapping
+from functools import partial
 from typing import Any
 
 import orjson
 
 from stator_core.engine.partitions.descriptor import PartitionDescriptor
-from stator_core.engine.partitions.partition import WriteRequest
 from stator_core.errors import (
     ServiceUnavailable,
     UnknownOperationException,
@@ -34,6 +34,7 @@ from stator_core.requests.ranges.read import RangeRead
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import NO_LEADER, PartitionCalls, Scattered
 from stator_node.engine.cluster_client.view import ClusterView
+from stator_node.engine.operations.items import ParseWrite
 from stator_node.engine.operations.plain import is_plain_get, is_plain_put, put_body
 from stator_node.engine.operations.statements import StatementOperations
 from stator_node.engine.operations.streams import StreamOperation
@@ -74,8 +75,8 @@ class ClusterRouter:
         batches = Batches(view, partition_calls)
         self._items: dict[str, Callable[[Body], bytes | Pending[bytes]]] = {
             "PutItem": self._put_item,
-            "UpdateItem": self._update_item,
-            "DeleteItem": self._delete_item,
+            "UpdateItem": partial(self._write, update_item.parse, OperationCode.UPDATE_ITEM),
+            "DeleteItem": partial(self._write, delete_item.parse, OperationCode.DELETE_ITEM),
             "GetItem": self._get_item,
             "Query": self._query,
             "Scan": self._scan,
@@ -112,13 +113,8 @@ class ClusterRouter:
             code, data = OperationCode.PUT_ITEM, orjson.dumps(body)
         return self._calls.send(table.identifier, (hash_of(key),), code, data, is_write=True)
 
-    def _update_item(self, body: Body) -> Pending[bytes]:
-        return self._write(update_item.parse(body), body, OperationCode.UPDATE_ITEM)
-
-    def _delete_item(self, body: Body) -> Pending[bytes]:
-        return self._write(delete_item.parse(body), body, OperationCode.DELETE_ITEM)
-
-    def _write(self, request: WriteRequest, body: Body, code: OperationCode) -> Pending[bytes]:
+    def _write(self, parse: ParseWrite, code: OperationCode, body: Body) -> Pending[bytes]:
+        request = parse(body)
         table = self._view.serving(request.table_name)
         request.check(table)
         place = keys.hash_place(table, request.key_item())

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from typing import Any
 
 from stator_core.engine.partitions import descriptor as partition_descriptor
@@ -17,7 +17,6 @@ from stator_core.engine.partitions.catch_up import CatchUp, HeldReplica, LeaderR
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.reports import replicas_in
 from stator_node.engine.cluster_client.view import REPORT_SECONDS_MAX, ClusterView
-from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.replica_host import ReplicaHost
 
 logger = logging.getLogger(__name__)
@@ -25,50 +24,30 @@ logger = logging.getLogger(__name__)
 LOOK_SECONDS = 0.25
 
 
-class CatchingUp:
-    """One pod's wait after its start."""
+async def until_caught_up(host: ReplicaHost, view: ClusterView) -> None:
+    """Return when no replica is waited for any more."""
+    begun_at = host.clock.monotonic()
+    catch_up = CatchUp(begun_at)
+    begun_with = waited_for = catch_up.look(begun_at, _held(host), ())
+    while waited_for:
+        await asyncio.sleep(LOOK_SECONDS)
+        nodes = {node_id for each in waited_for for node_id in _peers_of(each, host, view)}
+        reports = await asyncio.gather(
+            *(view.ask(it, OperationCode.REPORT, b"", REPORT_SECONDS_MAX) for it in sorted(nodes))
+        )
+        said = tuple(each for report in reports for each in leaders_of(report or {}))
+        waited_for = catch_up.look(host.clock.monotonic(), _held(host), said)
+    if begun_with:
+        seconds = host.clock.monotonic() - begun_at
+        logger.info("%d replicas had caught up after %.1f s", len(begun_with), seconds)
 
-    def __init__(self, host: ReplicaHost, view: ClusterView) -> None:
-        """`view`: the nodes that the pod knows."""
-        self._host = host
-        self._view = view
 
-    async def run(self) -> None:
-        """Return when no replica is waited for any more."""
-        clock = self._host.clock
-        begun_at = clock.monotonic()
-        catch_up = CatchUp(begun_at)
-        said: tuple[LeaderReport, ...] = ()
-        begun_with = waited_for = catch_up.look(begun_at, self._held(), said)
-        while waited_for:
-            await asyncio.sleep(LOOK_SECONDS)
-            said = tuple(await self._ask(waited_for))
-            waited_for = catch_up.look(clock.monotonic(), self._held(), said)
-        if begun_with:
-            seconds = clock.monotonic() - begun_at
-            logger.info("%d replicas had caught up after %.1f s", len(begun_with), seconds)
-
-    def _held(self) -> list[HeldReplica]:
-        return [_held_replica(hosted) for hosted in tuple(self._host.partitions.values())]
-
-    async def _ask(self, waited_for: Iterable[HeldReplica]) -> Iterator[LeaderReport]:
-        """Ask the nodes that hold these replicas' peers which partitions they lead."""
-        nodes = {node_id for replica in waited_for for node_id in self._peers_of(replica)}
-        reports = await asyncio.gather(*(self._report_of(node_id) for node_id in sorted(nodes)))
-        return (said for report in reports for said in leaders_of(report))
-
-    def _peers_of(self, replica: HeldReplica) -> set[str]:
-        """Return the nodes that may lead a replica: all, if it has no state to name its peers."""
-        hosted = self._host.partitions.get(replica.partition_id)
-        if hosted is None or hosted.state is None:
-            known = set(self._view.nodes)
-        else:
-            known = {member.node_id for member in hosted.state.descriptor.replicas}
-        return known - {self._host.node_id}
-
-    async def _report_of(self, node_id: str) -> dict[str, Any]:
-        """Return a node's report, or an empty one if the node does not answer."""
-        return await self._view.ask(node_id, OperationCode.REPORT, b"", REPORT_SECONDS_MAX) or {}
+def _peers_of(replica: HeldReplica, host: ReplicaHost, view: ClusterView) -> set[str]:
+    """Return the nodes that may lead a replica: all, if it has no state to name its peers."""
+    hosted = host.partitions.get(replica.partition_id)
+    if hosted is None or hosted.state is None:
+        return view.nodes.keys() - {host.node_id}
+    return {member.node_id for member in hosted.state.descriptor.replicas} - {host.node_id}
 
 
 def leaders_of(report: dict[str, Any]) -> Iterator[LeaderReport]:
@@ -84,13 +63,15 @@ def leaders_of(report: dict[str, Any]) -> Iterator[LeaderReport]:
             logger.error("node %s reports what cannot be read: %r", report.get("node_id"), error)
 
 
-def _held_replica(hosted: HostedReplica) -> HeldReplica:
-    is_whole = hosted.state is not None and not hosted.rebuilding and not hosted.stopped
-    return HeldReplica(
-        hosted.partition_id,
-        hosted.replica_id,
-        is_whole,
-        hosted.may_propose,
-        hosted.raft.term,
-        hosted.log.applied,
-    )
+def _held(host: ReplicaHost) -> list[HeldReplica]:
+    return [
+        HeldReplica(
+            hosted.partition_id,
+            hosted.replica_id,
+            hosted.state is not None and not hosted.rebuilding and not hosted.stopped,
+            hosted.may_propose,
+            hosted.raft.term,
+            hosted.log.applied,
+        )
+        for hosted in host.partitions.values()
+    ]

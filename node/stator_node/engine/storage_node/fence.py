@@ -38,12 +38,7 @@ class Fence:
             return False
         return word not in ("", "false")
 
-    async def goes_up(self) -> None:
-        """Wait until the pod is fenced."""
-        while not self.is_up():  # noqa: ASYNC110  # A file tells nobody.
-            await asyncio.sleep(self._look_seconds)
-
-    async def goes_down(self) -> None:
-        """Wait until the pod is no longer fenced."""
-        while self.is_up():  # noqa: ASYNC110  # A file tells nobody.
+    async def until(self, *, is_up: bool) -> None:
+        """Wait until the pod is fenced, or until it no longer is."""
+        while self.is_up() != is_up:  # noqa: ASYNC110  # A file tells nobody.
             await asyncio.sleep(self._look_seconds)

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
-
 from stator_node.engine.cluster_client.agreed_clock import AgreedClock
 from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.engine.storage_node.node import Node
@@ -14,8 +12,8 @@ def keep_time(node: Node, clock: AgreedClock) -> None:
     node.host.knows_time = False
     node.host.doubts_time = clock.is_doubted
     node.server.tell_time = clock.told
-    node.background.append(clock.follow(node.partition_calls.view, node.host.problems))
-    node.background.append(asyncio.get_running_loop().create_task(_begin(node.host, clock)))
+    node.background.append(clock.follow(node.view, node.host.problems))
+    node.run(_begin(node.host, clock))
 
 
 async def _begin(host: ReplicaHost, clock: AgreedClock) -> None:

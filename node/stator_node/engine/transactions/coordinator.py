@@ -37,7 +37,7 @@ from stator_node.engine.cluster_client.partition_call import (
     PartitionCalls,
     Scattered,
 )
-from stator_node.engine.operations.transaction_engine import Found
+from stator_node.engine.operations.transactions import Found
 from stator_node.engine.transactions import fan_out
 from stator_node.engine.transactions.deduplication import Repeatable
 from stator_node.engine.transactions.lock_free_reads import read_together
@@ -58,7 +58,7 @@ UPGRADING = "Transactions are served once all storage nodes run a version that h
 
 
 class Coordinator:
-    """The `transaction_engine.TransactionEngine` of a gateway."""
+    """The `TransactionEngine` of a gateway."""
 
     def __init__(self, partition_calls: PartitionCalls) -> None:
         self._calls = partition_calls

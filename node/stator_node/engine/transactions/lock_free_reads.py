@@ -18,7 +18,7 @@ from stator_core.errors import TransactionConflictException
 from stator_core.requests.transactions.actions import cancelled, reason_of
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import TOTAL_SECONDS_MAX, PartitionCalls
-from stator_node.engine.operations.transaction_engine import Found
+from stator_node.engine.operations.transactions import Found
 from stator_node.engine.transactions import fan_out
 from stator_node.engine.transactions.step_runner import check_read_size
 from stator_node.engine.usage.delivery import COUNTS

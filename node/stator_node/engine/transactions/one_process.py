@@ -7,7 +7,6 @@ for it, and is a replay.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING
 
 from stator_core.engine.full_disk import check_writes
 from stator_core.engine.transactions import steps
@@ -17,6 +16,7 @@ from stator_core.model.formats.transaction_format import ANCHOR_BYTES, NO_DIGEST
 from stator_core.model.tables.table import Table
 from stator_core.requests.transactions.actions import Action, Token, Written, cancelled, reason_of
 from stator_node.engine.commit.item_executor import ItemExecutor
+from stator_node.engine.operations.transactions import Found
 from stator_node.engine.transactions.step_runner import (
     charge_reads,
     need_reads,
@@ -25,14 +25,11 @@ from stator_node.engine.transactions.step_runner import (
 )
 from stator_node.pending import Pending, as_pending, then
 
-if TYPE_CHECKING:
-    from stator_node.engine.operations.transaction_engine import Found
-
 PRIMARY = bytes(ANCHOR_BYTES)  # of all tokens; no table has the identifier 0
 
 
 class OneProcess:
-    """The `transaction_engine.TransactionEngine` of `stator local`."""
+    """The `TransactionEngine` of `stator local`."""
 
     def __init__(self, executor: ItemExecutor) -> None:
         self._executor = executor

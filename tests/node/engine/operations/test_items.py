@@ -12,7 +12,13 @@ from stator_core.model.keys import keys
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.table import Table
 from stator_core.requests.ranges import scan
-from stator_node.engine.operations.items import END_PLACE, PAGE_BYTES, START_PLACE, ItemOperations
+from stator_node.engine.operations.items import (
+    END_PLACE,
+    PAGE_BYTES,
+    START_PLACE,
+    ItemOperations,
+    merge_metrics,
+)
 from stator_node.engine.operations.key_guard import KeyGuard, OutsideRange
 from stator_node.pending import Pending, wait
 from support.engine.scripted_links import music
@@ -195,3 +201,13 @@ def test_a_scan_fills_no_more_of_the_page_than_is_left() -> None:
         assert "LastEvaluatedKey" in page
 
     run(story())
+
+
+def test_a_collection_is_reported_once_as_it_was_last() -> None:
+    def metrics(name: str, lower: float) -> dict[str, Any]:
+        return {"ItemCollectionKey": {"pk": {"S": name}}, "SizeEstimateRangeGB": [lower, lower + 1]}
+
+    assert merge_metrics([metrics("a", 0.0), metrics("b", 0.0), metrics("a", 1.0)]) == [
+        metrics("a", 1.0),
+        metrics("b", 0.0),
+    ]

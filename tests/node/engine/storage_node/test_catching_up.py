@@ -8,7 +8,7 @@ import contextlib
 import pytest
 
 from stator_core.engine.partitions import catch_up
-from stator_node.engine.storage_node.catching_up import leaders_of
+from stator_node.engine.storage_node.catching_up import leaders_of, until_caught_up
 from support import virtual_hosts
 from support.small_cluster import Pod, SmallCluster
 
@@ -25,7 +25,7 @@ def content(pod: Pod) -> list[tuple[bytes, bytes]]:
 async def caught_up(pod: Pod) -> None:
     assert pod.node is not None
     async with asyncio.timeout(20):
-        await pod.node.catching_up.run()
+        await until_caught_up(pod.node.host, pod.node.view)
 
 
 def test_a_pod_that_holds_nothing_is_ready_at_once() -> None:

@@ -30,12 +30,12 @@ def test_who_waits_hears_of_it(tmp_path: Path) -> None:
     async def run() -> None:
         file = tmp_path / "fenced"
         fence = Fence(file, look_seconds=0.001)
-        up = asyncio.ensure_future(fence.goes_up())
+        up = asyncio.ensure_future(fence.until(is_up=True))
         await asyncio.sleep(0)
         assert not up.done()
         file.write_text("true")
         await up
-        down = asyncio.ensure_future(fence.goes_down())
+        down = asyncio.ensure_future(fence.until(is_up=False))
         await asyncio.sleep(0)
         assert not down.done()
         file.unlink()

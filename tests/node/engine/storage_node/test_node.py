@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from stator_core.raft.settings import Settings
-from stator_node.engine.storage_node.node import LEADERS_GONE_SECONDS, build
+from stator_node.engine.storage_node.node import LEADERS_GONE_SECONDS, Node
 from stator_node.engine.storage_node.partition_load import FREE_BYTES_UNKNOWN
 from stator_node.engine.transport.frame_format import Hello
 from stator_node.interfaces import StorageFailed
@@ -130,7 +130,7 @@ def test_a_pod_whose_disk_refuses_ends_and_its_peers_go_on() -> None:
 def test_a_pod_reports_what_its_disk_has_left(tmp_path: Path) -> None:
     async def run() -> None:
         hello = Hello(CLUSTER, "n", "node", "z")
-        node = build(MemoryItemStore(), hello, LoopClock(), FAST, random.Random(1), tmp_path)
+        node = Node(MemoryItemStore(), hello, LoopClock(), FAST, random.Random(1), tmp_path)
         report = node.requests.report()
         assert 0 < report["free_bytes"] != FREE_BYTES_UNKNOWN
         assert (report["node_id"], report["zone"]) == ("n", "z")

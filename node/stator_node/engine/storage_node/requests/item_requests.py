@@ -50,72 +50,41 @@ READS = frozenset(
 WRITES = frozenset((*NAMES, OperationCode.PLAIN_PUT, OperationCode.INDEX_WRITE)) - READS
 
 
-class ItemRequests:
-    """Puts the operations of a table's or an index's partition together."""
+def kinds(host: ReplicaHost, positions: ReadPositions) -> RequestKinds:
+    """For `PartitionRequests.register`."""
 
-    def __init__(
-        self, host: ReplicaHost, writes: dict[int, int], read_positions: ReadPositions
-    ) -> None:
-        self._host = host
-        self._writes = writes
-        self._read_positions = read_positions
-
-    def kinds(self) -> RequestKinds:
-        """For `PartitionRequests.register`."""
-        in_steps, of_items = (OperationCode.BATCH_WRITE_ITEM,), READS - {OperationCode.READ_CHANGES}
-        return RequestKinds(self._of, READS, WRITES, in_steps, of_items=of_items)
-
-    def _of(
-        self, hosted: HostedReplica, executor: ItemExecutor, guard: KeyGuard
-    ) -> dict[int, OfBytes]:
-        host = self._host
+    def of(hosted: HostedReplica, executor: ItemExecutor, guard: KeyGuard) -> dict[int, OfBytes]:
         assert hosted.state is not None
-        if hosted.state.is_of_index:
-            usual = ItemOperations(_serving(hosted), executor, guard).by_name()
-            operations: dict[int, OfBytes] = {
-                code: _of_json(usual[NAMES[code]]) for code in OF_PAGES
-            }
-            table, disk_reads = hosted.state.table, executor.disk_reads
-            on_entries = partial(note_entries, hosted, host.clock)
-            writes = IndexWrites(table, guard, hosted.commit, host.clock, disk_reads, on_entries)
-            operations[OperationCode.INDEX_WRITE] = writes.write
-            return operations
         usual = ItemOperations(_serving(hosted), executor, guard).by_name()
+        disk = executor.disk_reads
+        if hosted.state.is_of_index:
+            noted = partial(note_entries, hosted, host.clock)
+            writes = IndexWrites(hosted.state.table, guard, hosted.commit, host.clock, disk, noted)
+            pages: dict[int, OfBytes] = {code: _of_json(usual[NAMES[code]]) for code in OF_PAGES}
+            return {**pages, OperationCode.INDEX_WRITE: writes.write}
         operations = {code: _of_json(usual[name]) for code, name in NAMES.items()}
-        plain = PlainOperations(
-            served_table(hosted),
-            guard,
-            hosted.commit,
-            executor.view,
-            host.stamps,
-            host.clock,
-            self._writes,
-            usual["PutItem"],
-            host.meters,
-            executor.disk_reads,
-        )
+        table, put = served_table(hosted), usual["PutItem"]
+        plain = PlainOperations(table, guard, executor, host.stamps, host.clock, put)
         operations[OperationCode.PLAIN_PUT] = plain.put
         operations[OperationCode.PLAIN_GET] = plain.get
-        operations[OperationCode.READ_CHANGES] = self._read_changes(hosted, executor.disk_reads)
+        operations[OperationCode.READ_CHANGES] = partial(read_feed, hosted, disk)
         return operations
 
-    def _read_changes(self, hosted: HostedReplica, disk: DiskReads) -> OfBytes:
-        """Return the operation that reads the feed for a stream, even of a deleted table."""
-        host = self._host
+    def read_feed(hosted: HostedReplica, disk: DiskReads, body: bytes) -> bytes:
+        """Read the feed for a stream, even of a deleted table."""
+        assert hosted.state is not None
+        try:
+            found = read_changes(host.store, hosted.state, body, disk)
+        except ChangeDamaged as error:
+            raise StorageError(DAMAGED, error) from None
+        except StorageFailed as error:
+            raise for_client(error, (hosted.state.table,)) from None
+        if found.position is not None:
+            positions.note(hosted.partition_id, found.position)
+        return found.answer
 
-        def read(body: bytes) -> bytes:
-            assert hosted.state is not None
-            try:
-                found = read_changes(host.store, hosted.state, body, disk)
-            except ChangeDamaged as error:
-                raise StorageError(DAMAGED, error) from None
-            except StorageFailed as error:
-                raise for_client(error, (hosted.state.table,)) from None
-            if found.position is not None:
-                self._read_positions.note(hosted.partition_id, found.position)
-            return found.answer
-
-        return read
+    in_steps, of_items = (OperationCode.BATCH_WRITE_ITEM,), READS - {OperationCode.READ_CHANGES}
+    return RequestKinds(of, READS, WRITES, in_steps, of_items=of_items)
 
 
 def _of_json(operation: ItemOperation) -> OfBytes:

@@ -23,8 +23,6 @@ from stator_node.engine.cluster_client.members import ClusterMembers
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.problem_notes import NOTE, NOTES, ProblemNotes
 from stator_node.engine.cluster_client.view import SUPERVISORS
-from stator_node.engine.feeds.cluster_expiries import ClusterExpiries
-from stator_node.engine.feeds.index_feeder import IndexFeeder
 from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.engine.replicas.snapshot_transfer import ChunkRefused
 from stator_node.engine.storage_node.held_reports import HeldReports
@@ -52,11 +50,10 @@ class NodeRequests:
         items: PartitionRequests,
         loads: PartitionLoads,
         members: ClusterMembers,
-        feeder: IndexFeeder,
-        expiries: ClusterExpiries,
+        reports: ReplicaReports,
     ) -> None:
-        self._reports = ReplicaReports(host, loads, items.read_positions, feeder, expiries)
-        self._held_reports = HeldReports(host, self._reports)
+        self._reports = reports
+        self._held_reports = HeldReports(host, reports)
         self._members = members
         self._host = host
         self._items = items
