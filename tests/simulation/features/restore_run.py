@@ -22,6 +22,7 @@ from stator_core.features.backups.requests import recovery
 from stator_node.engine.cluster_client.partition_call import PartitionCalls
 from stator_node.engine.supervisor.table_work import ClusterTableWork
 from stator_node.engine.tables.lifecycle import TableLifecycle
+from stator_node.features.backups.jobs.facts import RESTORE
 from stator_node.features.backups.jobs.item_sinks import ClusterSink
 from stator_node.features.backups.jobs.service import BackupService
 from stator_node.features.backups.jobs.workers import NodeWorkers
@@ -68,7 +69,7 @@ class RestoreRun:
 
     @property
     def job(self):
-        return self.service.jobs.get("restore", COPY)
+        return self.service.jobs.get(RESTORE, COPY)
 
     def storm(self, trouble):
         self._result("s", self._begin())

@@ -16,8 +16,9 @@ from stator_node.features.access.audit.auditor import Auditor
 from stator_node.features.access.audit.record_queue import RecordQueue
 from stator_node.features.access.audit.stage import sink_of
 from stator_node.features.access.flags import STANDARD_OUTPUT, TABLE, AuditSettings
+from stator_node.features.backups.jobs import facts
 from stator_node.features.backups.jobs.jobs import Jobs
-from stator_node.features.backups.jobs.transfer import exports, transfers
+from stator_node.features.backups.jobs.transfer import transfers
 from stator_node.features.operator_api.backups import OperatorBackups, answer_of
 from stator_node.features.operator_api.http_messages import (
     Members,
@@ -48,7 +49,7 @@ class OperatorExports:
         archive_manager, token = self.backups.archive(), request.query.get("token")
         with refusing():
             (table,) = self.catalog.selected(request.path[1])
-        window, jobs = archive_manager.window(table), self.jobs.of(exports.KIND)
+        window, jobs = archive_manager.window(table), self.jobs.of(facts.EXPORT)
         job = next((it for it in jobs if it.facts["shown"]["ClientToken"] == token), None)
         return {
             "now": self.clock.now(),

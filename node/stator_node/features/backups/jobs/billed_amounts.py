@@ -6,6 +6,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping
 
 from stator_core.features.backups.requests.backup import Backup
+from stator_node.features.backups.jobs.facts import EXPORT, IMPORT, RESTORE
 from stator_node.features.backups.jobs.jobs import AnyJob, Jobs
 
 
@@ -20,11 +21,10 @@ def billed_amounts(
     for backup in backups:
         if not backup.is_system:
             found[backup.pin.table.name]["backup"] += backup["BackupSizeBytes"]
-    for kind in ("restore", "export", "import"):
-        for job in jobs.of(kind):
-            if job.ended is not None and job.ended >= since and job.failure is None:
-                table_name, size = _table_and_size(job)
-                found[table_name][kind] += size
+    for job in (*jobs.of(RESTORE), *jobs.of(EXPORT), *jobs.of(IMPORT)):
+        if job.ended is not None and job.ended >= since and job.failure is None:
+            table_name, size = _table_and_size(job)
+            found[table_name][job.kind] += size
     return found
 
 
@@ -33,9 +33,9 @@ def _table_and_size(job: AnyJob) -> tuple[str, int]:
     from stator_node.features.backups.jobs.restore.restores import copied
     from stator_node.features.backups.jobs.transfer.import_run import processed_bytes
 
-    if job.kind == "restore":
+    if RESTORE.includes(job):
         return job.facts["told"]["TargetTableName"], copied(job.facts["shares"])["Items"]
     table_name = job.name.split("/")[1]
-    if job.kind == "import":
+    if IMPORT.includes(job):
         return table_name, processed_bytes(job)
     return table_name, job.facts["outcome"].get("BilledSizeBytes", 0)

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, NotRequired, TypedDict
 
-from stator_node.features.backups.jobs.jobs import Job
+from stator_node.features.backups.jobs.jobs import Job, Kind
 
 Json = dict[str, Any]
 
@@ -125,6 +125,13 @@ class BulkPutTaskFacts(TaskFacts, TransferFacts):
     rate: float | None  # write units a second
     series: NotRequired[list[Any]]  # its share's in hexadecimal, and the object's number
 
+
+RESTORE = Kind[RestoreFacts]("restore")
+REHEARSAL = Kind[RehearsalFacts]("rehearsal")
+POOL_RESTORE = Kind[PoolRestoreFacts]("pool-restore")
+EXPORT = Kind[ExportFacts]("export")
+IMPORT = Kind[ImportFacts]("import")
+BULK_PUT = Kind[BulkPutFacts]("bulk")
 
 FillJob = Job[FillFacts]
 CopyJob = Job[CopyFacts]

@@ -14,7 +14,7 @@ import logging
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, replace
-from typing import Any, Generic, TypeVar
+from typing import Any, Generic, NamedTuple, TypeGuard, TypeVar
 
 import orjson
 
@@ -33,6 +33,7 @@ from stator_node.pending import doubling_pauses
 logger = logging.getLogger(__name__)
 
 T = TypeVar("T")
+F = TypeVar("F")
 F_co = TypeVar("F_co", covariant=True)
 VERSION = 1
 PARTS_AT_ONCE = 1_000  # are deleted
@@ -73,7 +74,15 @@ class Job(Generic[F_co]):
 
 
 AnyJob = Job[Any]
-Work = Callable[[AnyJob], Awaitable[None]]
+
+
+class Kind(NamedTuple, Generic[F]):
+    """A kind of job: the name that its records have, and the type of their facts."""
+
+    name: str
+
+    def includes(self, job: AnyJob) -> TypeGuard[Job[F]]:
+        return job.kind == self.name
 
 
 async def with_retries(job: AnyJob, step: Callable[[], Awaitable[T]]) -> T:
@@ -108,7 +117,7 @@ class Jobs:
         self._store = store
         self._clock = clock
         self._storage_failed = storage_failed
-        self._works: dict[str, Work] = {}
+        self._works: dict[str, Callable[[AnyJob], Awaitable[None]]] = {}
         self._tasks: dict[asyncio.Task[None], AnyJob] = {}
         self._jobs: dict[tuple[str, str], AnyJob] = {}
         self._interrupted: list[AnyJob] = []
@@ -127,19 +136,19 @@ class Jobs:
             if job.ended is None:
                 self._interrupted.append(job)
 
-    def register(self, kind: str, work: Work) -> None:
+    def register(self, kind: Kind[F], work: Callable[[Job[F]], Awaitable[None]]) -> None:
         """A job ends, and is saved, when its work returns; that may have set `failure`.
 
         Work that raises one of PASSING is begun again. Any other exception is its failure.
         """
-        self._works[kind] = work
+        self._works[kind.name] = work
 
-    def get(self, kind: str, name: str) -> AnyJob | None:
-        return self._jobs.get((kind, name))
+    def get(self, kind: Kind[F], name: str) -> Job[F] | None:
+        return self._jobs.get((kind.name, name))
 
-    def of(self, kind: str) -> list[AnyJob]:
-        """The oldest first."""
-        return sorted((j for j in self._jobs.values() if j.kind == kind), key=lambda j: j.started)
+    def of(self, kind: Kind[F]) -> list[Job[F]]:
+        """Return the jobs of a kind, the oldest first, including those that have ended."""
+        return sorted(filter(kind.includes, self._jobs.values()), key=lambda job: job.started)
 
     def any(self) -> bool:
         return bool(self._jobs)
@@ -147,11 +156,14 @@ class Jobs:
     def running(self) -> list[AnyJob]:
         return [job for job in self._jobs.values() if job.ended is None]
 
-    def start(self, kind: str, name: str, facts: T) -> Job[T]:
-        """Durable on return; the work begins in a later turn. Raises StorageFailed."""
-        job = Job(kind, name, facts, round(self._clock.now(), 3))
+    def running_of(self, kind: Kind[F]) -> list[Job[F]]:
+        return [job for job in self.running() if kind.includes(job)]
+
+    def start(self, kind: Kind[F], name: str, facts: F) -> Job[F]:
+        """Save a new job. Its work begins in a later turn of the loop. Raises StorageFailed."""
+        job = Job(kind.name, name, facts, round(self._clock.now(), 3))
         self.save(job)
-        self._jobs[kind, name] = job
+        self._jobs[kind.name, name] = job
         self._begin(job)
         return job
 

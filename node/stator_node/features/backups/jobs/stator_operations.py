@@ -16,9 +16,10 @@ from stator_core.requests.members.constraints import Violations
 from stator_core.requests.members.shapes import BOOLEAN, STRING, Structure, check
 from stator_core.requests.tables.members import read_table_name
 from stator_node.features.backups.jobs.context import BackupContext, Members, Operation
+from stator_node.features.backups.jobs.facts import POOL_RESTORE, REHEARSAL, RESTORE
 from stator_node.features.backups.jobs.jobs import AnyJob
 from stator_node.features.backups.jobs.lookups import Lookups
-from stator_node.features.backups.jobs.restore.restores import KIND, Restores, plan_of, progress
+from stator_node.features.backups.jobs.restore.restores import Restores, plan_of, progress
 from stator_node.features.backups.jobs.restore.sources import Source, Sources
 from stator_node.features.backups.jobs.table_backups import TableBackups
 from stator_node.interfaces import Caller
@@ -53,7 +54,7 @@ class StatorOperations:
         }
 
     async def _describe(self, _body: Members, _caller: Caller) -> Members:
-        archive_manager, jobs = self._context.archive_manager, self._context.jobs.of(KIND)
+        archive_manager, jobs = self._context.archive_manager, self._context.jobs.of(RESTORE)
         status = archive_manager.status()
         tables = [
             {
@@ -134,16 +135,17 @@ class StatorOperations:
 
     async def _restore(self, body: Members, caller: Caller) -> Members:
         token, jobs = token_of(body), self._context.jobs
-        if (job := jobs.get(KIND, token)) is None:
+        if (job := jobs.get(RESTORE, token)) is None:
             source = await self._source(body, caller)
             if body.get("DryRun"):
                 definition = self._restores.check(source, body, caller)
                 feasible = {"Status": "FEASIBLE", "TableDefinition": definition}
                 return {"Restore": plan_of(source, body) | feasible}
             # A repeat of this request may have come while the store was read.
-            if (job := jobs.get(KIND, token)) is None:
-                more = {"is_at_full_speed": bool(body.get("FullSpeed"))}
-                job, _ = self._restores.start(source, body, caller, token, more)
+            if (job := jobs.get(RESTORE, token)) is None:
+                facts = self._restores.prepare(source, body, caller)
+                facts["is_at_full_speed"] = bool(body.get("FullSpeed"))
+                job, _ = self._restores.start(token, facts)
         shown = progress(job)
         begun = shown | {"BackupArn": shown.get("SourceBackupArn")}
         named = "TargetTableName", "BackupArn", "SourceTableName", "RestoreDateTime"
@@ -182,14 +184,18 @@ def token_of(body: Members) -> str:
 
 def _running(job: AnyJob) -> Members:
     """`Id` is what cancels it: an ARN, a table's name, or the owner of a pool."""
-    if "instant" in job.facts:
+    said = None
+    if POOL_RESTORE.includes(job):
         name, identifier = "*", job.name
-    elif "shown" in job.facts:
+    elif RESTORE.includes(job):
+        name = identifier = job.facts["told"]["TargetTableName"]
+    elif REHEARSAL.includes(job):
+        name = identifier = job.facts["source"]
+        said = job.facts["said"]
+    else:  # An export, import or bulk put is named by its ARN.
         name, identifier = job.name.split("/")[1], job.name
-    else:
-        name = identifier = job.facts.get("source") or job.facts["told"]["TargetTableName"]
     shown = {"Kind": job.kind, "Id": identifier, "TableName": name, "StartTime": job.started}
-    message = "; ".join(filter(None, (job.failure, job.waits_for))) or job.facts.get("said")
+    message = "; ".join(filter(None, (job.failure, job.waits_for))) or said
     return shown | ({"Message": message} if message else {})
 
 

@@ -10,9 +10,12 @@ from stator_node.features.backups.jobs.jobs import (
     KEPT_SECONDS,
     WAIT_SECONDS_MAX,
     Jobs,
+    Kind,
 )
 from stator_node.memory import ManualClock, MemoryItemStore
 from support import virtual_time
+
+COUNT, WAIT = Kind("count"), Kind("wait")
 
 
 def test_a_job_goes_on_from_its_saved_facts_and_is_kept_for_its_time(caplog):
@@ -27,14 +30,14 @@ def test_a_job_goes_on_from_its_saved_facts_and_is_kept_for_its_time(caplog):
                 steps.append(job.facts["left"].pop())
                 jobs.save(job)
 
-        jobs.register("count", work)
+        jobs.register(COUNT, work)
         jobs.resume()
         return jobs
 
     async def main():
         jobs = started()
-        jobs.start("count", "good", {"left": [3, 2, 1]})
-        jobs.start("count", "bug", {})
+        jobs.start(COUNT, "good", {"left": [3, 2, 1]})
+        jobs.start(COUNT, "bug", {})
         await asyncio.sleep(1.5)
         jobs.stop()
         store.lose_power()
@@ -44,11 +47,11 @@ def test_a_job_goes_on_from_its_saved_facts_and_is_kept_for_its_time(caplog):
         jobs.forget_old()
 
         assert steps == [1, 2, 3] and jobs.running() == []
-        assert {j.name: j.failure for j in started().of("count")} == {"good": None, "bug": "'left'"}
+        assert {j.name: j.failure for j in started().of(COUNT)} == {"good": None, "bug": "'left'"}
         assert "job/count/torn" in caplog.text
         clock.advance(KEPT_SECONDS + 1)
         jobs.forget_old()
-        assert started().of("count") == []
+        assert started().of(COUNT) == []
 
     virtual_time.run(main())
 
@@ -63,16 +66,16 @@ def test_only_a_job_that_waits_and_does_not_get_on_is_overdue():
                 job.waits_for = job.name
                 await asyncio.Future()
 
-        jobs.register("wait", work)
+        jobs.register(WAIT, work)
         for name in ("stuck", "slow", FOR_TURN, FOR_ARCHIVE):
-            jobs.start("wait", name, {})
+            jobs.start(WAIT, name, {})
         for half_hours in range(60):
             await asyncio.sleep(1)
-            jobs.get("wait", "slow").facts["done"] = half_hours
+            jobs.get(WAIT, "slow").facts["done"] = half_hours
             for job in jobs.running():
                 jobs.save(job)
             await jobs.end_overdue()
-            failed = {job.name: half_hours // 2 for job in jobs.of("wait") if job.failure} | failed
+            failed = {job.name: half_hours // 2 for job in jobs.of(WAIT) if job.failure} | failed
             clock.advance(WAIT_SECONDS_MAX / 2)
         jobs.stop()
 

@@ -16,6 +16,7 @@ from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.object_store.bucket import KeyMissing, StoreFailed
 from stator_node.engine.replicas import applying
 from stator_node.features.backups.jobs import tasks, workers
+from stator_node.features.backups.jobs.facts import EXPORT
 from stator_node.features.backups.jobs.item_sinks import PASSES_KMS_KEYS, TASKS, ClusterSink
 from stator_node.features.backups.jobs.transfer import export_task
 from stator_node.features.backups.jobs.transfer.import_run import LOGS
@@ -301,7 +302,7 @@ async def test_jobs_that_a_release_has_worked_on_are_begun_anew(pool):
         await pool.cluster.begin_supervisor_anew()
 
     await export(pool, lambda job: as_a_release(job, {"items": 3}))
-    assert len(pool.cluster.backups.jobs.of("export")[0].facts["shares"]) == 1
+    assert len(pool.cluster.backups.jobs.of(EXPORT)[0].facts["shares"]) == 1
 
     await pool.begin()
     await as_a_release(pool.job, {"shares": [[3, 99, False]] * 8})

@@ -28,6 +28,8 @@ from stator_node.engine.storage.pool_key import PoolKeyRefused
 from stator_node.features.backups.archive.writing.pool_records import ControlRecords
 from stator_node.features.backups.jobs.context import BackupContext, Members, Operation
 from stator_node.features.backups.jobs.facts import (
+    POOL_RESTORE,
+    RESTORE,
     PoolRestoreFacts,
     PoolRestoreJob,
     RestoreJob,
@@ -42,7 +44,6 @@ from stator_node.interfaces import Caller
 from stator_node.roles.archived_records import ByName
 from stator_node.scheduler import running_scheduler
 
-KIND = "pool-restore"
 LOOK_SECONDS = 0.2
 ACTIVATING_MAX = 100  # tables at once: the lifecycle refuses too many
 NAMED_MAX = 10
@@ -59,7 +60,7 @@ class PoolRestores:
         self._records = records
         self._sources = PoolSources(context)
         self._lookups = Lookups()
-        context.jobs.register(KIND, self._work)
+        context.jobs.register(POOL_RESTORE, self._work)
 
     def operations(self) -> dict[str, Operation]:
         return {"StatorRestoreAll": self._answer}
@@ -76,7 +77,7 @@ class PoolRestores:
                 facts = self._checked(plan, record, asked, token)
                 if request.is_dry_run:
                     return {"Restore": _planned(plan.owner, facts) | {"Status": "FEASIBLE"}}
-                job = self._jobs.start(KIND, plan.owner, facts)
+                job = self._jobs.start(POOL_RESTORE, plan.owner, facts)
         if request.cancels and job.ended is None:
             self._jobs.cancel(job)
         elif not (request.is_dry_run or request.cancels or token in job.facts["tokens"]):
@@ -85,7 +86,7 @@ class PoolRestores:
 
     def _begun(self, request: RestoreAll, token: str) -> PoolRestoreJob | None:
         """The job that a request repeats. Raises ValidationException where one is in its way."""
-        jobs: list[PoolRestoreJob] = self._jobs.of(KIND)
+        jobs = self._jobs.of(POOL_RESTORE)
         if own := next((each for each in jobs if token in each.facts["tokens"]), None):
             return own
         if not (its := [each for each in jobs if request.owner in (None, each.name)]):
@@ -109,7 +110,8 @@ class PoolRestores:
         """A new request takes up one that has failed. Raises StorageFailed."""
         job.facts["tokens"] = [*job.facts["tokens"], token][-TOKENS_MAX:]
         if job.ended is not None and job.failure:
-            return self._jobs.start(KIND, job.name, job.facts | {"try": job.facts["try"] + 1})
+            facts = job.facts | {"try": job.facts["try"] + 1}
+            return self._jobs.start(POOL_RESTORE, job.name, facts)
         self._jobs.save(job)
         return job
 
@@ -215,11 +217,11 @@ class PoolRestores:
         record = (await self._sources.read(job.name, facts["record"], facts["asked"])).record
         sources = {each.name: each for each in record.tables}
         for plan in _tables(facts):
-            child = self._jobs.get(restores.KIND, _child_name(job, plan))
+            child = self._jobs.get(RESTORE, _child_name(job, plan))
             if child is not None and not (child.failure and child.facts["try"] < facts["try"]):
                 continue
             if child is not None and self._has_left_its_table(child):
-                self._jobs.start(restores.KIND, child.name, child.facts | {"try": facts["try"]})
+                self._jobs.start(RESTORE, child.name, child.facts | {"try": facts["try"]})
             elif plan.name in sources:
                 await self._start(job, plan, sources[plan.name])
             else:
@@ -247,10 +249,10 @@ class PoolRestores:
         await running_scheduler().next_slice(WorkClass.JOBS)
 
     def _activating(self) -> int:
-        return sum(bool(each.facts.get("is_filled")) for each in self._jobs.running())
+        return sum(each.facts["is_filled"] for each in self._jobs.running_of(RESTORE))
 
     def _children(self, job: PoolRestoreJob) -> list[RestoreJob]:
-        found = (self._jobs.get(restores.KIND, _child_name(job, it)) for it in _tables(job.facts))
+        found = (self._jobs.get(RESTORE, _child_name(job, it)) for it in _tables(job.facts))
         return [each for each in found if each is not None]
 
     def _progress(self, job: PoolRestoreJob) -> Members:

@@ -30,10 +30,7 @@ from stator_core.requests.tables.members import read_table_name
 from stator_node.engine.operations.items import OwnScan
 from stator_node.engine.operations.streams import StreamOperation
 from stator_node.features.backups.jobs.context import BackupContext, Members, Operation
-from stator_node.features.backups.jobs.facts import (
-    RehearsalFacts,
-    RehearsalJob,
-)
+from stator_node.features.backups.jobs.facts import REHEARSAL, RehearsalFacts, RehearsalJob
 from stator_node.features.backups.jobs.jobs import FOR_TURN, with_retries
 from stator_node.features.backups.jobs.restore.comparison import Comparison, ComparisonCounts, Items
 from stator_node.features.backups.jobs.restore.restores import Restores, copied
@@ -43,7 +40,6 @@ from stator_node.pending import answer_to
 
 logger = logging.getLogger(__name__)
 
-KIND = "rehearsal"
 WAITING_SECONDS_MAX = 300
 LOOK_SECONDS = 0.05
 PAGE_ITEMS = 1_000
@@ -57,7 +53,7 @@ class Rehearsals:
         self._scan = scan
         self._turn = asyncio.Lock()
         self._table_id: str | None = None  # of the scratch table that is in use
-        context.jobs.register(KIND, self._work)
+        context.jobs.register(REHEARSAL, self._work)
 
     def operations(self) -> dict[str, Operation]:
         return {"StatorRehearse": self._answer, "StatorCancelRehearsal": self._cancel}
@@ -65,7 +61,7 @@ class Rehearsals:
     async def clear_away(self) -> None:
         """Remove unused scratch tables and retained points, even if their job's record is lost."""
         for name, point in list(self._archive_manager.retained_points.items()):
-            if KIND in point.note and point.note[KIND] != self._table_id:
+            if REHEARSAL.name in point.note and point.note[REHEARSAL.name] != self._table_id:
                 self._archive_manager.release(name)
         for table in list(self._context.catalog.tables.values()):
             if is_of_rehearsal(table) and table.table_id != self._table_id:
@@ -74,9 +70,9 @@ class Rehearsals:
 
     async def _answer(self, body: Members, caller: Caller) -> Members:
         token, name, jobs = token_of(body), read_table_name(body), self._context.jobs
-        if (job := jobs.get(KIND, token)) is None:
+        if (job := jobs.get(REHEARSAL, token)) is None:
             self._source(name)
-            restore.check_target(None, sum(each.kind == KIND for each in jobs.running()))
+            restore.check_target(None, len(jobs.running_of(REHEARSAL)))
             facts = RehearsalFacts(
                 source=name,
                 caller=[caller.account, caller.region],
@@ -84,7 +80,7 @@ class Rehearsals:
                 said="waits for its turn",
                 found={},
             )
-            job = jobs.start(KIND, token, facts)
+            job = jobs.start(REHEARSAL, token, facts)
         if job.facts["source"] != name:
             raise IdempotentParameterMismatchException(OTHER_REQUEST)
         return self._shown(job)
@@ -92,7 +88,7 @@ class Rehearsals:
     async def _cancel(self, body: Members, _: Caller) -> Members:
         check(body, SHAPE)
         name, jobs = read_table_name(body), self._context.jobs
-        its = [job for job in jobs.running() if job.kind == KIND and job.facts["source"] == name]
+        its = [job for job in jobs.running_of(REHEARSAL) if job.facts["source"] == name]
         if not its:
             raise TableNotFoundException(f"No rehearsal of the table {name} is running")
         for job in its:
@@ -201,7 +197,7 @@ class Rehearsals:
             return await with_retries(job, judge)
 
     async def _archived_now(self, job: RehearsalJob, table: Table, which: str) -> Moment:
-        name, note = f"{KIND}-{self._table_id}-{which}", {KIND: self._table_id}
+        name, note = f"{REHEARSAL.name}-{self._table_id}-{which}", {REHEARSAL.name: self._table_id}
         await with_retries(job, partial(self._archive_manager.retain_now, name, table, note))
         return (await self._context.until_whole(job, name)).moment
 

@@ -33,6 +33,7 @@ from stator_core.requests.references.resolver import is_foreign
 from stator_node.features.backups.archive.reading.reader import Reader
 from stator_node.features.backups.jobs.context import BackupContext, Members, Operation
 from stator_node.features.backups.jobs.facts import (
+    RESTORE,
     CopyJob,
     RestoreFacts,
     RestoreJob,
@@ -50,7 +51,6 @@ from stator_node.pending import side_by_side
 
 logger = logging.getLogger(__name__)
 
-KIND = "restore"
 RESTORES_AT_ONCE = 2  # the others wait: their tasks would take the nodes' memory
 # A DescribeTable right after DynamoDB's restores finds the table CREATING, however small it is.
 SHOWN_SECONDS = 1.0
@@ -65,7 +65,7 @@ class Restores:
         self._sources = Sources(context)
         self.remote: RemoteSources | None = None  # where there are Regions
         self._turns = asyncio.Semaphore(RESTORES_AT_ONCE)
-        context.jobs.register(KIND, self._work)
+        context.jobs.register(RESTORE, self._work)
 
     def operations(self) -> dict[str, Operation]:
         return {
@@ -76,17 +76,18 @@ class Restores:
     def check(self, source: Source, body: Members, caller: Caller) -> Members:
         """The CreateTable for a request's target and overrides. Raises DynamoDBError."""
         definition = overrides.definition(source.table, body)
-        running = sum(job.kind == KIND for job in self._context.jobs.running())
+        running = len(self._context.jobs.running_of(RESTORE))
         restore.check_target(self._context.catalog.tables.get(body["TargetTableName"]), running)
         self._filling.check(definition, caller)
         return definition
 
-    def start(
-        self, source: Source, body: Members, caller: Caller, token: str, more: Any
-    ) -> tuple[RestoreJob, Table]:
-        """With `more` facts. Raises DynamoDBError, StorageFailed."""
-        facts = self._facts(source, body, self.check(source, body, caller), caller)
-        job = self._context.jobs.start(KIND, token, facts | more)
+    def prepare(self, source: Source, body: Members, caller: Caller) -> RestoreFacts:
+        """Check a request, and retain its source. Raises DynamoDBError, StorageFailed."""
+        return self._facts(source, body, self.check(source, body, caller), caller)
+
+    def start(self, token: str, facts: RestoreFacts) -> tuple[RestoreJob, Table]:
+        """Record a prepared job, and create its table. Raises DynamoDBError, StorageFailed."""
+        job = self._context.jobs.start(RESTORE, token, facts)
         return job, self._begin(job)
 
     def start_with_settings(self, source: Source, caller: Caller, name: str, attempt: int) -> None:
@@ -97,7 +98,7 @@ class Restores:
         body = {"TargetTableName": source.table.name}
         facts = self._facts(source, body, overrides.definition(source.table, body), caller)
         self._context.jobs.start(
-            KIND, name, facts | {"try": attempt, "settings": to_json(source.table)}
+            RESTORE, name, facts | {"try": attempt, "settings": to_json(source.table)}
         )
 
     def _facts(
@@ -112,7 +113,7 @@ class Restores:
             "summary": restore.summary(source.table, source.backup_arn, source.seconds),
             "told": plan_of(source, body),
             "moment": list(source.moment),
-            "pin": self._retain(source, f"{KIND}-{table_id}"),
+            "pin": self._retain(source, f"{RESTORE.name}-{table_id}"),
             "remote_arn": source.remote_arn,
             "shown_seconds": 0.0,
             "items_at_most": 0,
@@ -123,16 +124,16 @@ class Restores:
     def cancel(self, table_name: str) -> RestoreJob:
         """Raises DynamoDBError, StorageFailed."""
         table = self._context.catalog.visible(table_name)
-        for job in self._context.jobs.of(KIND):
+        for job in self._context.jobs.of(RESTORE):
             if table and table.is_being_filled and job.facts["table_id"] == table.table_id:
                 self._context.jobs.cancel(job)
                 return job
         raise TableNotFoundException(f"No restore is filling the table {table_name}")
 
     async def release_ended(self) -> None:
-        needed = {job.facts["pin"] for job in self._context.jobs.running() if job.kind == KIND}
+        needed = {job.facts["pin"] for job in self._context.jobs.running_of(RESTORE)}
         for name, point in list(self._context.archive_manager.retained_points.items()):
-            if KIND in point.note and name not in needed:
+            if RESTORE.name in point.note and name not in needed:
                 self._context.archive_manager.release(name)
 
     async def in_another_region(self, body: Members, caller: Caller) -> Source | None:
@@ -175,8 +176,8 @@ class Restores:
         return self._answer(source, body, caller)
 
     def _answer(self, source: Source, body: Members, caller: Caller) -> Members:
-        more = {"shown_seconds": SHOWN_SECONDS}
-        _, table = self.start(source, body, caller, str(uuid.uuid4()), more)
+        token, facts = str(uuid.uuid4()), self.prepare(source, body, caller)
+        _, table = self.start(token, facts | {"shown_seconds": SHOWN_SECONDS})
         return {"TableDescription": description(table)}
 
     def _retain(self, source: Source, name: str) -> str | None:
@@ -190,7 +191,7 @@ class Restores:
         own = self._context.catalog.tables.get(source.table.name)
         if own is None or own.table_id != source.table.table_id:
             return None
-        return archive_manager.retain(name, own, source.moment, {KIND: True}).name
+        return archive_manager.retain(name, own, source.moment, {RESTORE.name: True}).name
 
     def _begin(self, job: RestoreJob) -> Table:
         caller = Caller("", *job.facts["caller"])
@@ -260,7 +261,7 @@ class Restores:
         shares = job.facts["shares"]
         of = share, len(shares)
         facts = RestoreTaskFacts(
-            work=KIND,
+            work=RESTORE.name,
             table=to_json(table),
             moment=job.facts["moment"],
             share=of,

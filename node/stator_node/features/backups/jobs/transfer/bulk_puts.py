@@ -14,16 +14,12 @@ from stator_core.engine.transactions import series
 from stator_core.errors import DynamoDBError, IdempotentParameterMismatchException
 from stator_core.features.access.authorization import requester
 from stator_core.features.backups.bulk_put import outputs, requests
-from stator_core.features.backups.bulk_put.requests import KIND
 from stator_core.model.tables.arn import dated_arn
 from stator_core.model.tables.status import bulk_operation_not_found
 from stator_core.model.tables.table import Table
 from stator_node.engine.object_store.bucket import StoreFailed
 from stator_node.features.backups.jobs.context import BackupContext, Members, Operation
-from stator_node.features.backups.jobs.facts import (
-    BulkPutFacts,
-    BulkPutJob,
-)
+from stator_node.features.backups.jobs.facts import BULK_PUT, BulkPutFacts, BulkPutJob
 from stator_node.features.backups.jobs.item_sinks import ItemSink
 from stator_node.features.backups.jobs.jobs import FOR_TURN, PASSING, in_turn
 from stator_node.features.backups.jobs.transfer import transfers
@@ -55,7 +51,7 @@ class BulkPuts:
         self._sink = sink
         self._marked_at: dict[str, float] = {}  # by job
         self._turn = asyncio.Semaphore(transfers.WORKING_AT_ONCE)
-        context.jobs.register(KIND, self._work)
+        context.jobs.register(BULK_PUT, self._work)
 
     def operations(self) -> dict[str, Operation]:
         return {
@@ -68,7 +64,7 @@ class BulkPuts:
     async def release_ended(self) -> None:
         """Have the partitions delete the memos of the jobs that have ended. A chore."""
         now = self._context.clock.now()
-        for job in self._context.jobs.of(KIND):
+        for job in self._context.jobs.of(BULK_PUT):
             if (
                 job.ended is None
                 or "objects" not in job.facts
@@ -91,7 +87,7 @@ class BulkPuts:
 
     async def _start(self, body: Members, caller: Caller) -> Members:
         context, asked = self._context, requests.parse_start(body)
-        now, others = round(context.clock.now(), 3), context.jobs.of(KIND)
+        now, others = round(context.clock.now(), 3), context.jobs.of(BULK_PUT)
         token = asked.setdefault("ClientToken", str(uuid.uuid4()))
         compared = requests.with_defaults(asked, caller.account)
         recent = [each for each in others if now - each.started < transfers.TOKEN_SECONDS]
@@ -102,7 +98,8 @@ class BulkPuts:
             transfers.check_job_limit(others, BULK_PUTS_MAX)
             shown = requests.description(asked, table, now)
             facts = BulkPutFacts(asked=compared, shown=shown) | requester.facts_of(body)
-            job = context.jobs.start(KIND, dated_arn(table.arn, KIND, now, uuid.uuid4().hex), facts)
+            arn = dated_arn(table.arn, requests.KIND, now, uuid.uuid4().hex)
+            job = context.jobs.start(BULK_PUT, arn, facts)
         elif job.facts["asked"] != compared:
             raise IdempotentParameterMismatchException(
                 "This ClientToken was used for a request with other parameters"
@@ -121,11 +118,11 @@ class BulkPuts:
         return {"BulkOperationArn": job.name, "BulkOperationStatus": "CANCELLING"}
 
     async def _list(self, body: Members, _caller: Caller) -> Members:
-        return requests.list_operations(body, map(_described, self._context.jobs.of(KIND)))
+        return requests.list_operations(body, map(_described, self._context.jobs.of(BULK_PUT)))
 
     def _named(self, body: Members, caller: Caller) -> BulkPutJob:
         arn = requests.named_arn(body, caller.account).text
-        if (job := self._context.jobs.get(KIND, arn)) is None:
+        if (job := self._context.jobs.get(BULK_PUT, arn)) is None:
             raise bulk_operation_not_found(arn)
         return job
 

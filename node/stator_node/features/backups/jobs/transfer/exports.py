@@ -27,11 +27,7 @@ from stator_core.model.tables.arn import dated_arn
 from stator_core.model.tables.table import to_json
 from stator_node.features.backups.files.writing import ExportFiles
 from stator_node.features.backups.jobs.context import BackupContext, Members, Operation
-from stator_node.features.backups.jobs.facts import (
-    ExportFacts,
-    ExportJob,
-    ExportTaskFacts,
-)
+from stator_node.features.backups.jobs.facts import EXPORT, ExportFacts, ExportJob, ExportTaskFacts
 from stator_node.features.backups.jobs.item_sinks import PASSES_KMS_KEYS, TASKS
 from stator_node.features.backups.jobs.jobs import in_turn, with_retries
 from stator_node.features.backups.jobs.table_loader import shares_for
@@ -43,7 +39,6 @@ from stator_node.interfaces import Caller
 from stator_node.pending import side_by_side
 from stator_node.scheduler import running_scheduler
 
-KIND: Final = "export"
 EXPORTS_MAX: Final = 300
 INCREMENTAL_BILLED_BYTES_MIN: Final = 10_000_000
 ENTRIES_IN_A_TURN: Final = 200
@@ -53,7 +48,7 @@ class Exports:
     def __init__(self, context: BackupContext) -> None:
         self._context = context
         self._turn = asyncio.Semaphore(transfers.WORKING_AT_ONCE)
-        context.jobs.register(KIND, self._work)
+        context.jobs.register(EXPORT, self._work)
 
     def operations(self) -> dict[str, Operation]:
         return {
@@ -73,7 +68,7 @@ class Exports:
     async def _start(self, body: Members, caller: Caller) -> Members:
         context, asked = self._context, export_table.parse(body)
         table = context.catalog.visible(table_name_in(asked["TableArn"], caller.account))
-        now, others = round(context.clock.now(), 3), context.jobs.of(KIND)
+        now, others = round(context.clock.now(), 3), context.jobs.of(EXPORT)
         job = transfers.with_token(others, asked.setdefault("ClientToken", str(uuid.uuid4())), now)
         if job is None:
             if table is None or table.shown_status in ("CREATING", "DELETING"):
@@ -81,10 +76,11 @@ class Exports:
             shown = export_table.description(asked, table, now)
             moment, since = export_table.needed(shown, table, context.archive_manager.window(table))
             transfers.check_job_limit(others, EXPORTS_MAX)
-            arn = dated_arn(table.arn, KIND, now, uuid.uuid4().hex)
+            arn = dated_arn(table.arn, EXPORT.name, now, uuid.uuid4().hex)
             facts = ExportFacts(asked=asked, shown=shown) | requester.facts_of(body)
-            context.archive_manager.retain(_point_name(arn), table, moment, {"kind": KIND}, since)
-            job = context.jobs.start(KIND, arn, facts)
+            note = {"kind": EXPORT.name}
+            context.archive_manager.retain(_point_name(arn), table, moment, note, since)
+            job = context.jobs.start(EXPORT, arn, facts)
         elif job.facts["asked"] != asked:
             raise ExportConflictException(
                 "Export conflict: Duplicate request detected with conflicting parameters"
@@ -100,13 +96,13 @@ class Exports:
         return {"ExportDescription": described(job)}
 
     def _named(self, body: Members, caller: Caller) -> ExportJob:
-        arn = lookups.described_arn(body, KIND, caller.account)
-        if (job := self._context.jobs.get(KIND, arn)) is None:
+        arn = lookups.described_arn(body, EXPORT.name, caller.account)
+        if (job := self._context.jobs.get(EXPORT, arn)) is None:
             raise ExportNotFoundException(f"Export not found: Export not found: {arn}")
         return job
 
     async def _list(self, body: Members, caller: Caller) -> Members:
-        exports = map(described, self._context.jobs.of(KIND))
+        exports = map(described, self._context.jobs.of(EXPORT))
         return lookups.list_exports(body, exports, self._context.catalog.tables, caller.account)
 
     async def _work(self, job: ExportJob) -> None:
@@ -156,7 +152,7 @@ class Exports:
     async def _write_share(self, job: ExportJob, point: RetainedPoint, share: int) -> None:
         jobs, shares = self._context.jobs, job.facts["shares"]
         facts: ExportTaskFacts = {
-            "work": KIND,
+            "work": EXPORT.name,
             "shown": job.facts["shown"] | {"ExportArn": job.name},
             "requester": job.facts.get("requester"),
             "table": to_json(point.table),
@@ -177,4 +173,4 @@ class Exports:
 
 
 def _point_name(arn: str) -> str:
-    return f"{KIND}-{arn.rpartition('/')[2]}"
+    return f"{EXPORT.name}-{arn.rpartition('/')[2]}"

@@ -21,10 +21,7 @@ from stator_core.features.backups.transfers.import_table import TABLE
 from stator_core.model.tables.arn import dated_arn
 from stator_core.model.tables.table import Table
 from stator_node.features.backups.jobs.context import BackupContext, Members, Operation
-from stator_node.features.backups.jobs.facts import (
-    ImportFacts,
-    ImportJob,
-)
+from stator_node.features.backups.jobs.facts import IMPORT, ImportFacts, ImportJob
 from stator_node.features.backups.jobs.jobs import in_turn
 from stator_node.features.backups.jobs.transfer import transfers
 from stator_node.features.backups.jobs.transfer.import_run import (
@@ -35,7 +32,6 @@ from stator_node.features.backups.jobs.transfer.import_run import (
 from stator_node.features.backups.jobs.transfer.transfers import TransferFailed
 from stator_node.interfaces import Caller
 
-KIND: Final = "import"
 IMPORTS_MAX: Final = 50
 WRONG_ROWS: Final = {
     "FailureCode": "ItemValidationError",
@@ -48,7 +44,7 @@ class Imports:
     def __init__(self, context: BackupContext) -> None:
         self._context = context
         self._turn = asyncio.Semaphore(transfers.WORKING_AT_ONCE)
-        context.jobs.register(KIND, self._work)
+        context.jobs.register(IMPORT, self._work)
 
     def operations(self) -> dict[str, Operation]:
         return {
@@ -61,7 +57,7 @@ class Imports:
     async def _start(self, body: Members, caller: Caller) -> Members:
         context, asked = self._context, import_table.parse(body)
         name, now = asked[TABLE]["TableName"], round(context.clock.now(), 3)
-        others = context.jobs.of(KIND)
+        others = context.jobs.of(IMPORT)
         job = transfers.with_token(others, asked.setdefault("ClientToken", str(uuid.uuid4())), now)
         if job is None:
             if name in context.catalog.tables:
@@ -69,9 +65,9 @@ class Imports:
             transfers.check_job_limit(others, IMPORTS_MAX)
             table_arn, table_id = context.filling.check(asked[TABLE], caller).arn, str(uuid.uuid4())
             shown = import_table.description(asked, table_arn, table_id, now)
-            arn = dated_arn(table_arn, KIND, now, uuid.uuid4().hex)
+            arn = dated_arn(table_arn, IMPORT.name, now, uuid.uuid4().hex)
             facts = ImportFacts(shown=shown, table_id=table_id) | requester.facts_of(body)
-            job = context.jobs.start(KIND, arn, facts)
+            job = context.jobs.start(IMPORT, arn, facts)
             self._begin(job)
         elif _compared(job.facts["shown"]) != _compared(asked):
             raise ImportConflictException(
@@ -90,13 +86,13 @@ class Imports:
         return {"ImportTableDescription": _described(job)}
 
     def _named(self, body: Members, caller: Caller) -> ImportJob:
-        arn = lookups.described_arn(body, KIND, caller.account)
-        if (job := self._context.jobs.get(KIND, arn)) is None:
+        arn = lookups.described_arn(body, IMPORT.name, caller.account)
+        if (job := self._context.jobs.get(IMPORT, arn)) is None:
             raise ImportNotFoundException(f"Import not found: Import with arn: {arn} doesn't exist")
         return job
 
     async def _list(self, body: Members, caller: Caller) -> Members:
-        imports = map(transfers.described, self._context.jobs.of(KIND))
+        imports = map(transfers.described, self._context.jobs.of(IMPORT))
         return lookups.list_imports(body, imports, caller.account)
 
     def _begin(self, job: ImportJob) -> Table:

@@ -18,7 +18,7 @@ from stator_node.engine.object_store.bucket import (
     Store,
 )
 from stator_node.features.backups.jobs.context import Members
-from stator_node.features.backups.jobs.facts import ImportTaskFacts, TransferJob
+from stator_node.features.backups.jobs.facts import IMPORT, ImportTaskFacts, TransferJob
 from stator_node.features.backups.jobs.jobs import (
     CANCELLED,
     FOR_ARCHIVE,
@@ -112,7 +112,7 @@ def described(job: TransferJob) -> Members:
     shown, status = shown_now(job), "IN_PROGRESS"
     if job.ended is not None:
         status = "FAILED" if "FailureCode" in shown else "COMPLETED"
-    if job.kind == "import" and job.failure == CANCELLED:  # An export has no such states.
+    if IMPORT.includes(job) and job.failure == CANCELLED:  # An export has no such states.
         status = "CANCELLING" if job.ended is None else "CANCELLED"
     return {f"{job.kind.title()}Arn": job.name, f"{job.kind.title()}Status": status, **shown}
 
@@ -122,6 +122,6 @@ def with_token(jobs: list[J], token: str, now: float) -> J | None:
     return next((job for job in recent if job.facts["shown"]["ClientToken"] == token), None)
 
 
-def check_job_limit(jobs: list[TransferJob], most: int) -> None:
+def check_job_limit(jobs: list[J], most: int) -> None:
     if sum(job.ended is None for job in jobs) >= most:
         raise LimitExceededException(f"Only {most} {jobs[0].kind} operations can run at once")

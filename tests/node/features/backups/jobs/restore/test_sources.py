@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 
 from stator_node.engine.object_store.bucket import KeyMissing
+from stator_node.features.backups.jobs.facts import RESTORE
 from support.backups.archived_table import away
 from support.backups.memory_store import at_once
 from support.backups.restoring import ITEMS, LATEST, Restoring, with_music
@@ -104,7 +105,7 @@ async def test_a_key_that_its_own_cluster_has_lost_is_named_before_anything_is_m
     assert (
         list(music.tables) == ["Music"] and len(music.process.archive_manager.retained_points) == 1
     )
-    assert not music.process.backups.jobs.of("restore")
+    assert not music.process.backups.jobs.of(RESTORE)
 
 
 @with_music

@@ -8,6 +8,7 @@ import pytest
 
 from stator_node.engine.object_store.bucket import StoreFailed
 from stator_node.features.backups.jobs import jobs
+from stator_node.features.backups.jobs.facts import BULK_PUT
 from support.backups.memory_store import MemoryBucket
 from support.bulk_putting import (
     BOTH,
@@ -199,7 +200,7 @@ def test_a_token_names_its_operation_for_eight_hours():
         assert other.startswith("IdempotentParameterMismatchException")
         assert counts(await bulk.put({}, ClientToken="T")) == ("COMPLETED", 0, 0)
 
-        bulk.process.backups.jobs.of("bulk")[0].started -= 8 * 3600
+        bulk.process.backups.jobs.of(BULK_PUT)[0].started -= 8 * 3600
         assert counts(await bulk.put({}, ClientToken="t")) == ("COMPLETED", 0, 0)
 
 
@@ -269,7 +270,7 @@ def test_the_list_has_the_newest_first_in_pages_for_ninety_days():
         rest = await bulk.call("ListBulkOperations", NextToken=first["NextToken"], MaxResults=25)
         assert rest == {"BulkOperationsSummaryList": expected[10:]}
 
-        bulk.process.backups.jobs.of("bulk")[0].ended -= 90 * 86_400
+        bulk.process.backups.jobs.of(BULK_PUT)[0].ended -= 90 * 86_400
         bulk.process.backups.jobs.forget_old()
         for operation in ("DescribeBulkOperation", "CancelBulkOperation"):
             said = await bulk.refusal(operation, BulkOperationArn=all_[0]["BulkOperationArn"])
