@@ -22,15 +22,14 @@ VECTORS = {
 # Python runs this at its start: the process ends when half of a graph's file is written.
 DYING = """
 import os, signal
-from stator_node.engine.object_store import atomic_files
 
-def finish(unfinished, finish=atomic_files.UnfinishedFile.finish, **more):
-    if "/vectors/" in str(unfinished._path):
-        unfinished.file.truncate(unfinished.file.tell() // 2)
+def replace(unfinished, path, replace=os.replace):
+    if "/vectors/" in str(path):
+        os.truncate(unfinished, os.path.getsize(unfinished) // 2)
         os.kill(os.getpid(), signal.SIGKILL)
-    return finish(unfinished, **more)
+    return replace(unfinished, path)
 
-atomic_files.UnfinishedFile.finish = finish
+os.replace = replace
 """
 
 

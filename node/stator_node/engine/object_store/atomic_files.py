@@ -14,39 +14,24 @@ from pathlib import Path
 UNFINISHED = "unfinished#"
 
 
-class UnfinishedFile:
-    """Write to `file`, `finish`, and in any case `close`."""
-
-    def __init__(self, path: Path, mode: int = 0o666) -> None:
-        _make_folder(path.parent)
-        self._path = path
-        self._unfinished = path.with_name(f"{UNFINISHED}{secrets.randbits(63)}")
-        self.file = os.fdopen(os.open(self._unfinished, os.O_WRONLY | os.O_CREAT, mode), "wb")
-
-    def finish(self, *, replace: bool) -> bool:
-        """Sync and rename the file. Return False if the name is taken and not to be replaced."""
-        self.file.flush()
-        os.fsync(self.file.fileno())
-        try:
-            (os.replace if replace else os.link)(self._unfinished, self._path)
-        except FileExistsError:
-            return False
-        finally:
-            sync_path(self._path.parent)  # Also if taken: its writer may have died before syncing.
-        return True
-
-    def close(self) -> None:
-        self._unfinished.unlink(missing_ok=True)
-        self.file.close()
-
-
 def write_atomically(path: Path, content: bytes, *, replace: bool, mode: int = 0o666) -> bool:
-    unfinished = UnfinishedFile(path, mode)
-    try:
-        unfinished.file.write(content)
-        return unfinished.finish(replace=replace)
-    finally:
-        unfinished.close()
+    """Sync a file, and then name it. Return False if the name is taken and not to be replaced."""
+    _make_folder(path.parent)
+    unfinished = path.with_name(f"{UNFINISHED}{secrets.randbits(63)}")
+    with os.fdopen(os.open(unfinished, os.O_WRONLY | os.O_CREAT, mode), "wb") as file:
+        try:
+            file.write(content)
+            file.flush()
+            os.fsync(file.fileno())
+            try:
+                (os.replace if replace else os.link)(unfinished, path)
+            except FileExistsError:
+                return False
+            finally:
+                sync_path(path.parent)  # Also if taken: its writer may have died before syncing.
+        finally:
+            unfinished.unlink(missing_ok=True)
+    return True
 
 
 def finished_files(folder: Path, prefix: str) -> Iterator[str]:

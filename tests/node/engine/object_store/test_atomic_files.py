@@ -5,7 +5,6 @@ import os
 import pytest
 
 from stator_node.engine.object_store.atomic_files import (
-    UnfinishedFile,
     finished_files,
     write_atomically,
 )
@@ -34,11 +33,16 @@ def test_a_file_is_replaced_only_if_that_is_asked(tmp_path, replace, content):
     assert [each.read_bytes() for each in tmp_path.iterdir()] == [content]
 
 
-def test_an_unfinished_file_is_not_listed_and_leaves_nothing(tmp_path):
+def test_an_unfinished_file_is_not_listed_and_leaves_nothing(tmp_path, monkeypatch):
     (tmp_path / "other").touch()
-    unfinished = UnfinishedFile(tmp_path / "file")
+    listed = []
 
-    listed = list(finished_files(tmp_path, "p/"))
-    unfinished.close()
+    def list_and_fail(_descriptor):
+        listed.extend(finished_files(tmp_path, "p/"))
+        raise OSError("the disk refuses")
+
+    monkeypatch.setattr(os, "fsync", list_and_fail)
+    with pytest.raises(OSError, match="refuses"):
+        write_atomically(tmp_path / "file", b"content", replace=True)
 
     assert (listed, os.listdir(tmp_path)) == (["p/other"], ["other"])
