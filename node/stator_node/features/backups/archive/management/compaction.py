@@ -14,16 +14,14 @@ from typing import NamedTuple
 from stator_core.engine.partitions.archive_coverage import has_all_hashes
 from stator_core.features.backups.archive import bundles, objects, pool_objects
 from stator_core.features.backups.archive.schedule import COMPACTION_SECONDS
-from stator_node.features.backups.archive.management.missing_segments import (
-    stored_watermark,
-    write_missing_segments,
-)
+from stator_node.features.backups.archive.management.missing_segments import write_missing_segments
 from stator_node.features.backups.archive.management.timeline_maintenance import (
     TIDY_SECONDS,
     TimelineContext,
     TimelineMaintenance,
 )
 from stator_node.features.backups.archive.partitions import CoversByTimeline
+from stator_node.features.backups.archive.reading.bundle_index import stored_watermark
 from stator_node.pending import rest
 
 LOOK_SECONDS = 30.0

@@ -10,17 +10,11 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 
-from stator_core.engine.partitions.archive_coverage import Cover
-from stator_core.features.backups.archive import bundles, objects, pool_objects
+from stator_core.features.backups.archive import bundles, objects
 from stator_core.features.backups.archive.bundles import Part
 from stator_core.model.formats.object_format import NotRestorable
-from stator_node.engine.object_store.bucket import (
-    NoSuchObject,
-    ObjectDamaged,
-    Objects,
-    ReadableObjects,
-)
-from stator_node.features.backups.archive.reading.bundle_index import BundleIndex
+from stator_node.engine.object_store.bucket import NoSuchObject, ObjectDamaged, Objects
+from stator_node.features.backups.archive.reading.bundle_index import BundleIndex, stored_watermark
 
 HELD_BYTES_MAX = 64 << 20
 
@@ -36,15 +30,6 @@ async def write_missing_segments(archive: Objects, index: BundleIndex, timeline:
     if idle:
         name = objects.segment_name(timeline, bundles.NO_PARTITION, max(it.until for it in idle))
         await archive.create(name, objects.encode_segment(name, idle, ()))
-
-
-async def stored_watermark(store: ReadableObjects, owner: str) -> dict[str, list[Cover]]:
-    """Return the pool's watermark by timeline. A damaged one is empty, and shortens windows."""
-    try:
-        stored = await store.get(pool_objects.watermark_name(owner))
-        return pool_objects.read_watermark(owner, stored)
-    except (NoSuchObject, ObjectDamaged, NotRestorable):
-        return {}
 
 
 def _groups(sizes: Mapping[int, int]) -> Iterator[set[int]]:

@@ -12,6 +12,7 @@ from stator_core.features.backups.archive import objects
 from stator_core.model.formats.object_format import NotRestorable
 from stator_node.engine.object_store.bucket import NoSuchObject, ObjectDamaged, Objects
 from stator_node.features.backups.archive.management.record import ArchiveRecord, TimelineRecord
+from stator_node.features.backups.archive.reading.listing import numbers_under
 
 
 async def find_all(record: ArchiveRecord, archive: Objects, now: int) -> None:
@@ -53,8 +54,7 @@ async def compare_timeline(record: ArchiveRecord, archive: Objects, timeline: st
 
 async def _find_timeline(record: ArchiveRecord, archive: Objects, name: str, now: int) -> None:
     timeline = objects.read_timeline(name, await archive.get(name))
-    listed = await archive.listed(objects.bases_of(timeline.name))
-    ends = [ended for _, ended in objects.numbers_in(each.name for each in listed)]
+    ends = [ended for _, ended in await numbers_under(archive, objects.bases_of(timeline.name))]
     found = TimelineRecord(
         timeline.name,
         timeline.table,

@@ -14,7 +14,7 @@ import secrets
 from stator_core.features.backups.archive import objects, retention
 from stator_node.engine.object_store.bucket import Objects, StoreFailed
 from stator_node.features.backups.archive.management.record import ArchiveRecord
-from stator_node.features.backups.archive.reading.listing import Names, Segments
+from stator_node.features.backups.archive.reading.listing import Names, Segments, numbers_under
 from stator_node.interfaces import Clock
 
 logger = logging.getLogger(__name__)
@@ -111,9 +111,7 @@ async def remove_unneeded(
 
     Slices of a base that began at `taken_from` or later stay, because it may still be growing.
     """
-    bases = objects.numbers_in(
-        each.name for each in await archive.listed(objects.bases_of(timeline))
-    )
+    bases = await numbers_under(archive, objects.bases_of(timeline))
     needed = retention.stretches(bases, kept)
     staying = {began for began, _ in bases if retention.touched(needed, began, began)}
     await archive.delete([objects.base_name(timeline, *b) for b in bases if b[0] not in staying])

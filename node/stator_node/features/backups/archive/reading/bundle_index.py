@@ -1,5 +1,6 @@
 """Indexes one owner's bundles by timeline, and reads a timeline's changes from them.
 
+The pool's watermark, which takes over the idle covers of deleted bundles, is read here too.
 Everything raises StoreFailed. Invariant: a cover is returned only if its changes could be read.
 """
 
@@ -12,10 +13,11 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from stator_core.engine.partitions.archive_coverage import Cover, Covers
-from stator_core.features.backups.archive import bundles, objects
+from stator_core.features.backups.archive import bundles, pool_objects
 from stator_core.features.backups.archive.bundles import Part
 from stator_core.model.formats.object_format import NotRestorable
 from stator_node.engine.object_store.bucket import NoSuchObject, ObjectDamaged, ReadableObjects
+from stator_node.features.backups.archive.reading.listing import numbers_under
 
 GETS_AT_ONCE = 8
 
@@ -85,8 +87,7 @@ class BundleIndex:
                 self._forget()
 
     async def _listed(self) -> list[str]:
-        listed = await self._store.listed(bundles.bundles_of(self._owner))
-        numbers = objects.numbers_in(each.name for each in listed)
+        numbers = await numbers_under(self._store, bundles.bundles_of(self._owner))
         return [bundles.bundle_name(self._owner, *each) for each in dict.fromkeys(numbers)]
 
     async def _get(
@@ -127,6 +128,15 @@ class BundleIndex:
 
     def _forget(self) -> None:
         self._read, self._timelines = set(), defaultdict(Bundled)
+
+
+async def stored_watermark(store: ReadableObjects, owner: str) -> dict[str, list[Cover]]:
+    """Return the pool's watermark by timeline. A damaged one is empty, and shortens windows."""
+    try:
+        stored = await store.get(pool_objects.watermark_name(owner))
+        return pool_objects.read_watermark(owner, stored)
+    except (NoSuchObject, ObjectDamaged, NotRestorable):
+        return {}
 
 
 def _source(part: Part) -> Source:

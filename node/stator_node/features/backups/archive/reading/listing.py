@@ -22,6 +22,11 @@ FIRST_STEP_BACK = stamp_at(60_000)
 STEP_GROWTH = 8
 
 
+async def numbers_under(store: ReadableObjects, prefix: str) -> list[tuple[int, int]]:
+    """Return the two numbers in each name under a prefix that has few objects, sorted."""
+    return objects.numbers_in(each.name for each in await store.listed(prefix))
+
+
 class Names:
     """Lists one folder for one piece of work, and answers from the last page while it can."""
 

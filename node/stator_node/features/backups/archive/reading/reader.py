@@ -35,6 +35,7 @@ from stator_node.features.backups.archive.reading.changed_items import (
     ChangedItems,
     EncryptedChangedItems,
 )
+from stator_node.features.backups.archive.reading.listing import numbers_under
 from stator_node.features.backups.archive.reading.state import State
 from stator_node.features.backups.archive.reading.walk import Known, Walk, get_object
 from stator_node.interfaces import ScratchCipher
@@ -103,7 +104,7 @@ class Reader:
         )
 
     async def _sure_until(self, timeline: str, noticed: int) -> int:
-        bases = await self._numbers(objects.bases_of(timeline))
+        bases = await self._bases(timeline)
         sure = max((began for began, _ in bases if began <= noticed), default=0)
         if not sure:
             return 1  # All of the timeline has stamps from the future.
@@ -118,7 +119,7 @@ class Reader:
         return found.result()
 
     async def _window_and_newest(self, timeline: Timeline) -> tuple[Window | None, int]:
-        for began, ended in reversed(await self._numbers(objects.bases_of(timeline.name))):
+        for began, ended in reversed(await self._bases(timeline.name)):
             walk = Walk(self._known, timeline.name, began, Reach(0, retention.FOREVER))
             await walk.run(by_watermarks=self._by_watermarks)
             until, watermark = walk.reached()
@@ -184,10 +185,11 @@ class Reader:
         needed = size + RESERVE_BYTES_MAX + (SPARED_MEBIBYTES << 20)
         return self._scratch is None or shutil.disk_usage(self._scratch).free >= needed
 
+    async def _bases(self, timeline: str) -> list[retention.Base]:
+        return await numbers_under(self._store, objects.bases_of(timeline))
+
     async def _base_for(self, moment: Moment) -> retention.Base:
-        base = retention.base_for(
-            await self._numbers(objects.bases_of(moment.timeline)), moment.stamp
-        )
+        base = retention.base_for(await self._bases(moment.timeline), moment.stamp)
         if base is None:
             raise NotRestorable(f"{objects.bases_of(moment.timeline)} has no base for that time")
         return base
@@ -212,9 +214,6 @@ class Reader:
             lacks = f"{where} lacks the segment after {walk.reached().until:016x}"
             raise NotRestorable(walk.damage or lacks)
         return walk.covers
-
-    async def _numbers(self, prefix: str) -> list[tuple[int, int]]:
-        return objects.numbers_in(each.name for each in await self._store.listed(prefix))
 
     async def _all(self, prefix: str, read: Callable[[str, bytes], T]) -> tuple[list[T], list[str]]:
         found, unreadable = [], []

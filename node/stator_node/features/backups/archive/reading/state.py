@@ -8,7 +8,7 @@ from __future__ import annotations
 import asyncio
 import heapq
 import itertools
-from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable, Iterator
+from collections.abc import AsyncGenerator, Awaitable, Callable, Iterator
 from contextlib import aclosing
 from functools import partial
 from operator import itemgetter
@@ -21,6 +21,7 @@ from stator_core.engine.scheduling import WorkClass
 from stator_core.features.backups.archive.objects import Slice
 from stator_core.model.keys.key_format import identifier_of, segment_bounds
 from stator_node.features.backups.archive.reading.changed_items import ChangedItems
+from stator_node.features.backups.archive.reading.walk import in_batches
 from stator_node.scheduler import running_scheduler
 
 BATCH_ITEMS = 32
@@ -64,7 +65,8 @@ class State:
         async with aclosing(self._of_base(start, retried)) as found:
             async for base in found:
                 changed = self._changed(base.start, base.end)
-                for batch in _batches(sorted_runs.overlaid(changed, sorted_runs.items_of(base))):
+                items = sorted_runs.overlaid(changed, sorted_runs.items_of(base))
+                for batch in in_batches(items, BATCH_ITEMS, BATCH_BYTES):
                     yield batch
 
     async def pieces(self, start: bytes, retried: Retried) -> AsyncGenerator[Piece]:
@@ -73,7 +75,8 @@ class State:
         async with aclosing(self._of_base(start, retried)) as found:
             async for base in found:
                 low, batches, size = base.start, list[bytes](), 0
-                for changed in _batches(self._changed(base.start, base.end)):
+                items = self._changed(base.start, base.end)
+                for changed in in_batches(items, BATCH_ITEMS, BATCH_BYTES):
                     batches.append(item_batches.encode(changed))
                     if (size := size + len(batches[-1])) >= CHANGES_BYTES:
                         high = changed[-1][0] + b"\x00"
@@ -106,16 +109,3 @@ class State:
         )
         for key, candidates in itertools.groupby(ranked, itemgetter(0)):
             yield key, next(candidates)[2], 0
-
-
-def _batches(items: Iterable[SizedItem]) -> Iterator[list[SizedItem]]:
-    batch: list[SizedItem] = []
-    size = 0
-    for item in items:
-        batch.append(item)
-        size += len(item[1])
-        if size >= BATCH_BYTES or len(batch) == BATCH_ITEMS:
-            yield batch
-            batch, size = [], 0
-    if batch:
-        yield batch

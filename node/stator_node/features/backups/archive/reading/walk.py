@@ -11,7 +11,9 @@ import asyncio
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
+from typing import TypeVar
 
+from stator_core.engine.ingestion.item_batches import SizedItem
 from stator_core.engine.partitions.archive_coverage import (
     ALL_HASHES,
     Cover,
@@ -33,10 +35,11 @@ from stator_node.engine.object_store.bucket import (
     ObjectDamaged,
     ReadableObjects,
 )
-from stator_node.features.backups.archive.management.missing_segments import stored_watermark
-from stator_node.features.backups.archive.reading.bundle_index import BundleIndex
+from stator_node.features.backups.archive.reading.bundle_index import BundleIndex, stored_watermark
 from stator_node.features.backups.archive.reading.listing import SegmentsInTime
 from stator_node.scheduler import running_scheduler
+
+E = TypeVar("E", Entry, SizedItem)
 
 BATCH_ITEMS = 32  # in a slice of the scheduler
 BATCH_BYTES = 1 << 20
@@ -174,7 +177,9 @@ class Walk:
         return start < self._hashes[1] and self._hashes[0] < end
 
     async def _hand_over(self, name: str, records: Iterable[Entry]) -> None:
-        for batch in _batches(records) if self._take or self._take_key else ():
+        if not (self._take or self._take_key):
+            return
+        for batch in in_batches(records, BATCH_ITEMS, BATCH_BYTES):
             if self._take is not None:
                 self._take([each for each in _changes(name, batch) if each.stamp > self._after])
             if self._take_key is not None:
@@ -203,13 +208,14 @@ def _changes(name: str, records: list[Entry]) -> list[Change]:
         raise NotRestorable(f"{name} is damaged: {error}") from None
 
 
-def _batches(entries: Iterable[Entry]) -> Iterator[list[Entry]]:
-    batch: list[Entry] = []
+def in_batches(entries: Iterable[E], count_max: int, bytes_max: int) -> Iterator[list[E]]:
+    """Yield lists that end with the entry which reaches either limit. Only values' bytes count."""
+    batch: list[E] = []
     size = 0
     for entry in entries:
         batch.append(entry)
         size += len(entry[1])
-        if len(batch) == BATCH_ITEMS or size >= BATCH_BYTES:
+        if len(batch) == count_max or size >= bytes_max:
             yield batch
             batch, size = [], 0
     if batch:
