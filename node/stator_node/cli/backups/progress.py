@@ -6,11 +6,10 @@ import shutil
 import sys
 from collections import deque
 from collections.abc import Callable
-from typing import Any
 
+from stator_node.cli.backups.listing import Json
 from stator_node.cli.cluster import size
 
-Json = dict[str, Any]
 BAR_CHARACTERS = 20
 RATE_SECONDS = 30.0  # the rate is of so long
 CLEAR_LINE = "\r\x1b[K"

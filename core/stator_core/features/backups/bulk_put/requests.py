@@ -13,11 +13,10 @@ from stator_core.errors import (
     ResourceInUseException,
     ValidationException,
 )
-from stator_core.features.backups.requests.members import invalid, required_arn
+from stator_core.features.backups.requests.members import Members, invalid, required_arn
 from stator_core.features.backups.transfers.lookups import check_page, page
 from stator_core.features.backups.transfers.members import (
     PREFIX_CHARACTERS_MAX,
-    Members,
     collect_bucket,
     collect_token,
     known,

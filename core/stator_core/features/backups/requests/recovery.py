@@ -105,12 +105,17 @@ def holds(window: Window, seconds: float) -> bool:
     return times_of(window)[0] * 1000 <= in_milliseconds(seconds) <= milliseconds_of(window.latest)
 
 
-def moment_in(window: Window | None, seconds: float | None, table_name: str) -> Moment:
-    """The end of that millisecond; None: the latest."""
+def required_window(window: Window | None, table_name: str) -> Window:
     if window is None:
         raise PointInTimeRecoveryUnavailableException(
             f"Point in time recovery is not enabled for table '{table_name}'"
         )
+    return window
+
+
+def moment_in(window: Window | None, seconds: float | None, table_name: str) -> Moment:
+    """Return the moment at the end of that time's millisecond, or the latest one for None."""
+    window = required_window(window, table_name)
     if seconds is None:
         return Moment(window.timeline, window.latest)
     if not holds(window, seconds):

@@ -11,17 +11,12 @@ import math
 from typing import Final
 
 from stator_core.clock import MILLISECONDS_MAX, milliseconds_of, stamp_at
-from stator_core.errors import (
-    InvalidExportTimeException,
-    PointInTimeRecoveryUnavailableException,
-    ValidationException,
-)
+from stator_core.errors import InvalidExportTimeException, ValidationException
 from stator_core.features.backups.archive.timelines import Moment, Window
-from stator_core.features.backups.requests.members import invalid
-from stator_core.features.backups.requests.recovery import why_unsure
+from stator_core.features.backups.requests.members import Members, invalid
+from stator_core.features.backups.requests.recovery import required_window, why_unsure
 from stator_core.features.backups.transfers.members import (
     PREFIX_CHARACTERS_MAX,
-    Members,
     collect_bucket,
     collect_token,
     known,
@@ -144,10 +139,7 @@ def description(asked: Members, table: Table, now: float) -> Members:
 
 def needed(shown: Members, table: Table, window: Window | None) -> tuple[Moment, int]:
     """A description's moment, and the stamp after which its changes count; 0: a full export."""
-    if window is None:
-        raise PointInTimeRecoveryUnavailableException(
-            f"Point in time recovery is not enabled for table '{table.name}'"
-        )
+    window = required_window(window, table.name)
     period = shown.get(PERIOD)
     first = _milliseconds(period["ExportFromTime"] if period else shown["ExportTime"])
     if first // 1000 < milliseconds_of(window.earliest) // 1000:

@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from typing import Final
 
-from stator_core.features.backups.requests.members import invalid
+from stator_core.features.backups.requests.members import Members, invalid
 from stator_core.features.backups.transfers.members import (
     PREFIX_CHARACTERS_MAX,
-    Members,
     collect_bucket,
     collect_pattern,
     collect_token,

@@ -6,12 +6,11 @@ import re
 from typing import Any, Final
 
 from stator_core.errors import AccessDeniedException, ValidationException
-from stator_core.features.backups.requests.members import invalid
+from stator_core.features.backups.requests.members import Members, invalid
 from stator_core.limits import TABLE_ARN_CHARACTERS_MAX
 from stator_core.requests.members.constraints import TABLE_ARN, Violations, match_pattern
 from stator_core.requests.members.shapes import List, Shape, Structure
 
-Members = dict[str, Any]
 PREFIX_CHARACTERS_MAX: Final = 1024
 _BUCKET: Final = r"^[a-z0-9A-Z]+[\.\-\w]*[a-z0-9A-Z]+$"
 # The model's pattern takes cubic time. This one matches the same.

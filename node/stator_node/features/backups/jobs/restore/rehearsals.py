@@ -109,7 +109,7 @@ class Rehearsals:
     def _source(self, name: str) -> Table:
         """Raises DynamoDBError, also where recovery is off."""
         table = source_table(self._context.catalog.tables, name)
-        recovery.moment_in(self._archive_manager.window(table), None, name)
+        recovery.required_window(self._archive_manager.window(table), name)
         return table
 
     async def _work(self, job: RehearsalJob) -> None:
