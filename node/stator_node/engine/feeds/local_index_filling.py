@@ -1,7 +1,7 @@
 """Gives a partition its local index entries, after a large restore or import has stored its items.
 
 Nothing else writes to the partition meanwhile: clients are not served yet, and a late batch of the
-job is refused (`jobs/fill_requests.py`).
+job is refused (`jobs/sink_requests.py`).
 """
 
 from __future__ import annotations

@@ -65,13 +65,21 @@ class Backups(Feature):
         from stator_node.engine.object_store.store import open_store
         from stator_node.engine.system_partition.confirmed_objects import ConfirmedStore
         from stator_node.features.backups.archive.problems import WatchedStore
+        from stator_node.features.backups.archive.writing.pool_records import (
+            ControlRecords,
+            RecordArchiver,
+        )
 
         settings, objects = role.settings, open_store(role.settings.store)
         objects = objects and ConfirmedStore(WatchedStore(objects, role.problems), role.leadership)
         archive, self.service = make(objects)
         self.archive = archive if objects else None
         if settings.store is not None:
-            self._add_pool_records(role, archive, is_named=not settings.store.makes_keys)
+            region, label = settings.regions.own if settings.regions else None, settings.label
+            records = ControlRecords(role.archived, role.pool_key, settings.account, label, region)
+            self.service.restore_pools(records)
+            is_named = not settings.store.makes_keys
+            role.run(RecordArchiver(archive, records, is_asked_for=is_named).run)
         role.operations |= self.service.operations()
         role.run(archive.run)
         role.run(self.service.run)
@@ -83,29 +91,13 @@ class Backups(Feature):
 
             role.listeners[other_regions.MESSAGE] = receive
 
-    def _add_pool_records(
-        self, role: ControlRole, archive: ArchiveManager, *, is_named: bool
-    ) -> None:
-        from stator_node.features.backups.archive.writing.pool_records import (
-            ControlRecords,
-            RecordArchiver,
-        )
-
-        settings, label = role.settings, role.settings.label
-        region = settings.regions.own if settings.regions else None
-        records = ControlRecords(role.archived, role.pool_key, settings.account, label, region)
-        self.service.restore_pools(records)
-        role.run(RecordArchiver(archive, records, is_asked_for=is_named).run)
-
     def storage(self, role: StorageRole) -> None:
         from stator_node.features.backups.archive.node_requests import ArchiveRequests
         from stator_node.features.backups.archive.problems import WatchedStore
-        from stator_node.features.backups.jobs import fill_requests, task_requests
-        from stator_node.features.backups.jobs.transfer import bulk_requests
+        from stator_node.features.backups.jobs import sink_requests, task_requests
 
         node = role.node
-        node.items.register(fill_requests.kinds(node.room_bytes))
-        bulk_requests.register(node)
+        sink_requests.register(node)
         objects = role.objects and WatchedStore(role.objects, role.problems)
         if objects is not None:
             task_requests.register(node, objects, role.folder)

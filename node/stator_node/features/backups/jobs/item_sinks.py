@@ -6,7 +6,7 @@
                  have all of it; else nothing
     BULK_PUT     a request of `bulk_put/writes.py`
 
-`jobs/fill_requests.py` answers the first three, and `transfer/bulk_requests.py` the last.
+`sink_requests.py` answers them.
 Invariant: a batch that is written to a new table twice does no harm.
 """
 

@@ -8,29 +8,23 @@ from stator_core.engine.ingestion import sorted_runs
 from stator_core.engine.ingestion.item_batches import SizedItem
 from stator_core.engine.ingestion.sorted_runs import Run
 from stator_core.model.tables.table import Table
-from stator_node.engine.ingestion.file_sinks import FileSink, Written
+from stator_node.engine.ingestion.file_sinks import Written
 from stator_node.features.backups.jobs.item_sinks import ItemSink, Retried
+from stator_node.features.backups.jobs.tasks import TaskContext
 from stator_node.scheduler import Batches
 
 
 async def write_run(
-    sinks: tuple[FileSink | None, ItemSink],
-    table: Table,
-    run: Run,
-    batches: Batches,
-    retried: Retried,
+    context: TaskContext, table: Table, run: Run, batches: Batches, retried: Retried
 ) -> Written:
-    """All of a run: by files, or else as batches of items."""
-    by_files, by_items = sinks
+    """Write a whole run. What the file sink does not take goes through the log, in batches."""
     end, items, size = run[-1].end, 0, 0
     while run:
+        by_files = context.file_sink
         done = by_files and await retried(partial(by_files.write, table, run, batches))
-        done = done or await _write_items(by_items, table, run, batches, retried)
-        run, items, size = (
-            sorted_runs.within(run, done.end, end),
-            items + done.items,
-            size + done.size,
-        )
+        done = done or await _write_items(context.sink, table, run, batches, retried)
+        run = sorted_runs.within(run, done.end, end)
+        items, size = items + done.items, size + done.size
     return Written(end, items, size)
 
 

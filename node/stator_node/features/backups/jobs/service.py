@@ -16,6 +16,7 @@ import orjson
 
 from stator_core.engine.scheduling import Clients
 from stator_core.errors import DynamoDBError, InternalServerError, ServiceUnavailable
+from stator_core.model.tables.status import is_of_rehearsal
 from stator_node.engine.commit.storage_errors import for_client
 from stator_node.engine.ingestion.file_sinks import FileSink
 from stator_node.engine.object_store.bucket import Store, StoreFailed
@@ -110,7 +111,7 @@ class BackupService:
         return bool(
             self.jobs.any()
             or context.archive_manager.retained_points
-            or any(it.is_being_filled or it.name.endswith(it.table_id) for it in tables)
+            or any(it.is_being_filled or is_of_rehearsal(it) for it in tables)
         )
 
     def _with_jobs(self, context: BackupContext) -> Restores:

@@ -18,8 +18,9 @@ from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.object_store.bucket import Store
 from stator_node.engine.transport.frame_format import Status
 from stator_node.features.backups.archive.reading.reader import Reader
+from stator_node.features.backups.jobs.facts import Json
 from stator_node.features.backups.jobs.item_sinks import PASSES_KMS_KEYS, TASKS, ClusterSink
-from stator_node.features.backups.jobs.tasks import Json, TaskContext, TaskRunner, Work
+from stator_node.features.backups.jobs.tasks import TaskContext, TaskRunner, Work
 from stator_node.interfaces import ItemStore
 from stator_node.pending import Tasks, when_cancelled
 

@@ -23,6 +23,7 @@ from stator_node.engine.ingestion.file_sinks import FileSink
 from stator_node.engine.object_store.bucket import Store
 from stator_node.engine.storage.worker.range_walks import Walker
 from stator_node.features.backups.archive.reading.reader import Reader
+from stator_node.features.backups.jobs.facts import Json
 from stator_node.features.backups.jobs.item_sinks import ItemSink
 from stator_node.features.backups.jobs.jobs import AnyJob, Job, with_retries
 from stator_node.pending import wait_until_set
@@ -30,8 +31,6 @@ from stator_node.pending import wait_until_set
 STEP_BYTES = 4 << 20  # as a slice of a base
 ANSWER_SECONDS = 1.0
 UNASKED_SECONDS = 30.0
-
-Json = dict[str, Any]
 
 
 @dataclass(frozen=True, slots=True)

@@ -21,12 +21,10 @@ from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.ingestion import file_sinks
 from stator_node.features.backups.archive.reading.reader import Reader
-from stator_node.features.backups.jobs.facts import (
-    TaskFacts,
-)
+from stator_node.features.backups.jobs.facts import Json, TaskFacts
 from stator_node.features.backups.jobs.item_sinks import TASKS
 from stator_node.features.backups.jobs.jobs import FOR_TURN, AnyJob
-from stator_node.features.backups.jobs.tasks import ANSWER_SECONDS, Json, Step, TaskRunner
+from stator_node.features.backups.jobs.tasks import ANSWER_SECONDS, Step, TaskRunner
 
 if TYPE_CHECKING:
     from stator_node.engine.cluster_client.view import ClusterView, NodeView

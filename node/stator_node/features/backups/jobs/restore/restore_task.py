@@ -18,12 +18,10 @@ from stator_core.features.backups.archive.timelines import Moment
 from stator_core.model.tables.table import from_json
 from stator_node.engine.ingestion import file_sinks
 from stator_node.features.backups.jobs import tasks
-from stator_node.features.backups.jobs.facts import (
-    RestoreTask,
-)
+from stator_node.features.backups.jobs.facts import Json, RestoreTask
 from stator_node.features.backups.jobs.jobs import with_retries
 from stator_node.features.backups.jobs.run_writing import write_run
-from stator_node.features.backups.jobs.tasks import Json, Step, TaskContext
+from stator_node.features.backups.jobs.tasks import Step, TaskContext
 from stator_node.scheduler import Batches
 
 
@@ -39,7 +37,7 @@ async def _by_files(
 ) -> AsyncGenerator[Step]:
     """Each run is a step."""
     table, retried = from_json(task.facts["table"]), partial(with_retries, task)
-    sinks, items, size = (context.file_sink, context.sink), progress["items"], progress["size"]
+    items, size = progress["items"], progress["size"]
     run: list[Piece] = []
     async with (
         context.reader.state(Moment(*task.facts["moment"]), *task.facts["share"]) as state,
@@ -48,7 +46,7 @@ async def _by_files(
         async for piece in pieces:
             run.append(piece.for_table(table.identifier))
             if piece.end == state.end or sum(each.size for each in run) >= file_sinks.RUN_BYTES:
-                written = await write_run(sinks, table, run, batches, retried)
+                written = await write_run(context, table, run, batches, retried)
                 items, size, run = items + written.items, size + written.size, []
                 if piece.end < state.end:
                     yield Step(progress_of(items, size, False, piece.end.hex()))

@@ -13,7 +13,7 @@ from __future__ import annotations
 import asyncio
 import math
 from collections import Counter
-from collections.abc import AsyncGenerator, AsyncIterator
+from collections.abc import AsyncGenerator
 from contextlib import aclosing
 from functools import partial
 from typing import Final, NamedTuple
@@ -38,12 +38,10 @@ from stator_node.features.backups.files import reading
 from stator_node.features.backups.files.ion_records import IonRecords
 from stator_node.features.backups.files.json_records import JsonRecords
 from stator_node.features.backups.jobs import tasks
-from stator_node.features.backups.jobs.facts import (
-    BulkPutTask,
-)
+from stator_node.features.backups.jobs.facts import BulkPutTask, Json
 from stator_node.features.backups.jobs.jobs import with_retries
-from stator_node.features.backups.jobs.tasks import Json, Step, TaskContext
-from stator_node.features.backups.jobs.transfer import transfers
+from stator_node.features.backups.jobs.tasks import Step, TaskContext
+from stator_node.features.backups.jobs.transfer.transfers import InputObject
 from stator_node.item_files.rows import Row
 from stator_node.scheduler import Batches
 
@@ -86,15 +84,15 @@ async def steps(context: TaskContext, task: BulkPutTask, progress: Json) -> Asyn
             for read in batch:
                 tally.add(read, next(outcomes) if read.put else Outcome(0, {}, read.fault))
                 if tally.found_size >= tasks.STEP_BYTES:
-                    yield tally.step(source.bytes_read)
+                    yield tally.step(source.input.bytes_read)
                     marks = source.marks(tally.rows)
             await pacing.give_way()
             await asyncio.sleep(due_at - now())
             if now() - told_at >= STEP_SECONDS and not tally.is_stopped:
-                yield tally.step(source.bytes_read)
+                yield tally.step(source.input.bytes_read)
                 told_at, marks = now(), source.marks(tally.rows)
             pacing.begin()
-    yield tally.step(source.bytes_read, is_done=True)
+    yield tally.step(source.input.bytes_read, is_done=True)
 
 
 class _Source:
@@ -104,11 +102,10 @@ class _Source:
         table = from_json(task.facts["table"])
         self.table = table.changed(local_indexes=(), global_indexes=())
         self._copies = 1 + len(table.indexes) - len(table.vector_indexes)
-        self.bytes_read = 0
         self._asked = task.facts["shown"][INPUT]
-        self._bucket = context.store.bucket(self._asked["S3Bucket"])
         self._operation = task.name
-        self._name, _, self._etag = task.facts["object"]
+        name, _, etag = task.facts["object"]
+        self.input = InputObject(context.store, self._asked["S3Bucket"], name, etag)
         self._passed_over = passed_over
         self._index = -1
         # A supervisor of the first release with bulk puts names no series.
@@ -127,7 +124,8 @@ class _Source:
         reader = IonRecords() if self._asked["InputFormat"] == "ION" else JsonRecords()
         batch: list[_Read] = []
         size = units = conditions = 0
-        async for read in reading.checked_rows(self._chunks(), self._asked, reader, self._read):
+        chunks = self.input.chunks()
+        async for read in reading.checked_rows(chunks, self._asked, reader, self._read):
             if read is None:
                 continue
             batch.append(read)
@@ -150,12 +148,6 @@ class _Source:
         if batch:
             yield batch
 
-    async def _chunks(self) -> AsyncIterator[bytes]:
-        with transfers.asking_a_clients_bucket():
-            async for chunk in self._bucket.read(self._name, self._etag):
-                self.bytes_read += len(chunk)
-                yield chunk
-
     def _read(self, row: Row) -> _Read | None:
         """None: an earlier attempt has told of it."""
         self._index += 1
@@ -175,7 +167,7 @@ class _Source:
         if request.condition is None:
             record = {"Item": request.item}
         key = keys.item_key(table, request.item)
-        name = writes.name_of(self._operation, self._name, self._index)
+        name = writes.name_of(self._operation, self.input.name, self._index)
         return _Read(Put(key, request, record, name, self._position(self._index)))
 
 

@@ -18,12 +18,9 @@ from stator_core.features.backups.transfers.export_table import PERIOD
 from stator_node.engine.object_store.bucket import Store
 from stator_node.features.backups.files import export_lines
 from stator_node.features.backups.files.writing import DataFile, ExportFiles
-from stator_node.features.backups.jobs.facts import (
-    ExportTask,
-    TransferJob,
-)
+from stator_node.features.backups.jobs.facts import ExportTask, Json, TransferJob
 from stator_node.features.backups.jobs.jobs import with_retries
-from stator_node.features.backups.jobs.tasks import Json, Step, TaskContext
+from stator_node.features.backups.jobs.tasks import Step, TaskContext
 from stator_node.features.backups.jobs.transfer import transfers
 from stator_node.scheduler import running_scheduler
 

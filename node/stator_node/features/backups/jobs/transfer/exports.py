@@ -12,13 +12,10 @@ from functools import partial
 from typing import Final
 
 from stator_core.engine.scheduling import WorkClass
-from stator_core.errors import (
-    ExportConflictException,
-    ExportNotFoundException,
-    TableNotFoundException,
-)
+from stator_core.errors import ExportConflictException, ExportNotFoundException
 from stator_core.features.access.authorization import requester
 from stator_core.features.backups.archive.timelines import RetainedPoint
+from stator_core.features.backups.requests.members import not_found
 from stator_core.features.backups.transfers import export_table, lookups
 from stator_core.features.backups.transfers.export_table import PERIOD
 from stator_core.features.backups.transfers.members import table_name_in
@@ -72,7 +69,7 @@ class Exports:
         job = transfers.with_token(others, asked.setdefault("ClientToken", str(uuid.uuid4())), now)
         if job is None:
             if table is None or table.shown_status in ("CREATING", "DELETING"):
-                raise TableNotFoundException(f"Table not found: {asked['TableArn']}")
+                raise not_found(asked["TableArn"])
             shown = export_table.description(asked, table, now)
             moment, since = export_table.needed(shown, table, context.archive_manager.window(table))
             transfers.check_job_limit(others, EXPORTS_MAX)

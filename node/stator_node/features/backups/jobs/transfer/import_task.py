@@ -9,7 +9,7 @@ start and passes over those, so each row counts once.
 
 from __future__ import annotations
 
-from collections.abc import AsyncGenerator, AsyncIterator
+from collections.abc import AsyncGenerator
 from functools import partial
 
 import orjson
@@ -21,12 +21,10 @@ from stator_core.model.keys.keys import item_key
 from stator_core.model.tables.table import from_json
 from stator_node.features.backups.files.reading import rows_of
 from stator_node.features.backups.jobs import tasks
-from stator_node.features.backups.jobs.facts import (
-    ImportTask,
-)
+from stator_node.features.backups.jobs.facts import ImportTask, Json
 from stator_node.features.backups.jobs.jobs import with_retries
-from stator_node.features.backups.jobs.tasks import Json, Step, TaskContext
-from stator_node.features.backups.jobs.transfer import transfers
+from stator_node.features.backups.jobs.tasks import Step, TaskContext
+from stator_node.features.backups.jobs.transfer.transfers import InputObject
 from stator_node.scheduler import Batches
 
 STEP_ROWS = 4_000
@@ -34,23 +32,18 @@ STEP_ROWS = 4_000
 
 async def steps(context: TaskContext, task: ImportTask, progress: Json) -> AsyncGenerator[Step]:
     shown, table = task.facts["shown"], from_json(task.facts["table"])
-    rows = bytes_read = batch_rows = batch_size = step_size = 0
+    source = InputObject.of_import(context.store, task.facts, task.facts["object"])
+    rows = batch_rows = batch_size = step_size = 0
     told, batches = progress["rows"], Batches(WorkClass.JOBS, context.clients)
     batch: dict[bytes, SizedItem] = {}
     wrong: list[tuple[int, int, str, bool]] = []
-
-    async def chunks() -> AsyncIterator[bytes]:
-        nonlocal bytes_read
-        async for chunk in transfers.read_object(context.store, task.facts, task.facts["object"]):
-            bytes_read += len(chunk)
-            yield chunk
 
     async def write_batch() -> None:
         if batch:
             await with_retries(task, partial(context.sink.write, table, sorted(batch.values())))
             batch.clear()
 
-    async for row in rows_of(chunks(), shown, table):
+    async for row in rows_of(source.chunks(), shown, table):
         if rows >= told and row.item is None:
             wrong.append((rows, row.line, row.fault, row.ends_file))
         elif rows >= told and row.item is not None:
@@ -62,8 +55,8 @@ async def steps(context: TaskContext, task: ImportTask, progress: Json) -> Async
             await write_batch()
             step_size, batch_rows, batch_size = step_size + batch_size, 0, 0
             if rows - told >= STEP_ROWS or step_size >= tasks.STEP_BYTES:
-                yield Step({"rows": rows, "bytes_read": bytes_read, "is_done": False}, wrong)
+                yield Step({"rows": rows, "bytes_read": source.bytes_read, "is_done": False}, wrong)
                 told, wrong, step_size = rows, [], 0
             await batches.give_way()
     await write_batch()
-    yield Step({"rows": max(rows, told), "bytes_read": bytes_read, "is_done": True}, wrong)
+    yield Step({"rows": max(rows, told), "bytes_read": source.bytes_read, "is_done": True}, wrong)

@@ -13,7 +13,7 @@ start and passes over those, so each row counts once.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncGenerator, AsyncIterator, Iterator
+from collections.abc import AsyncGenerator, Iterator
 from contextlib import aclosing, closing
 from functools import partial
 from typing import Final, NamedTuple
@@ -25,21 +25,18 @@ from stator_node.engine.ingestion.spilled_items import SpilledItems
 from stator_node.engine.storage.worker.range_walks import ALWAYS_WORTH_A_WORKER, Steps
 from stator_node.features.backups.files import portions, reading
 from stator_node.features.backups.files.portions import Parsed, WrongRow
-from stator_node.features.backups.jobs.facts import (
-    ImportTask,
-)
+from stator_node.features.backups.jobs.facts import ImportTask, Json
 from stator_node.features.backups.jobs.jobs import with_retries
 from stator_node.features.backups.jobs.run_writing import write_run
-from stator_node.features.backups.jobs.tasks import Json, Step, TaskContext
-from stator_node.features.backups.jobs.transfer import transfers
+from stator_node.features.backups.jobs.tasks import Step, TaskContext
+from stator_node.features.backups.jobs.transfer.transfers import InputObject
 from stator_node.features.backups.jobs.workers import TASKS_MAX
 from stator_node.scheduler import Batches
 
 WORK: Final = "large-import"
 PORTION_CHARACTERS = 1 << 20
-SORTED_BYTES_MAX = (
-    8 << 30
-)  # in one step. A bucket then has 8 MB, and the blocks' offsets take 4 MB.
+# In one step. A bucket then has 8 MB, and the blocks' offsets take 4 MB.
+SORTED_BYTES_MAX = 8 << 30
 
 
 class Read(NamedTuple):
@@ -65,7 +62,7 @@ async def steps(context: TaskContext, task: ImportTask, progress: Json) -> Async
                     parsed: Parsed = await retried(source.next_portion)
                     spilled.add_encoded(parsed.buckets)
                     before = found.pop().wrong if found and found[-1].object == number else []
-                    reached = number, source.rows, source.bytes_read, source.is_read
+                    reached = number, source.rows, source.input.bytes_read, source.is_read
                     found.append(Read(*reached, before + parsed.wrong))
                     if (
                         await _is_full(context, spilled)
@@ -73,8 +70,7 @@ async def steps(context: TaskContext, task: ImportTask, progress: Json) -> Async
                         or sum(len(each.wrong) for each in found) >= portions.WRONG_ROWS_MAX
                     ):
                         while run := await spilled.take_run(file_sinks.RUN_BYTES):
-                            sinks = context.file_sink, context.sink
-                            await write_run(sinks, table, run, batches, retried)
+                            await write_run(context, table, run, batches, retried)
                             del run  # Else two would be in memory.
                         for some in _in_answers(found):
                             yield Step(_progress_after(some[-1], count), [*map(list, some)])
@@ -123,9 +119,9 @@ class _Object:
         batches: Batches,
     ) -> None:
         self._context, self._facts, self._table, self._batches = context, task.facts, table, batches
-        self._name = task.facts["objects"][number]
+        self.input = InputObject.of_import(context.store, task.facts, task.facts["objects"][number])
         self._portions: AsyncGenerator[Parsed] | None = None
-        self.rows, self.bytes_read, self.is_read = rows, 0, False
+        self.rows, self.is_read = rows, False
 
     async def next_portion(self) -> Parsed:
         """After a failure it begins the object anew, so the step keeps all that it has gathered."""
@@ -148,7 +144,7 @@ class _Object:
         shown, described = self._facts["shown"], self._facts["table"]
         reader, rows, size = reading.format_of(shown, self._table), 0, 0
         texts: list[reading.Text] = []
-        async for text in reading.texts_of(self._chunks(), shown):
+        async for text in reading.texts_of(self.input.chunks(), shown):
             texts.append(text)
             size += len(text.content)
             while texts and (size >= PORTION_CHARACTERS or text.is_last):
@@ -165,12 +161,6 @@ class _Object:
         if walker.has_worker(ALWAYS_WORTH_A_WORKER):
             return await walker.compute(portion, ALWAYS_WORTH_A_WORKER, WorkClass.JOBS, clients)
         return await asyncio.to_thread(_result_of, portion())  # One long row may take a second.
-
-    async def _chunks(self) -> AsyncIterator[bytes]:
-        self.bytes_read = 0
-        async for chunk in transfers.read_object(self._context.store, self._facts, self._name):
-            self.bytes_read += len(chunk)
-            yield chunk
 
 
 def _result_of(portion: Steps[Parsed]) -> Parsed:

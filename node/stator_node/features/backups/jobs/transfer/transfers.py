@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import AsyncIterator, Iterator
 from contextlib import contextmanager
+from dataclasses import dataclass
 from typing import Final, TypeVar
 
 from stator_core.errors import LimitExceededException, ValidationException
@@ -63,15 +64,31 @@ def asking_a_clients_bucket() -> Iterator[None]:
         raise TransferFailed("S3RequestRefused", str(error)) from None
 
 
-async def read_object(store: Store, facts: ImportTaskFacts, name: str) -> AsyncIterator[bytes]:
-    """Yield an import's object in parts. Raises TransferFailed if it is not the one listed.
+@dataclass(slots=True)
+class InputObject:
+    """An object that an import or a bulk put reads. `bytes_read` counts the latest reading."""
 
-    A later try passes over the rows that were counted, so it would mix two versions of a file.
-    """
-    with asking_a_clients_bucket():
-        bucket = store.bucket(facts["shown"]["S3BucketSource"]["S3Bucket"])
-        async for chunk in bucket.read(name, facts.get("etags", {}).get(name, "")):
-            yield chunk
+    store: Store
+    bucket: str
+    name: str
+    etag: str
+    bytes_read: int = 0
+
+    @classmethod
+    def of_import(cls, store: Store, facts: ImportTaskFacts, name: str) -> InputObject:
+        bucket = facts["shown"]["S3BucketSource"]["S3Bucket"]
+        return cls(store, bucket, name, facts.get("etags", {}).get(name, ""))
+
+    async def chunks(self) -> AsyncIterator[bytes]:
+        """Yield the object from its start. Raises TransferFailed if it is not the one listed.
+
+        A later try passes over the rows that were counted, so it would mix two versions of a file.
+        """
+        self.bytes_read = 0
+        with asking_a_clients_bucket():
+            async for chunk in self.store.bucket(self.bucket).read(self.name, self.etag):
+                self.bytes_read += len(chunk)
+                yield chunk
 
 
 def check_allowed(refusal: str | None) -> None:

@@ -1,6 +1,7 @@
-"""Handles a partition's requests while a restore or an import fills its table.
+"""Answers the requests of `item_sinks.py` at the leader of a partition.
 
-Invariant: once the table serves clients, a late copy of a batch is refused.
+A bulk put respects the partition's range and locks, as a client's write does. Invariant: once a new
+table serves clients, a late copy of a batch of its restore or import is refused.
 """
 
 from __future__ import annotations
@@ -14,6 +15,7 @@ from stator_core.engine.full_disk import check_disk_space
 from stator_core.engine.ingestion import item_batches
 from stator_core.engine.partitions.state import LOCAL_INDEXES, PartitionState, place_key
 from stator_core.errors import ResourceNotFoundException
+from stator_core.features.backups.bulk_put import writes as bulk_writes
 from stator_core.model.keys import keys
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.operation_codes import OperationCode
@@ -22,17 +24,46 @@ from stator_node.engine.feeds.feed_maintenance import has_delivered
 from stator_node.engine.operations.items import Answer
 from stator_node.engine.operations.key_guard import KeyGuard
 from stator_node.engine.replicas.hosted_replica import HostedReplica
+from stator_node.engine.storage_node.node import Node
+from stator_node.engine.storage_node.requests.item_requests import served_table
 from stator_node.engine.storage_node.requests.partition_requests import OfBytes, RequestKinds
-from stator_node.features.backups.jobs.item_sinks import load, put_all
+from stator_node.features.backups.jobs.item_sinks import (
+    BULK_PUTS,
+    NAMES_ALL_RECORDS,
+    load,
+    put_all,
+    put_in_use,
+)
 
 
-def kinds(free_bytes: Callable[[], int]) -> RequestKinds:
-    """For `PartitionRequests.register`."""
+def register(node: Node) -> None:
     reads, writes = (OperationCode.IS_INDEXED,), (OperationCode.LOAD, OperationCode.FILL)
-    return RequestKinds(partial(_of, free_bytes), reads, writes, in_steps=writes)
+    of_new = partial(_of_new_table, node.room_bytes)
+    node.items.register(RequestKinds(of_new, reads, writes, in_steps=writes))
+    puts = (OperationCode.BULK_PUT,)
+    of_served = partial(_of_served_table, node)
+    node.items.register(RequestKinds(of_served, writes=puts, in_steps=puts))
+    node.requests.reported[BULK_PUTS] = node.requests.reported[NAMES_ALL_RECORDS] = lambda: 1
 
 
-def _of(
+def _of_served_table(
+    node: Node, hosted: HostedReplica, executor: ItemExecutor, guard: KeyGuard
+) -> dict[int, OfBytes]:
+    def put(body: bytes) -> Answer:
+        check_disk_space(node.room_bytes())
+        table = served_table(hosted)()
+        request = bulk_writes.decode(table, body)
+        assert hosted.state is not None
+        start = hosted.state.descriptor.range.start
+        if (disk := executor.disk_reads).is_checking:
+            disk.need(bulk_writes.reads_of(table, request, place_key(table.identifier, start)))
+        guard.check_all([each.key for each in request.puts])
+        return put_in_use(executor, table, request, start)
+
+    return {OperationCode.BULK_PUT: put}
+
+
+def _of_new_table(
     free_bytes: Callable[[], int], hosted: HostedReplica, executor: ItemExecutor, guard: KeyGuard
 ) -> dict[int, OfBytes]:
     def state() -> PartitionState:
