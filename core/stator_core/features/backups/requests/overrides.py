@@ -54,7 +54,7 @@ def collect(violations: Violations, body: Members) -> None:
 
 
 def definition(source: Table, body: Members) -> Members:
-    """Raises ValidationException."""
+    """Return the CreateTable request for a restore's target. Raises ValidationException."""
     asked, shown, features = _asked(body), description(source), features_of(source)
     override = asked.get("BillingMode")
     mode = override or source.billing_mode

@@ -30,14 +30,14 @@ POINT_SHAPE = Structure("RestoreTableToPointInTimeInput", POINT | TARGET)
 
 
 def parse_from_backup(body: Members) -> str:
-    """The backup's ARN."""
+    """Check RestoreTableFromBackup, and return the backup's ARN."""
     check(body, BACKUP_SHAPE)
     _of_target(body).raise_any()
     return backup.parse_arn(body)
 
 
 def parse_to_point(body: Members, account: str, region: str) -> tuple[str, float | None]:
-    """The source's name, and the time; None: the latest."""
+    """Return the source's name and the time to restore to, which is None for the latest."""
     check(body, POINT_SHAPE)
     violations = _of_target(body)
     name, arn, at = map(body.get, ("SourceTableName", "SourceTableArn", "RestoreDateTime"))

@@ -38,7 +38,10 @@ def parse(body: Members) -> RestoreAll:
 
 
 def with_settings(filled: Table, source: Table, now: float) -> Table:
-    """Once it has its items, so that its stream does not show them, and before it is served."""
+    """Give a restored table its source's settings.
+
+    Call this before the table is served, but after it is filled, so its stream shows no items.
+    """
     label = None if source.stream_view is None else stream_label(now)
     had = {each.name: each for each in source.global_indexes}
     indexes = tuple(

@@ -35,22 +35,22 @@ class BackupContext:
     store: Store
     reader: Reader
     jobs: Jobs
-    filling: TableLoader
+    loader: TableLoader
     workers: Workers
     clock: Clock
 
     def window(self, table: Table) -> Window | None:
-        """What clients may restore of a table; None: it has no recovery."""
+        """Return the times to which clients may restore a table, or None if recovery is off."""
         return self.life.rules.restorable(self.archive_manager.window(table), self.clock.now())
 
     def archive_obstacle(self) -> str:
-        """Why a retained point is not whole yet."""
+        """Return why the archive does not have all of a retained point yet."""
         status = self.archive_manager.status()
         cause = status["trouble"]["message"] if status["trouble"] else status["awaited"]
         return f"{FOR_ARCHIVE}: {cause}" if cause else FOR_ARCHIVE
 
     async def until_whole(self, job: AnyJob, point_name: str) -> RetainedPoint:
-        """The job says meanwhile why it waits. Raises NotRestorable."""
+        """Wait for a point to be whole, with the reason in `waits_for`. Raises NotRestorable."""
         whole, obstacle = (
             asyncio.create_task(self.archive_manager.until_whole(point_name)),
             job.waits_for,

@@ -56,16 +56,16 @@ Retried = Callable[[Callable[[], Awaitable[Any]]], Awaitable[Any]]  # as `jobs.w
 
 
 class ItemSink(Protocol):
-    """All raise DynamoDBError."""
+    """Where a task writes its items. Every method raises DynamoDBError."""
 
     async def write(self, table: Table, items: Sequence[SizedItem]) -> None:
-        """Durable on return. The keys are in order, and of any one table."""
+        """Write to a new table, durably. The keys are in order, and may be of another table."""
 
     async def is_indexed(self, table: Table) -> bool:
         """Whether the global indexes have all that was written."""
 
     async def put(self, table: Table, request: Request, retried: Retried) -> list[Outcome]:
-        """To a table in use, durable on return. Only a part that has failed is `retried`."""
+        """Write to a table in use, durably. Only a part that has failed is `retried`."""
 
     async def mark(self, table: Table, marks: Sequence[bytes]) -> None:
         """Store these marks of series in every partition of the table."""
@@ -165,7 +165,7 @@ class ClusterSink:
             raise ServiceUnavailable(LOCKED) from None
 
     def _parts(self, table: Table, items: Sequence[Keyed]) -> Iterator[Sequence[Keyed]]:
-        """By the partitions that seem to hold them."""
+        """Divide sorted items by the partitions that hold them, as far as the view knows."""
         while items:
             partition = self._partition_calls.view.partition_of(table.identifier, _place(items[0]))
             count = bisect_left(items, partition.range.end if partition else HASH_SPACE, key=_place)
@@ -195,7 +195,7 @@ class ClusterSink:
 
 
 def load(executor: ItemExecutor, table: Table, items: Sequence[SizedItem]) -> Pending[bytes]:
-    """Only what an index needs is parsed. Raises, or fails with, DynamoDBError."""
+    """Write a batch, parsing it only if indexes need that. Raises or fails with DynamoDBError."""
     if not table.is_plain:
         return put_all(executor, table, [orjson.loads(item) for _, item, _ in items])
     commit, identifier = executor.commit, table.identifier
@@ -205,7 +205,7 @@ def load(executor: ItemExecutor, table: Table, items: Sequence[SizedItem]) -> Pe
 
 
 def put_all(executor: ItemExecutor, table: Table, items: list[Item]) -> Pending[bytes]:
-    """Unchecked: an item that is older than an index may have a key of the wrong type for it."""
+    """Write items unchecked: one that is older than an index may not fit that index's key."""
     if executor.disk_reads.is_checking:
         executor.disk_reads.need(_reads_of(table, items))
     puts = [(table, PutItem(table.name, each, item_size(each))) for each in items]

@@ -49,6 +49,7 @@ FOR_ARCHIVE = "the archive does not have all of that moment yet"
 # Of `failure`.
 CANCELLED = "it was cancelled"
 OVERDUE = "it has waited too long"
+# Errors that may pass by themselves, so the work is tried again.
 PASSING = (
     StoreFailed,
     StorageFailed,
@@ -62,7 +63,7 @@ PASSING = (
 
 @dataclass(slots=True)
 class Job(Generic[F_co]):
-    """`facts.py` has the types of `facts`. Times are epoch seconds. `waits_for`: the obstacle."""
+    """A job's record. Times are epoch seconds, and `waits_for` says why it is held up."""
 
     kind: str
     name: str
@@ -86,7 +87,7 @@ class Kind(NamedTuple, Generic[F]):
 
 
 async def with_retries(job: AnyJob, step: Callable[[], Awaitable[T]]) -> T:
-    """Take a step again and again while it meets what may pass."""
+    """Repeat a step while it raises one of `PASSING`, with that error in `job.waits_for`."""
     pauses = doubling_pauses(PAUSE_SECONDS_MIN, PAUSE_SECONDS_MAX)
     while True:
         try:
@@ -137,9 +138,9 @@ class Jobs:
                 self._interrupted.append(job)
 
     def register(self, kind: Kind[F], work: Callable[[Job[F]], Awaitable[None]]) -> None:
-        """A job ends, and is saved, when its work returns; that may have set `failure`.
+        """Set the work of a kind. Its job ends when the work returns, which may have set `failure`.
 
-        Work that raises one of PASSING is begun again. Any other exception is its failure.
+        Work that raises one of PASSING is begun again. Any other exception fails the job.
         """
         self._works[kind.name] = work
 
@@ -179,7 +180,7 @@ class Jobs:
             self._saved[key] = facts
 
     def save_part(self, job: AnyJob, name: str, part: object) -> None:
-        """Durable with the next `save`. Raises StorageFailed."""
+        """Store a part of a job. It is durable after the next `save`. Raises StorageFailed."""
         key, payload = _parts_of(job) + name.encode(), orjson.dumps(part)
         self._write([(key, item_format.encode(key, payload, len(payload), 0))], sync=False)
 
@@ -228,7 +229,7 @@ class Jobs:
             task.cancel()
 
     def fail(self, job: AnyJob, why: str) -> None:
-        """Break its work off, and begin it again to clear up. Raises StorageFailed."""
+        """Fail a job, and restart its work so that it clears up. Raises StorageFailed."""
         self.save(replace(job, failure=why))
         job.failure, job.waits_for = why, None
         for task in [task for task, its in self._tasks.items() if its is job]:

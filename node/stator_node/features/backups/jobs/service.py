@@ -73,9 +73,10 @@ class BackupService:
         walker: Walker | None = None,
         file_sink: FileSink | None = None,
     ) -> None:
-        """Before `TableLifecycle.resume`. `records` holds the catalog. `store` None: no archive.
+        """Call this before `TableLifecycle.resume`. Without `store` there is no archive.
 
-        Tasks that run here give way to the clients whose units `consumed` counts.
+        `records` holds the catalog. Tasks that run here give way to the clients whose units
+        `consumed` counts.
         """
         self._lifecycle = lifecycle
         self._scan = scan
@@ -138,7 +139,7 @@ class BackupService:
         for each in (restores, own, exports, Imports(context), bulk_puts, rehearsals):
             self._operations |= each.operations()
         self._chores += (restores.release_ended, exports.release_orphans, rehearsals.clear_away)
-        self._chores += (partial(context.filling.clear_orphans, self.jobs), bulk_puts.release_ended)
+        self._chores += (partial(context.loader.clear_orphans, self.jobs), bulk_puts.release_ended)
         self._add_pool_restores()
         return restores
 

@@ -183,7 +183,7 @@ def token_of(body: Members) -> str:
 
 
 def _running(job: AnyJob) -> Members:
-    """`Id` is what cancels it: an ARN, a table's name, or the owner of a pool."""
+    """Describe a running job. `Id` is what cancels it: an ARN, a table, or a pool's owner."""
     said = None
     if POOL_RESTORE.includes(job):
         name, identifier = "*", job.name

@@ -97,7 +97,7 @@ class TableBackups:
         return [each for each in unfinished if not self._archive_manager.failure_of(each.pin.name)]
 
     async def end_overdue(self) -> None:
-        """Not of a table that is being deleted: its items would then go without their backup."""
+        """Fail overdue backups, except a deleted table's: its items would go without them."""
         now, waiting = asyncio.get_running_loop().time(), self.waiting()
         self._waiting_since = {each.arn: self._waiting_since.get(each.arn, now) for each in waiting}
         deleted = {table.table_id for table in self._tables.values() if table.status == "DELETING"}

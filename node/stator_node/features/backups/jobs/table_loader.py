@@ -33,7 +33,7 @@ FOR_DELETION = "its table is being deleted"
 
 
 def shares_for(items: int, size: int, workers: int) -> int:
-    """Not many more than workers: each share reads all the segments after its base."""
+    """Return a job's number of shares: few, since each reads all the segments after its base."""
     from stator_core.engine.placement.first_partitions import partitions_for
     from stator_core.engine.placement.readiness import power_of_two
 
@@ -41,7 +41,7 @@ def shares_for(items: int, size: int, workers: int) -> int:
 
 
 class TableLoader:
-    """What changes the catalog raises StorageFailed, and may be done again."""
+    """Methods that change the catalog raise StorageFailed, and are safe to call again."""
 
     def __init__(
         self, catalog: Catalog, lifecycle: TableLifecycle, sink: ItemSink, workers: Workers
@@ -52,7 +52,7 @@ class TableLoader:
         self._sink = sink
 
     def check(self, body: dict[str, Any], caller: Caller) -> Table:
-        """The table that CreateTable's `body` would give. Raises what CreateTable raises."""
+        """Return the table that this CreateTable would make. Raises what CreateTable raises."""
         return self._lifecycle.prepare("CreateTable", body, caller).after
 
     def begin(
@@ -62,19 +62,19 @@ class TableLoader:
         caller: Caller,
         summary: dict[str, Any] | None = None,
     ) -> Table:
-        """Make it, without partitions. `summary` is its RestoreSummary."""
+        """Create the job's table, still without partitions. `summary` is its RestoreSummary."""
         table = self._lifecycle.new_table(body, caller)
         table = table.changed(table_id=job.facts["table_id"], fill=Fill(summary, partitions=0))
         self._lifecycle.save(table)
         return table
 
     def table_of(self, job: FillJob) -> Table | None:
-        """In whatever state it is: see `Table.is_being_filled`."""
+        """Return the job's table in any state, or None. See `Table.is_being_filled`."""
         desired = job.facts["table_id"]
         return next((t for t in self._catalog.tables.values() if t.table_id == desired), None)
 
     def divide(self, job: FillJob, *, size: int, items: int = 0) -> int:
-        """Have a cluster make partitions for about so much, once. Returns how many shares suit."""
+        """Give the table partitions for about this size, once. Return the number of shares."""
         from stator_core.engine.placement.first_partitions import partitions_for
 
         table, workers = self.table_of(job), self._workers.count
@@ -96,7 +96,7 @@ class TableLoader:
             await asyncio.sleep(LOOK_SECONDS)
 
     async def abandon(self, job: FillJob) -> None:
-        """Return when the table is gone. One that was finished stays."""
+        """Delete the job's table and wait until it is gone, unless it was already filled."""
         while (table := self.table_of(job)) is not None:
             if table.is_being_filled:
                 self.delete(table)
@@ -106,7 +106,7 @@ class TableLoader:
             await asyncio.sleep(LOOK_SECONDS)
 
     async def clear_orphans(self, jobs: Jobs) -> None:
-        """Take away the tables that nobody fills any more."""
+        """Delete the unfinished tables whose job has ended or is lost."""
         desired = {job.facts.get("table_id") for job in jobs.running()}
         for table in list(self._catalog.tables.values()):
             # Another Region fills a replica.

@@ -55,7 +55,7 @@ def works() -> dict[str, Work]:
 def reader_of(
     store: Store, scratch: Path | None, beside: ItemStore, reserve_bytes: Callable[[], int]
 ) -> Reader:
-    """Its scratch files are encrypted if the store `beside` them is."""
+    """Make a process's reader. Its scratch files are encrypted if the store `beside` them is."""
     if scratch is not None:
         shutil.rmtree(scratch, ignore_errors=True)  # what a killed process has left
     cipher = getattr(beside, "scratch_cipher", None)

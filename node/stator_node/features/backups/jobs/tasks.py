@@ -46,7 +46,7 @@ class TaskContext:
 
 
 class Step(NamedTuple):
-    """`progress` has `is_done`, and all that is needed to go on. `found` is told once."""
+    """A step's result. `progress` has `is_done` and all needed to go on. `found` comes once."""
 
     progress: Json
     found: Any = None
@@ -64,7 +64,10 @@ class TaskRunner:
         self._running: dict[tuple[Any, ...], _Running] = {}
 
     async def answer(self, request: Json, reader: Reader | None = None) -> Json:
-        """Within `ANSWER_SECONDS`. `reader`: of another archive. Raises what ends the task."""
+        """Answer within `ANSWER_SECONDS`, or raise what has failed the task.
+
+        `reader` replaces the own one, for a source in another Region.
+        """
         key, facts, progress = tuple(request["id"]), request["facts"], request["progress"]
         running = self._running.get(key)
         if running is None or running.task.facts != facts or not running.goes_on_from(progress):
@@ -97,7 +100,7 @@ class _Running:
         self._working = asyncio.create_task(self._run())
 
     def goes_on_from(self, progress: Json) -> bool:
-        """Whether that is what the present step began with, or now the next one does."""
+        """Return whether the task can go on from there. Its last result starts the next step."""
         if isinstance(self._outcome, Step) and self._outcome.progress == progress:
             self._began_at, self._outcome = progress, None
             self._has_outcome.clear()

@@ -42,9 +42,10 @@ NO_NODE = "no storage node answers"
 
 @dataclass(frozen=True, slots=True)
 class Task:
-    """It writes to the table `fills`, from the hash `place` on. `reader`: of another Region.
+    """One share of a job. If it writes, `fills` is its table's identifier, `place` its first hash.
 
-    Nodes get it only while all of them have the member `needs` in their reports.
+    `reader` is set for a source in another Region. Storage nodes get the task only while all of
+    them have the member `needs` in their reports.
     """
 
     share: int
@@ -66,7 +67,7 @@ class Workers:
 
     @property
     def count(self) -> int:
-        """Into how many shares a large job is worth dividing."""
+        """The number of shares into which a large job is worth dividing."""
         return 1
 
     def partitions_of(self, table: Table) -> int:
@@ -92,7 +93,7 @@ class Workers:
     async def run(
         self, job: AnyJob, task: Task, progress: Json, note: Callable[[Step], Awaitable[None]]
     ) -> None:
-        """To its end. `note` saves each step before the next begins. Raises what ends the task."""
+        """Run a task to its end. `note` saves each step before the next. Raises what fails it."""
         assignment = self._assignment(job, task)
         try:
             while not progress["is_done"]:
@@ -106,7 +107,7 @@ class Workers:
             self._show(job, task.share, None)
 
     def _show(self, job: AnyJob, share: int, waits_for: str | None) -> None:
-        """A job waits for whatever one of its shares does."""
+        """Note why a share waits. The job shows one share's reason, a fault before a turn."""
         waits = self._waits.pop((job.kind, job.name), {})
         if waits_for is None:
             waits.pop(share, None)
@@ -155,7 +156,7 @@ class _OwnAssignment:
         self._id = {"id": [job.kind, job.name, task.share]}
 
     async def ask(self, progress: Json) -> Json:
-        """An answer of `tasks.py`."""
+        """Ask for the step after `progress`. `tasks.py` describes the answer."""
         return await self._own.answer(self._request(progress), self._task.reader)
 
     def end(self) -> None:
@@ -166,7 +167,7 @@ class _OwnAssignment:
 
 
 class _Assignment(_OwnAssignment):
-    """Which process of a cluster has one task."""
+    """A task in a cluster. It moves between storage nodes, and to this process."""
 
     def __init__(self, workers: NodeWorkers, job: AnyJob, task: Task) -> None:
         super().__init__(workers.own, job, task)
@@ -221,7 +222,7 @@ class _Assignment(_OwnAssignment):
         return found
 
     def _full_disk(self) -> Json | None:
-        """A leader knows only its own disk."""
+        """Hold the task while any replica's disk is full, since a leader knows only its own."""
         view, table = self._view, self._task.fills
         for node in view.fresh() if table is not None else ():
             room = node.report["free_bytes"] - node.report.get("reserve_bytes", 0)
@@ -245,7 +246,7 @@ class _Assignment(_OwnAssignment):
         return None
 
     def _assign(self) -> Json | None:
-        """None: a process has it. Else the answer for now."""
+        """Give the task to a process and return None, or return why it waits."""
         view, tasks, needs = self._view, self._workers.tasks, self._task.needs
         if not self._asks_nodes or not view.all_know(needs):
             self._give_to(OWN)

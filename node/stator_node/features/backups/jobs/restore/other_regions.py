@@ -48,14 +48,14 @@ WHOLE_SECONDS: Final = 0.5
 
 
 class RemoteSources:
-    """The side that restores. `region` is the own."""
+    """The side that restores. `region` is the name of this Region."""
 
     def __init__(self, region: str, ask: AskRegion) -> None:
         self.region = region
         self._ask = ask
 
     async def find(self, arn: str, seconds: float | None = None) -> Source | None:
-        """Of a table's or a backup's ARN. None: there is no such Region. Raises DynamoDBError."""
+        """Find the source of an ARN, or None if its Region is unknown. Raises DynamoDBError."""
         reply = await self._call(region_of(arn), call="find", arn=arn, seconds=seconds)
         if reply is None:
             return None
@@ -63,7 +63,7 @@ class RemoteSources:
         return Source(of, moment, reply["seconds"], reply["backup_arn"], remote_arn=arn)
 
     async def objects(self, arn: str, point: str, moment: Moment) -> RemoteObjects:
-        """Once that Region has all of the source. Raises NotRestorable, StoreFailed."""
+        """Wait until that Region has all of the source. Raises NotRestorable, StoreFailed."""
         while True:
             kept = await self.read(arn, call="keep", pin=point, moment=list(moment))
             if kept["is_whole"]:
@@ -190,7 +190,7 @@ class SharedArchive:
         return {"part": part, "size": len(content)}
 
     def _keep(self, sender: str, asked: Members) -> str:
-        """The name of the retained point. A backup has its own."""
+        """Retain the source, and return the point's name. A backup already has a point."""
         archive_manager, arn, name = self._context.archive_manager, asked["arn"], asked["pin"]
         if "/backup/" in arn:
             return backup.pin_name(arn)

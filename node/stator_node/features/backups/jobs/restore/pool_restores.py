@@ -107,7 +107,7 @@ class PoolRestores:
         return job
 
     def _joined(self, job: PoolRestoreJob, token: str) -> PoolRestoreJob:
-        """A new request takes up one that has failed. Raises StorageFailed."""
+        """Add a request's token to a job, and restart it if it failed. Raises StorageFailed."""
         job.facts["tokens"] = [*job.facts["tokens"], token][-TOKENS_MAX:]
         if job.ended is not None and job.failure:
             facts = job.facts | {"try": job.facts["try"] + 1}
@@ -120,7 +120,7 @@ class PoolRestores:
     def _checked(
         self, plan: PoolPlan, record: PoolRecord, asked: int | None, token: str
     ) -> PoolRestoreFacts:
-        """The facts of its job. Raises DynamoDBError."""
+        """Check that a plan fits this pool, and return its job's facts. Raises DynamoDBError."""
         self._check_tables(record)
         try:
             opened, warnings = self._opened(record)
@@ -170,12 +170,12 @@ class PoolRestores:
                 )
             try:
                 definition = overrides.definition(table, {"TargetTableName": table.name})
-                self._context.filling.check(definition, self._maker_of(table))
+                self._context.loader.check(definition, self._maker_of(table))
             except DynamoDBError as error:
                 raise type(error)(f"Table {table.name}: {error.message}") from None
 
     def _opened(self, record: PoolRecord) -> tuple[dict[str, ByName], list[str]]:
-        """By kind, and what is left out. Raises PoolKeyRefused."""
+        """Return the records by kind, and warnings for those left out. Raises PoolKeyRefused."""
         opened, warnings = {}, []
         for kind, part in record.parts.items():
             if kind not in self._records.kinds:
@@ -187,7 +187,7 @@ class PoolRestores:
         return opened, warnings
 
     def _maker_of(self, table: Table) -> Caller:
-        """Policies name a table by its ARN, so that stays."""
+        """Return a caller under whom the table keeps its ARN, because policies name it by that."""
         return Caller("", self._records.account, self._records.region or region_of(table.arn))
 
     # The job.
@@ -212,7 +212,7 @@ class PoolRestores:
         job.failure = job.failure or why
 
     async def _begin(self, job: PoolRestoreJob) -> None:
-        """All tables take their names at once, though they are filled in turn."""
+        """Start all tables' jobs at once, so they take their names, and restore the records."""
         facts = job.facts
         record = (await self._sources.read(job.name, facts["record"], facts["asked"])).record
         sources = {each.name: each for each in record.tables}
@@ -236,7 +236,7 @@ class PoolRestores:
 
     def _has_left_its_table(self, failed: RestoreJob) -> bool:
         """A table that was filled stays if its job then fails, and may still lack its recovery."""
-        table = self._context.filling.table_of(failed)
+        table = self._context.loader.table_of(failed)
         return table is not None and not table.is_being_filled and table.status != "DELETING"
 
     async def _start(self, job: PoolRestoreJob, plan: TablePlan, table: Table) -> None:

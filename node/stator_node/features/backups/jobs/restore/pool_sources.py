@@ -43,7 +43,7 @@ class PoolSources:
         self._manager = context.archive_manager
 
     async def plan(self, owner: str | None, asked: int | None) -> tuple[PoolPlan, PoolRecord]:
-        """`asked` None: the latest instant."""
+        """Plan a restore as of the stamp `asked`, or of the latest instant for None."""
         try:
             owner = await self._chosen(owner)
             record, timelines, backups = await self.read(owner, await self._at(owner, asked), asked)
@@ -59,7 +59,7 @@ class PoolSources:
         return plan, record
 
     async def read(self, owner: str, stamp: int, asked: int | None) -> StoredPool:
-        """With the record of this stamp; 0: none. Raises NotRestorable."""
+        """Read a pool with its record of this stamp, or without one for 0. Raises NotRestorable."""
         record = await self._record(owner, stamp) if stamp else None
         timelines, unreadable = await self._reader.timelines(f"{owner}/")
         points, more = await self._reader.retained_points(f"{owner}/")
@@ -96,7 +96,7 @@ class PoolSources:
         raise ValidationException(f"The archive has {begins}. Choose one by its owner: {listed}")
 
     async def _owners(self, folder: str) -> set[str]:
-        """Leaps over each one's objects."""
+        """Return the owners under a folder. The listing skips the rest of each one's objects."""
         owners: set[str] = set()
         after = ""
         while names := (await self._archive.page(folder, after)).names:
@@ -106,7 +106,7 @@ class PoolSources:
         return owners
 
     async def _described(self, owner: str) -> tuple[str, bool]:
-        """For people, and whether it may have tables."""
+        """Return a description of a pool for people, and whether it may have tables."""
         try:
             record = (await self.read(owner, await self._at(owner, None), None)).record
         except NotRestorable as error:

@@ -66,7 +66,7 @@ class Rehearsals:
         for table in list(self._context.catalog.tables.values()):
             if is_of_rehearsal(table) and table.table_id != self._table_id:
                 if table.is_being_filled or table.status == "ACTIVE":
-                    self._context.filling.delete(table)
+                    self._context.loader.delete(table)
 
     async def _answer(self, body: Members, caller: Caller) -> Members:
         token, name, jobs = token_of(body), read_table_name(body), self._context.jobs
@@ -107,7 +107,7 @@ class Rehearsals:
         }
 
     def _source(self, name: str) -> Table:
-        """Raises DynamoDBError, also where recovery is off."""
+        """Return the table to rehearse. Raises DynamoDBError, also if its recovery is off."""
         table = source_table(self._context.catalog.tables, name)
         recovery.required_window(self._archive_manager.window(table), name)
         return table
@@ -131,12 +131,12 @@ class Rehearsals:
 
     async def _until_cleared(self, job: RehearsalJob) -> None:
         await self.clear_away()
-        while self._context.filling.table_of(job) is not None:
+        while self._context.loader.table_of(job) is not None:
             await asyncio.sleep(LOOK_SECONDS)
             await self.clear_away()
 
     async def _watched(self, job: RehearsalJob, work: asyncio.Task[None]) -> None:
-        """A restore would wait longer. A rehearsal should report the delay."""
+        """Await the work, but fail sooner than a restore would: a rehearsal reports delays."""
         waited = 0
         try:
             while not work.done():
@@ -158,9 +158,9 @@ class Rehearsals:
         facts |= {"said": "restoring", "moment": list(moment), "pin": None, "shares": []}
         context.jobs.save(job)
         began, target = now(), {"TargetTableName": f"{SCRATCH}{facts['table_id']}"}
-        scratch = context.filling.begin(job, overrides.definition(source, target), _caller(job))
+        scratch = context.loader.begin(job, overrides.definition(source, target), _caller(job))
         await with_retries(job, partial(self._restores.fill, job, scratch))
-        await context.filling.finish(job)
+        await context.loader.finish(job)
         seconds, facts["said"] = now() - began, "comparing"
         counts = await self._compare(job, source, scratch, moment)
         facts["found"] = {

@@ -1,8 +1,9 @@
 """The task of a restore or rehearsal: copies a share of a moment from the archive to the new table.
 
-It reads with `reading/reader.py`, and writes with `jobs/run_writing.py`.
+It reads with `reading/reader.py`. A large table is written in sorted runs (`jobs/run_writing.py`),
+and any other in batches of items (`jobs/item_sinks.py`).
 
-progress   items, size, is_done, position: the source's stored key to go on from, in hexadecimal
+    progress   items, size, is_done, position: the source's stored key to go on from, in hex
 """
 
 from __future__ import annotations
@@ -35,7 +36,7 @@ def steps(context: TaskContext, task: RestoreTask, progress: Json) -> AsyncGener
 async def _by_files(
     context: TaskContext, task: RestoreTask, progress: Json, batches: Batches
 ) -> AsyncGenerator[Step]:
-    """Each run is a step."""
+    """Write the share as table files. Each run is a step."""
     table, retried = from_json(task.facts["table"]), partial(with_retries, task)
     items, size = progress["items"], progress["size"]
     run: list[Piece] = []

@@ -54,13 +54,14 @@ logger = logging.getLogger(__name__)
 RESTORES_AT_ONCE = 2  # the others wait: their tasks would take the nodes' memory
 # A DescribeTable right after DynamoDB's restores finds the table CREATING, however small it is.
 SHOWN_SECONDS = 1.0
+# These end a restore: another try would meet them again.
 FINAL = (NotRestorable, ItemCollectionSizeLimitExceededException, ResourceInUseException)
 
 
 class Restores:
     def __init__(self, context: BackupContext, backups: TableBackups) -> None:
         self._context = context
-        self._filling = context.filling
+        self._loader = context.loader
         self._backups = backups
         self._sources = Sources(context)
         self.remote: RemoteSources | None = None  # where there are Regions
@@ -74,11 +75,11 @@ class Restores:
         }
 
     def check(self, source: Source, body: Members, caller: Caller) -> Members:
-        """The CreateTable for a request's target and overrides. Raises DynamoDBError."""
+        """Return the CreateTable request for the target and its overrides. Raises DynamoDBError."""
         definition = overrides.definition(source.table, body)
         running = len(self._context.jobs.running_of(RESTORE))
         restore.check_target(self._context.catalog.tables.get(body["TargetTableName"]), running)
-        self._filling.check(definition, caller)
+        self._loader.check(definition, caller)
         return definition
 
     def prepare(self, source: Source, body: Members, caller: Caller) -> RestoreFacts:
@@ -91,9 +92,9 @@ class Restores:
         return job, self._begin(job)
 
     def start_with_settings(self, source: Source, caller: Caller, name: str, attempt: int) -> None:
-        """Under its own name, and as it was. A source without a timeline gives an empty table.
+        """Start one table's job in a pool's restore. Raises StorageFailed.
 
-        Raises StorageFailed.
+        The table keeps its name and settings. A source without a timeline gives an empty table.
         """
         body = {"TargetTableName": source.table.name}
         facts = self._facts(source, body, overrides.definition(source.table, body), caller)
@@ -131,13 +132,14 @@ class Restores:
         raise TableNotFoundException(f"No restore is filling the table {table_name}")
 
     async def release_ended(self) -> None:
+        """Release the retained points that no running restore needs."""
         needed = {job.facts["pin"] for job in self._context.jobs.running_of(RESTORE)}
         for name, point in list(self._context.archive_manager.retained_points.items()):
             if RESTORE.name in point.note and name not in needed:
                 self._context.archive_manager.release(name)
 
     async def in_another_region(self, body: Members, caller: Caller) -> Source | None:
-        """None: the request names no source that another Region has. Raises DynamoDBError."""
+        """Return the request's source if another Region has it, or None. Raises DynamoDBError."""
         if self.remote is None:
             return None
         own, find = self.remote.region, self._context.catalog.tables.get
@@ -181,7 +183,7 @@ class Restores:
         return {"TableDescription": description(table)}
 
     def _retain(self, source: Source, name: str) -> str | None:
-        """Retain a source, and name the point. None: it is another cluster's."""
+        """Retain a source and return the point's name, or None if another cluster has it."""
         archive_manager = self._context.archive_manager
         if source.remote_arn is not None:
             return None
@@ -195,14 +197,14 @@ class Restores:
 
     def _begin(self, job: RestoreJob) -> Table:
         caller = Caller("", *job.facts["caller"])
-        return self._filling.begin(job, job.facts["definition"], caller, job.facts["summary"])
+        return self._loader.begin(job, job.facts["definition"], caller, job.facts["summary"])
 
     async def _work(self, job: RestoreJob) -> None:
         facts, loop = job.facts, asyncio.get_running_loop()
         shown_until = loop.time() + facts["shown_seconds"]
         if not facts["is_filled"] and job.failure is None:
             try:
-                await self.fill(job, self._filling.table_of(job) or self._begin(job))
+                await self.fill(job, self._loader.table_of(job) or self._begin(job))
                 facts["is_filled"] = True
             except FINAL as error:
                 name, job.failure = facts["definition"]["TableName"], str(error)
@@ -212,38 +214,38 @@ class Restores:
             await self.remote.release(arn, _remote_point(job))
         await asyncio.sleep(shown_until - loop.time())
         if job.failure is not None:
-            await self._filling.abandon(job)
+            await self._loader.abandon(job)
         elif "settings" in facts:
             await self._finish_as(job, from_json(facts["settings"]))
         else:
-            await self._filling.finish(job)
+            await self._loader.finish(job)
 
     async def _finish_as(self, job: RestoreJob, source: Table) -> None:
         now = self._context.clock.now
-        await self._filling.finish(job, lambda it: restore_all.with_settings(it, source, now()))
-        table = self._filling.table_of(job)
+        await self._loader.finish(job, lambda it: restore_all.with_settings(it, source, now()))
+        table = self._loader.table_of(job)
         if source.recovery_days and table is not None and table.status != "DELETING":
             await self._context.archive_manager.set_recovery(table, source.recovery_days)
 
     async def fill(self, job: CopyJob, table: Table) -> None:
-        """A rehearsal uses it too."""
+        """Copy the job's moment into the table, all shares side by side. Rehearsals use it too."""
         facts = job.facts
         if not Moment(*facts["moment"]).timeline:
-            self._filling.divide(job, size=0)
+            self._loader.divide(job, size=0)
             return
         reader = await self._reader_of(job)
         async with in_turn(job, self._turns):
             items, size = await reader.base_size(Moment(*facts["moment"]))
-            count = self._filling.divide(job, size=size, items=items)
+            count = self._loader.divide(job, size=size, items=items)
             facts["items_at_most"] = items
             if not facts["shares"] or any(len(each) == 3 for each in facts["shares"]):
                 facts["shares"] = [(0, 0, False, "")] * count  # Releases keep no positions.
             shares = range(len(facts["shares"]))
-            by_files = self._context.workers.suit_files(self._filling.table_of(job) or table, size)
+            by_files = self._context.workers.suit_files(self._loader.table_of(job) or table, size)
             await side_by_side(self._copy(job, table, reader, each, by_files) for each in shares)
 
     async def _reader_of(self, job: CopyJob) -> Reader:
-        """Once the archive has all of the source."""
+        """Wait until the archive has all of the source, and return a reader of that archive."""
         facts, reader = job.facts, self._context.reader
         if arn := facts.get("remote_arn"):
             if self.remote is None:
@@ -283,7 +285,7 @@ def _remote_point(job: CopyJob) -> str:
 
 
 def plan_of(source: Source, body: Members) -> Members:
-    """What `stator_operations.py` says of a restore before it begins."""
+    """Return what StatorRestore says of a restore before it begins."""
     shown = {
         "TargetTableName": body["TargetTableName"],
         "SourceTableName": source.table.name,
@@ -294,7 +296,7 @@ def plan_of(source: Source, body: Members) -> Members:
 
 
 def progress(job: RestoreJob) -> Members:
-    """The same of one that has begun."""
+    """Return what StatorRestore says of a restore that has begun."""
     facts = job.facts
     shown: Members = {
         **facts["told"],
@@ -313,7 +315,7 @@ def progress(job: RestoreJob) -> Members:
 
 
 def copied(shares: list[Any]) -> Members:
-    """Hashes are spread evenly, so a share's position says how much of it is done."""
+    """Add up the shares. Hashes are spread evenly, so a position says how much of one is done."""
     items, size = (sum(share[column] for share in shares) for column in (0, 1))
     done = 0.0
     for number, (_, _, is_done, *position) in enumerate(shares):

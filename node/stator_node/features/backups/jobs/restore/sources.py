@@ -27,7 +27,10 @@ KEYS_SECONDS = 2.0  # for trying the keys on a source of this cluster
 
 @dataclass(frozen=True, slots=True)
 class Source:
-    """`seconds` is its RestoreDateTime. `remote_arn`: by which another Region has found it."""
+    """What a restore copies. `seconds` is its RestoreDateTime.
+
+    `remote_arn` is set if the source is in another Region, and is the ARN that names it there.
+    """
 
     table: Table
     moment: Moment
@@ -53,7 +56,10 @@ class Sources:
         self._reader = context.reader
 
     async def own(self, find: Callable[[], Source]) -> Source:
-        """One of this cluster. Only a key refuses it: a job can wait for the store or a base."""
+        """Return what `find` finds in this cluster, unless a key to read it is missing.
+
+        No other failure refuses the source, because a job can wait for the store or for a base.
+        """
         try:
             async with asyncio.timeout(KEYS_SECONDS):
                 await self._reader.check(find().moment)
@@ -63,7 +69,10 @@ class Sources:
         return find()  # It may have been deleted, or taken, meanwhile.
 
     async def of_table(self, name: str, seconds: float | None, *, by_rules: bool = False) -> Source:
-        """Of a table of this cluster. `by_rules`: for DynamoDB's operation, not Stator's own."""
+        """Find a moment of a table of this cluster.
+
+        `by_rules` applies the lag of `--strict`: DynamoDB's operations do, and Stator's do not.
+        """
         return await self.own(lambda: self._in_own_window(name, seconds, by_rules))
 
     def _in_own_window(self, name: str, seconds: float | None, by_rules: bool) -> Source:
@@ -121,7 +130,7 @@ class Sources:
     async def windows(
         self, name: str | None, table_id: str | None = None, seconds: float | None = None
     ) -> tuple[list[tuple[Table, Window]], list[str]]:
-        """The tables with recovery, here and in the store, and why others cannot be read.
+        """Return the tables with recovery, here and in the store, and why others cannot be read.
 
         A timeline whose end cannot be read may still be whole at `seconds`: `_checked` finds out.
         """

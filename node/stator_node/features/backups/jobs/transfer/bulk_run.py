@@ -97,7 +97,7 @@ def total_of(progresses: list[Json]) -> Json:
 
 
 def divided(objects: list[Tagged], workers: int, rate: int | None) -> list[Share]:
-    """Their rates add up to `rate`, and are such that they end at about the same time."""
+    """Divide objects into shares whose rates add up to `rate`, and that end about together."""
     sizes = [0, *accumulate(each.size for each in objects)]
     count = min(workers, 1 + sizes[-1] // SHARE_BYTES_MIN)
     if rate is not None:
@@ -148,7 +148,7 @@ class BulkRun:
             raise TransferFailed("ValidationException", why)
 
     async def write_manifest(self) -> None:
-        """There is none if nothing had begun."""
+        """Write the manifest, unless the job ended before it had listed its input."""
         if "objects" not in self._job.facts:
             return
         objects, lines = await self._objects(), list[bytes]()

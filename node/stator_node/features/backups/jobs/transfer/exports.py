@@ -56,7 +56,7 @@ class Exports:
         }
 
     async def release_orphans(self) -> None:
-        """Those that a crash has left without a job."""
+        """Release the retained points that a crash has left without their export."""
         needed = {_point_name(job.name) for job in self._context.jobs.running()}
         for name in self._context.archive_manager.retained_points.keys() - needed:
             if name.startswith(_point_name("")):
@@ -136,7 +136,7 @@ class Exports:
         return {"EndTime": ended, "ExportManifest": files.summary, **counts}
 
     async def _shares(self, job: ExportJob, point: RetainedPoint) -> list[Members]:
-        """The progress of each. One share writes the files of a release, which notes `items`."""
+        """Return each share's progress. A job that a release began (`items`) keeps one share."""
         facts, context = job.facts, self._context
         if facts.pop("items", None) or (PERIOD in facts["shown"] and "shares" not in facts):
             facts["shares"] = [export_task.BEGINNING]

@@ -82,7 +82,7 @@ def processed_bytes(job: ImportJob) -> int:
 
 
 def first_names(objects: list[Listed], shares: int) -> list[str]:
-    """Of at most so many ranges of about equal size."""
+    """Divide objects into at most so many ranges of about equal size. Return their first names."""
     firsts, total, before = [""], sum(each.size for each in objects), 0
     for name, size in objects:
         if before and (2 * before + size) * shares > 2 * total * len(firsts):
@@ -115,7 +115,7 @@ class ImportRun:
     async def run(self) -> None:
         """Each attempt lists anew, and authorizes all that it will read before it reads any."""
         found = await self._listed()
-        count = self._context.filling.divide(self._job, size=sum(each.size for each in found))
+        count = self._context.loader.divide(self._job, size=sum(each.size for each in found))
         if sorts := self._sorts_needed(found):
             count = min(count, sorts)  # Each further share would give RocksDB more to merge.
         self._shares = self._shares or [*map(Progress, first_names(found, count))]
@@ -126,8 +126,8 @@ class ImportRun:
         await side_by_side(read(*each) for each in enumerate(remaining))
 
     def _sorts_needed(self, found: list[Listed]) -> int:
-        """About how many make its table files. 0: these would be small, and are not made."""
-        size, table = sum(each.size for each in found), self._context.filling.table_of(self._job)
+        """Return about how many sorts make the table files, or 0 if those would be too small."""
+        size, table = sum(each.size for each in found), self._context.loader.table_of(self._job)
         if table is None or not self._context.workers.suit_files(table, size):
             return 0
         partitions = self._context.workers.partitions_of(table)

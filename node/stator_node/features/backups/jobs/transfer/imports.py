@@ -63,7 +63,7 @@ class Imports:
             if name in context.catalog.tables:
                 raise ResourceInUseException(f"Table already exists: {name}")
             transfers.check_job_limit(others, IMPORTS_MAX)
-            table_arn, table_id = context.filling.check(asked[TABLE], caller).arn, str(uuid.uuid4())
+            table_arn, table_id = context.loader.check(asked[TABLE], caller).arn, str(uuid.uuid4())
             shown = import_table.description(asked, table_arn, table_id, now)
             arn = dated_arn(table_arn, IMPORT.name, now, uuid.uuid4().hex)
             facts = ImportFacts(shown=shown, table_id=table_id) | requester.facts_of(body)
@@ -80,7 +80,7 @@ class Imports:
 
     async def _cancel(self, body: Members, caller: Caller) -> Members:
         job = self._named(body, caller)
-        table = self._context.filling.table_of(job)
+        table = self._context.loader.table_of(job)
         is_filled = "outcome" in job.facts and not (table and table.is_being_filled)
         transfers.cancel(self._context.jobs, job, is_too_late=is_filled)
         return {"ImportTableDescription": _described(job)}
@@ -101,15 +101,15 @@ class Imports:
         job.facts.pop("progress", None)
         job.facts.pop("shares", None)
         try:
-            return self._context.filling.begin(job, job.facts["shown"][TABLE], caller)
+            return self._context.loader.begin(job, job.facts["shown"][TABLE], caller)
         except ResourceInUseException as error:  # Taken since a crash just after the job's start.
             raise TransferFailed("TableAlreadyExists", str(error)) from None
 
     async def _work(self, job: ImportJob) -> None:
-        filling = self._context.filling
+        loader = self._context.loader
         if "outcome" not in job.facts and job.failure is None:
             try:
-                table = filling.table_of(job) or self._begin(job)
+                table = loader.table_of(job) or self._begin(job)
                 async with in_turn(job, self._turn):
                     with transfers.asking_a_clients_bucket():
                         await ImportRun(self._context, job, table).run()
@@ -118,7 +118,7 @@ class Imports:
                 job.facts["outcome"] = failed.outcome
         self._context.jobs.save(job)
         is_kept = job.failure is None and job.facts["outcome"] in ({}, WRONG_ROWS)
-        await (filling.finish if is_kept else filling.abandon)(job)
+        await (loader.finish if is_kept else loader.abandon)(job)
 
 
 def _compared(asked: Members) -> list[object]:

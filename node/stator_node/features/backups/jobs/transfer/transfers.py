@@ -43,7 +43,7 @@ class TransferFailed(Exception):
 
 @contextmanager
 def asking_a_clients_bucket() -> Iterator[None]:
-    """What waiting will not mend becomes TransferFailed."""
+    """Turn the errors of a bucket that waiting will not mend into TransferFailed."""
     try:
         yield
     except NoSuchBucket as error:
@@ -92,7 +92,7 @@ class InputObject:
 
 
 def check_allowed(refusal: str | None) -> None:
-    """Of what `Requester` says."""
+    """Raise TransferFailed if a `Requester` has given a refusal."""
     if refusal is not None:
         raise TransferFailed("S3AccessDenied", refusal)
 
@@ -105,7 +105,7 @@ def requester_of(job: TransferJob) -> Requester:
 
 
 def cancel(jobs: Jobs, job: TransferJob, *, is_too_late: bool) -> None:
-    """A repeat is no error. Raises ValidationException, StorageFailed."""
+    """Cancel a job. A repeat is no error. Raises ValidationException, StorageFailed."""
     if job.failure != CANCELLED and (is_too_late or job.ended is not None):
         raise ValidationException(f"The {job.kind} has ended, and cannot be cancelled: {job.name}")
     jobs.cancel(job)
@@ -125,7 +125,7 @@ def shown_now(job: TransferJob) -> Members:
 
 
 def described(job: TransferJob) -> Members:
-    """Of an export or an import."""
+    """Return the description of an export or an import, with its status."""
     shown, status = shown_now(job), "IN_PROGRESS"
     if job.ended is not None:
         status = "FAILED" if "FailureCode" in shown else "COMPLETED"
