@@ -10,8 +10,7 @@ from samples.sample_backups import body_of
 from stator_core.errors import ValidationException
 from stator_node.engine.object_store.bucket import KeyMissing, StoreFailed
 from stator_node.engine.storage.pool_key import PoolKey
-from stator_node.features.access.accounts.account_store import AccountStore
-from stator_node.features.access.accounts.archived_account import archived_account
+from stator_node.features.access.accounts.account_store import AccountStore, archived_account
 from stator_node.features.backups.archive.writing.pool_records import ControlRecords
 from stator_operator.backups.reconcile import concerned
 from stator_operator.kubernetes.conditions import condition_of

@@ -7,8 +7,7 @@ import asyncio
 import orjson
 
 from stator_node.engine.storage.pool_key import PoolKey
-from stator_node.features.access.accounts.account_store import AccountStore
-from stator_node.features.access.accounts.archived_account import archived_account
+from stator_node.features.access.accounts.account_store import AccountStore, archived_account
 from stator_node.features.backups.archive.writing.pool_records import ControlRecords, RecordArchiver
 from support import virtual_hosts
 from support.backups.archived_node import SetClock

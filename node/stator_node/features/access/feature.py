@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Callable
 from functools import partial
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 from stator_core.features.access.accounts import actions
@@ -20,7 +21,7 @@ if TYPE_CHECKING:
     from stator_node.engine.cluster_client.partition_call import PartitionCalls
     from stator_node.features.access.accounts.account_cache import AccountCache
     from stator_node.features.access.accounts.account_store import AccountStore
-    from stator_node.features.access.manifests.local_access import LocalAccess
+    from stator_node.features.access.manifests.file_watcher import AccessFiles
     from stator_node.roles.control import ClusterData, ControlRole
     from stator_node.roles.gateway import GatewayRole
 
@@ -32,7 +33,7 @@ class Access(Feature):
 
     def __init__(self) -> None:
         self.directory: AccountCache | None = None  # the account as this process knows it
-        self._files: LocalAccess | None = None
+        self._files: AccessFiles | None = None
 
     def prepare_gateway(self, settings: LocalSettings | GatewaySettings) -> None:
         from stator_node.api.access_keys import AccessKeys, AccessKeysRefused
@@ -42,10 +43,13 @@ class Access(Feature):
         except AccessKeysRefused as error:
             raise CannotStart(str(error)) from error
         if (path := access_of(settings).files) is not None:
-            from stator_node.features.access.manifests.local_access import LocalAccess
+            self._files = _access_files(path, settings.account)
+            if self.keys.accepts_any:  # Or a key that is taken out would be an administrator's.
+                self.keys = AccessKeys({})
 
-            self._files = LocalAccess(path, settings.account, self.keys)
-            self.keys = self._files.keys
+    def _is_administrators(self, access_key_id: str) -> bool:
+        key = self.keys.find(access_key_id)
+        return key is not None and key.principal is None
 
     def permissions(self) -> Readers:
         from stator_core.features.access.authorization.operations import READERS
@@ -59,8 +63,10 @@ class Access(Feature):
     def control(self, role: ControlRole) -> None:
         from stator_core.features.access.authorization.lookups import LOOK_UP
         from stator_node.engine.cluster_client.operation_codes import OperationCode
-        from stator_node.features.access.accounts.account_store import AccountStore
-        from stator_node.features.access.accounts.archived_account import archived_account
+        from stator_node.features.access.accounts.account_store import (
+            AccountStore,
+            archived_account,
+        )
         from stator_node.features.access.authorization.policy_warnings import warn_forever
         from stator_node.features.access.authorization.resource_lookup import (
             MESSAGE,
@@ -77,7 +83,8 @@ class Access(Feature):
         role.at_stop(account.save_uses)
         role.run(partial(warn_forever, lambda: account.account, role.catalog.tables))
         if self._files is not None:
-            self._files.follow(role, account)
+            self._files.hand_to(account, self._is_administrators)
+            role.run(self._files.run)
         resources = ResourceLookup(
             role.catalog.tables, role.settings.region, role.finders, role.ask_region
         )
@@ -109,6 +116,19 @@ class Access(Feature):
             from stator_node.features.access.audit.stage import auditor
 
             role.add_stage("audit", partial(auditor, role, audit))
+
+
+def _access_files(path: Path, account: str) -> AccessFiles:
+    """Read the `--access` files before anything is started. Raises CannotStart."""
+    from stator_core.located import FileRefused
+    from stator_node.api.access_keys import holds_keys
+    from stator_node.features.access.manifests.file_watcher import AccessFiles
+
+    try:
+        return AccessFiles(path, account)
+    except FileRefused as refused:
+        hint = ". This looks like a file of access keys: give it to --access-keys, not to --access"
+        raise CannotStart(f"{refused}{hint if holds_keys(path) else ''}") from None
 
 
 def _fetched(role: GatewayRole, calls: PartitionCalls) -> AccountCache:
@@ -143,11 +163,11 @@ def _authorization(
 ) -> Executor:
     from stator_core.features.access.authorization.lookups import LOOK_UP
     from stator_node.features.access.authorization.authorizer import Authorizer
-    from stator_node.features.access.authorization.definitions import Place
+    from stator_node.features.access.authorization.definitions import GatewayParts, Place
 
     settings, regions = role.settings, role.settings.regions
     others = frozenset(regions.endpoints) - {regions.own} if regions else None
     place = Place(settings.account, settings.region, others, settings.strict)
     look_up = role.control.operation(LOOK_UP)
     parts = role.known, directory, place, role.clock, readers
-    return Authorizer(inner, *parts, role.turned_away, look_up)
+    return Authorizer(inner, GatewayParts(*parts, role.turned_away, look_up))

@@ -2,14 +2,15 @@
 
 Invariants: a snapshot never changes, so what is derived from it is kept with it. A name belongs
 to what the API made, if both want it. What is declared names only what is declared, so the API
-cannot change it by a detour.
+cannot change it by a detour. Who names a group or policy that is missing, or has one that cannot be
+read, is refused everything, because what is missing may have been a Deny.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace
-from functools import cached_property
+from functools import cached_property, lru_cache
 from typing import Any, Final, TypeVar, cast
 
 from stator_core.features.access.accounts.built_in import built_in
@@ -21,6 +22,7 @@ from stator_core.features.access.accounts.entities import (
     AccountPolicy,
     Entity,
     Group,
+    Holder,
     Key,
     ManagedPolicy,
     Members,
@@ -29,12 +31,15 @@ from stator_core.features.access.accounts.entities import (
     User,
     entity_of,
 )
-from stator_core.features.access.accounts.principals import bounds_of, principal_of
-from stator_core.model.policies.principal import Named, Principal
+from stator_core.model.policies.documents import ALLOW_ALL, parse
+from stator_core.model.policies.policy import Kind, Policy, PolicyRefused
+from stator_core.model.policies.principal import Named, Principal, PrincipalType
 
 FORMAT: Final = 1
 FORMAT_WITH_ACCOUNT_POLICIES: Final = 2  # A reader of format 1 would pass over them.
 BYTES_MAX: Final = 4 * 1024 * 1024  # of the JSON of what the API made, and of what is declared
+POLICIES_KEPT_MAX: Final = 8_192
+_NOBODY: Final = '{"Statement":{"Effect":"Deny","Action":"*","Principal":"*"}}'
 
 E = TypeVar("E", bound=Entity)
 Change = tuple[str, str, Entity | None]  # a kind, a name, and what has that name now
@@ -142,7 +147,7 @@ class Account:
         return user if user is not None and user.id == key.user_id else None
 
     def principal_of(self, who: User | Role) -> Principal:
-        """The same object each time. A role's has no session's name yet: see `principals.py`."""
+        """The same object each time. A role's has no session's name yet."""
         principal = self._principals.get(who.id)
         if principal is None:
             principal = self._principals[who.id] = principal_of(self, who)
@@ -150,8 +155,15 @@ class Account:
 
     @cached_property
     def bounds(self) -> tuple[Named, ...]:
-        """The `account_policies` of every principal."""
-        return bounds_of(self.account_policies.every())
+        """The `account_policies` of every principal.
+
+        Policies that only deny get FullAWSAccess beside them, which AWS attaches by default.
+        """
+        policies = self.account_policies.every()
+        bounds = tuple(Named(each.name, _read(each.document, Kind.ACCOUNT)) for each in policies)
+        if bounds and not any(one.allows for each in bounds for one in each.policy.statements):
+            return (*bounds, Named("FullAWSAccess", _read(ALLOW_ALL, Kind.ACCOUNT)))
+        return bounds
 
     @cached_property
     def _principals(self) -> dict[str, Principal]:
@@ -159,3 +171,55 @@ class Account:
 
     def _part(self, kind: type[E]) -> ByName[E]:
         return cast("ByName[E]", getattr(self, kind.KIND))
+
+
+def principal_of(account: Account, who: User | Role) -> Principal:
+    """A role's has the role's own ARN and id, which a session replaces by its own."""
+    policies = [*_policies(account, who)]
+    for name in who.groups if isinstance(who, User) else ():
+        group = account.named_by(who, Group, name)
+        policies += _policies(account, group) if group else [_missing(f"group {name}")]
+    boundary = account.named_by(who, ManagedPolicy, who.boundary)
+    if who.boundary and boundary is None:
+        policies.append(_missing(f"boundary {who.boundary}"))
+    arn, is_role = who.arn(account.number), isinstance(who, Role)
+    return Principal(
+        PrincipalType.ASSUMED_ROLE if is_role else PrincipalType.USER,
+        arn,
+        account.number,
+        who.id,
+        role_arn=arn if is_role else None,
+        tags=who.tags,
+        policies=tuple(policies),
+        boundary=None if boundary is None else named(boundary, Kind.BOUNDARY),
+        account_policies=account.bounds,
+    )
+
+
+def named(policy: ManagedPolicy, kind: Kind = Kind.IDENTITY) -> Named:
+    source = "aws-managed" if policy.name.startswith(BUILT_IN) else "user-managed"
+    return Named(policy.name.removeprefix(BUILT_IN), _read(policy.document, kind), source)
+
+
+def trust_of(role: Role) -> Policy:
+    return _read(role.trust, Kind.TRUST)
+
+
+def _policies(account: Account, holder: Holder) -> Iterator[Named]:
+    for name, text in holder.inline.items():
+        yield Named(f"{holder.WORD}_{holder.name}_{name}", _read(text, Kind.IDENTITY), holder.WORD)
+    for name in holder.attached:
+        policy = account.named_by(holder, ManagedPolicy, name)
+        yield named(policy) if policy else _missing(f"policy {name}")
+
+
+def _missing(what: str) -> Named:
+    return Named(f"the missing {what}", _read(DENY_ALL, Kind.IDENTITY))
+
+
+@lru_cache(POLICIES_KEPT_MAX)
+def _read(text: str, kind: Kind) -> Policy:
+    try:
+        return parse(text, kind, stored=True)
+    except PolicyRefused:
+        return parse(_NOBODY if kind is Kind.TRUST else DENY_ALL, kind, stored=True)

@@ -1,4 +1,4 @@
-"""The state of one IAM request: what it reads, the changes it collects, and IAM's errors.
+"""The state of one IAM request: what it reads, the changes it collects, and its pages.
 
 AWS: IAM API Reference.
 """
@@ -21,25 +21,15 @@ from stator_core.features.access.accounts.entities import (
     Provider,
 )
 from stator_core.features.access.accounts.references import References
+from stator_core.features.access.accounts.rules import over_quota, refused
 from stator_core.model.policies import ineffective
 from stator_core.model.policies.documents import parse
 from stator_core.model.policies.policy import Kind, Policy, PolicyRefused, PolicyTooLarge
 from stator_core.services import ServiceError
 
 PAGE_ITEMS: Final = 100
-_STATUSES: Final = {
-    "NoSuchEntity": 404, "EntityAlreadyExists": 409, "DeleteConflict": 409, "LimitExceeded": 409,
-}  # fmt: skip
 
 T = TypeVar("T")
-
-
-def refused(code: str, message: str) -> ServiceError:
-    return ServiceError(f"{code}Exception", message, code, _STATUSES.get(code, 400))
-
-
-def over_quota(quota: str, most: int) -> ServiceError:
-    return refused("LimitExceeded", f"Cannot exceed quota for {quota}: {most}")
 
 
 @dataclass(slots=True)

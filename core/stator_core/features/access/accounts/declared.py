@@ -14,7 +14,7 @@ POLICY is a declared one's name, or a built-in one's name or ARN. Each may have 
 from the account, the name and `uid`: give an object's, and a later one of its name is another.
 
 Invariants: an entity with a mistake is left out and told of, and the others hold; who names it is
-refused everything (`principals.py`), and an account policy with a mistake refuses everybody. No
+refused everything (`account.py`), and an account policy with a mistake refuses everybody. No
 problem's text holds a secret.
 """
 

@@ -12,14 +12,7 @@ from dataclasses import replace
 
 from stator_core.features.access.accounts import descriptions, rules, tagging
 from stator_core.features.access.accounts.actions import TITLES
-from stator_core.features.access.accounts.calls import (
-    Call,
-    check_changeable,
-    checked,
-    over_quota,
-    page_of,
-    refused,
-)
+from stator_core.features.access.accounts.calls import Call, check_changeable, checked, page_of
 from stator_core.features.access.accounts.entities import (
     Group,
     Holder,
@@ -30,6 +23,7 @@ from stator_core.features.access.accounts.entities import (
     User,
     identifier,
 )
+from stator_core.features.access.accounts.rules import over_quota, refused
 from stator_core.model.policies.documents import SIZE_MAX
 from stator_core.model.policies.policy import Kind
 

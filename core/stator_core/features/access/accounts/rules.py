@@ -1,4 +1,4 @@
-"""The forms of names, and the quotas, for IAM's requests and declarations alike.
+"""The forms of names and the quotas, for IAM's requests and declarations alike, and IAM's errors.
 
 AWS: "IAM and AWS STS quotas", at the highest value that AWS grants.
 """
@@ -7,6 +7,8 @@ from __future__ import annotations
 
 import re
 from typing import Final
+
+from stator_core.services import ServiceError
 
 NAME: Final = re.compile(r"[\w+=,.@-]+", re.ASCII)
 PATH: Final = re.compile(r"/|/[!-~]+/")
@@ -30,6 +32,17 @@ TAGS_MAX: Final = 50
 VERSIONS_MAX: Final = 5
 AUDIENCES_MAX: Final = 100
 SESSION_SECONDS: Final = (3_600, 43_200)  # the bounds of a role's longest session
+_STATUSES: Final = {
+    "NoSuchEntity": 404, "EntityAlreadyExists": 409, "DeleteConflict": 409, "LimitExceeded": 409,
+}  # fmt: skip
+
+
+def refused(code: str, message: str) -> ServiceError:
+    return ServiceError(f"{code}Exception", message, code, _STATUSES.get(code, 400))
+
+
+def over_quota(quota: str, most: int) -> ServiceError:
+    return refused("LimitExceeded", f"Cannot exceed quota for {quota}: {most}")
 
 
 def size_of(document: str) -> int:

@@ -10,9 +10,9 @@ from dataclasses import replace
 from typing import Any, Final
 
 from stator_core.errors import ValidationException
-from stator_core.features.access.accounts.account import Account
+from stator_core.features.access.accounts.account import Account, principal_of
 from stator_core.features.access.accounts.entities import Group, Members, Role, User
-from stator_core.features.access.accounts.principals import principal_of
+from stator_core.features.access.accounts.rules import refused
 from stator_core.model.policies.context import Value
 from stator_core.model.policies.decisions import AccessRequest, Match, Part, statements
 from stator_core.model.policies.documents import parse
@@ -100,8 +100,7 @@ def _source(arn: Any, account: Account) -> Principal:
         return account.principal_of(who)
     if group := account.at(Group, arn):
         return principal_of(account, User(name="", groups=(group.name,)))
-    message = f"The user, group or role {quoted(arn)} cannot be found."
-    raise ServiceError("NoSuchEntityException", message, "NoSuchEntity", 404)
+    raise refused("NoSuchEntity", f"The user, group or role {quoted(arn)} cannot be found.")
 
 
 def _caller(arn: Any, account: Account) -> Principal:
@@ -117,8 +116,8 @@ def _policy(text: Any, name: str, kind: Kind) -> Policy:
         raise _invalid(f"{name} must be a string.")
     try:
         return parse(text, kind)
-    except PolicyRefused as refused:
-        raise _invalid(f"{name} is not a valid policy: {refused}") from None
+    except PolicyRefused as error:
+        raise _invalid(f"{name} is not a valid policy: {error}") from None
 
 
 def _listed_values(body: Members) -> list[list[str]]:
@@ -235,4 +234,4 @@ def _missing(name: str) -> ValidationException:
 
 
 def _invalid(message: str) -> ServiceError:
-    return ServiceError("InvalidInputException", message, "InvalidInput")
+    return refused("InvalidInput", message)

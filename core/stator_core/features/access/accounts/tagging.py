@@ -5,9 +5,10 @@ from __future__ import annotations
 from dataclasses import replace
 
 from stator_core.features.access.accounts import rules
-from stator_core.features.access.accounts.calls import Call, page, refused
+from stator_core.features.access.accounts.calls import Call, page
 from stator_core.features.access.accounts.descriptions import tags_of
 from stator_core.features.access.accounts.entities import Entity, Members
+from stator_core.features.access.accounts.rules import refused
 
 
 def given(body: Members) -> dict[str, str]:

@@ -7,14 +7,7 @@ from dataclasses import replace
 from stator_core.features.access.accounts import descriptions, rules, tagging
 from stator_core.features.access.accounts.actions import TITLES
 from stator_core.features.access.accounts.built_in import built_in
-from stator_core.features.access.accounts.calls import (
-    Call,
-    checked,
-    over_quota,
-    page,
-    page_of,
-    refused,
-)
+from stator_core.features.access.accounts.calls import Call, checked, page, page_of
 from stator_core.features.access.accounts.descriptions import usage
 from stator_core.features.access.accounts.entities import (
     Group,
@@ -25,6 +18,7 @@ from stator_core.features.access.accounts.entities import (
     identifier,
 )
 from stator_core.features.access.accounts.references import How
+from stator_core.features.access.accounts.rules import over_quota, refused
 from stator_core.model.policies.documents import MANAGED_MAX
 from stator_core.model.policies.policy import Kind
 

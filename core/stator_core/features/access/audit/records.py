@@ -102,10 +102,8 @@ class Recorder:
         """Without an outcome it is the record of an intent."""
         operation, body, who = act.operation, act.body, act.who
         service, _, name = operation.rpartition(":")
-        is_data, only_reads = (
-            operation in event_selection.DATA,
-            event_selection.only_reads(operation, body),
-        )
+        is_data = operation in event_selection.DATA
+        only_reads = event_selection.only_reads(operation, body)
         ended, tables = outcome or Outcome(), event_selection.tables_of(operation, body)
         identity, omitted = _identity(who), list[str]()
         elements: Body = {}

@@ -1,4 +1,4 @@
-"""A PartiQL statement as the audit sees it: its table, and its text without values or comments."""
+"""A PartiQL statement as the audit sees it: its text without values or comments."""
 
 from __future__ import annotations
 
@@ -20,7 +20,6 @@ _BEFORE_NAMES: Final = frozenset(
 
 class Seen(NamedTuple):
     text: str = REDACTED
-    table: str = ""
     only_reads: bool = False
 
 
@@ -44,4 +43,4 @@ def _seen(text: str) -> Seen:
         words.append(" " * (token.start > end))
         words.append(REDACTED if is_value else text[token.start : token.end])
         before, end = token.kind, token.end
-    return Seen("".join(words).strip(), parsed.table, parsed.verb in ("SELECT", "EXISTS"))
+    return Seen("".join(words).strip(), parsed.verb in ("SELECT", "EXISTS"))

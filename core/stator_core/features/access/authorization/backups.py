@@ -13,13 +13,9 @@ from stator_core.features.access.authorization.required import (
     Reader,
     TableLookup,
     implied,
-)
-from stator_core.features.access.authorization.tables import (
     on_all,
-    on_named,
-    on_named_or_each,
-    table_name,
 )
+from stator_core.features.access.authorization.tables import on_named, on_named_or_each, table_name
 from stator_core.features.backups.bulk_put import outputs
 from stator_core.features.backups.bulk_put import requests as bulk_put
 from stator_core.features.backups.requests import backup, recovery, restore, restore_all

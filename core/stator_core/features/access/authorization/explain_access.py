@@ -13,9 +13,8 @@ from typing import Any, Final
 import orjson
 
 from stator_core.errors import ResourceNotFoundException, ValidationException
-from stator_core.features.access.accounts.account import Account
+from stator_core.features.access.accounts.account import Account, trust_of
 from stator_core.features.access.accounts.entities import Role, User
-from stator_core.features.access.accounts.principals import trust_of
 from stator_core.features.access.authorization.evaluator import stored_policy
 from stator_core.features.access.authorization.operations import (
     OF_THE_ACCOUNT,

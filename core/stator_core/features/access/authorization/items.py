@@ -5,7 +5,8 @@ Values are canonical once parsed, so a number has one form in LeadingKeys howeve
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
+from functools import partial
 from typing import Final
 
 from stator_core.features.access.authorization.required import (
@@ -100,15 +101,16 @@ def _of_write(
 
 def _get(body: Body, table_lookup: TableLookup) -> list[Permission]:
     request = get_item.parse(body)
-    return [
-        _of_get(request, table_lookup, {RETURN_CONSUMED_CAPACITY: request.return_consumed_capacity})
-    ]
+    keys: Keys = {RETURN_CONSUMED_CAPACITY: request.return_consumed_capacity}
+    return [_of_get(request, table_lookup, keys)]
 
 
-def _single(action: str, request: Write, table_lookup: TableLookup) -> list[Permission]:
-    return _of_write(
-        action, request, table_lookup, {RETURN_CONSUMED_CAPACITY: request.return_consumed_capacity}
-    )
+def _single(
+    action: str, parse: Callable[[Body], Write], body: Body, table_lookup: TableLookup
+) -> list[Permission]:
+    request = parse(body)
+    keys: Keys = {RETURN_CONSUMED_CAPACITY: request.return_consumed_capacity}
+    return _of_write(action, request, table_lookup, keys)
 
 
 def _of_page(
@@ -188,13 +190,9 @@ def _transact_write(body: Body, table_lookup: TableLookup) -> list[Permission]:
 
 READERS: Final[dict[str, Reader]] = {
     "GetItem": _get,
-    "PutItem": lambda body, table_lookup: _single("PutItem", put_item.parse(body), table_lookup),
-    "UpdateItem": lambda body, table_lookup: _single(
-        "UpdateItem", update_item.parse(body), table_lookup
-    ),
-    "DeleteItem": lambda body, table_lookup: _single(
-        "DeleteItem", delete_item.parse(body), table_lookup
-    ),
+    "PutItem": partial(_single, "PutItem", put_item.parse),
+    "UpdateItem": partial(_single, "UpdateItem", update_item.parse),
+    "DeleteItem": partial(_single, "DeleteItem", delete_item.parse),
     "Query": _query,
     "Scan": _scan,
     "BatchGetItem": _batch_get,

@@ -16,6 +16,7 @@ from stator_core.features.access.authorization.required import (
     Reader,
     TableLookup,
     implied,
+    on_all,
 )
 from stator_core.features.capacity.scaling import replica_requests
 from stator_core.features.global_tables import legacy_requests as legacy
@@ -129,7 +130,7 @@ def of_steering(name: str, body: Body, table_lookup: TableLookup) -> list[Permis
 
 READERS: Final[dict[str, Reader]] = {
     **{name: partial(_global_table, name) for name in legacy.MEMBERS},
-    "ListGlobalTables": lambda _body, _table_lookup: [Permission("dynamodb:ListGlobalTables", "*")],
+    "ListGlobalTables": on_all("ListGlobalTables"),
     "UpdateTable": _update_table,
     "UpdateTimeToLive": _update_time_to_live,
     "UpdateTableReplicaAutoScaling": _update_scaling,

@@ -185,10 +185,14 @@ class TableLookup:
         return table
 
 
-Reader: TypeAlias = Callable[
-    [Body, TableLookup], list[Permission]
-]  # raises the parser's DynamoDBError
+# It raises the parser's DynamoDBError.
+Reader: TypeAlias = Callable[[Body, TableLookup], list[Permission]]
 Readers: TypeAlias = Mapping[str, Reader]  # by operation
+
+
+def on_all(action: str, service: str = "dynamodb") -> Reader:
+    """The reader of an operation that names no resource."""
+    return lambda _body, _table_lookup: [Permission(f"{service}:{action}", "*")]
 
 
 def implied(*needs: Permission) -> list[Permission]:

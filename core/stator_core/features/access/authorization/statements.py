@@ -128,9 +128,8 @@ def _transaction(body: Body, table_lookup: TableLookup) -> list[Permission]:
         try:
             needs += _numbered(_needs(asked, table_lookup, TRANSACTION), number)
         except ValidationException:
-            Transaction(
-                copied(body), table_lookup.plans
-            )  # It has the words, and may have an earlier.
+            # The transaction words this error as AWS does, and may find an earlier one.
+            Transaction(copied(body), table_lookup.plans)
             raise
     return needs
 

@@ -12,6 +12,7 @@ from stator_core.features.access.authorization.required import (
     Permission,
     Reader,
     TableLookup,
+    on_all,
     request_tags,
 )
 from stator_core.features.capacity.cost import request as cost
@@ -50,19 +51,15 @@ def on_named(action: str, name_in: Callable[[Body], str] = table_name) -> Reader
     return lambda body, table_lookup: [table_lookup.on_table(action, name_in(body))]
 
 
-def on_all(action: str) -> Reader:
-    return lambda _body, _table_lookup: [Permission(f"dynamodb:{action}", "*")]
+def _name_if_any(body: Body) -> str | None:
+    return None if body.get("TableName") is None else table_name(body)
 
 
-def on_named_or_each(action: str, name_in: Callable[[Body], str | None] | None = None) -> Reader:
+def on_named_or_each(action: str, name_in: Callable[[Body], str | None] = _name_if_any) -> Reader:
     """Stator's own, which tell of every table where none is named: no Deny is passed by that."""
 
     def read(body: Body, table_lookup: TableLookup) -> list[Permission]:
-        if name_in is not None:
-            name = name_in(body)
-        else:
-            name = None if body.get("TableName") is None else table_name(body)
-        if name is not None:
+        if (name := name_in(body)) is not None:
             return [table_lookup.on_table(action, name)]
         return [Permission(f"dynamodb:{action}", "*"), *table_lookup.on_each_table(action)]
 

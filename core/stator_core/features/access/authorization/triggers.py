@@ -25,6 +25,7 @@ from stator_core.features.access.authorization.required import (
     Reader,
     TableLookup,
     implied,
+    on_all,
     tagging_keys,
 )
 from stator_core.features.access.authorization.tables import on_named_or_each
@@ -77,10 +78,6 @@ def _on_function(operation: str, body: Body, table_lookup: TableLookup) -> list[
     return [Permission(operation, members.function_arn(table_lookup.arn(EVERY), name))]
 
 
-def _on_all(operation: str, _body: Body, _table_lookup: TableLookup) -> list[Permission]:
-    return [Permission(operation, "*")]
-
-
 def _on_dead_letters(operation: str, body: Body, table_lookup: TableLookup) -> list[Permission]:
     uuid = members.checked(operation, body)["UUID"]
     need = Permission(f"dynamodb:{operation}", table_lookup.arn(EVERY))
@@ -127,24 +124,19 @@ def _scan(name: str, table_lookup: TableLookup) -> list[Permission]:
     return OF_ITEMS["Scan"]({"TableName": name}, table_lookup)
 
 
+_OF_LAMBDA: Final = {
+    "CreateEventSourceMapping": _create,
+    **{f"{verb}EventSourceMapping": _on_mapping for verb in ("Get", "Update", "Delete")},
+    **dict.fromkeys(("ListTags", "TagResource", "UntagResource"), _on_tags),
+    **dict.fromkeys(("GetFunction", "GetFunctionConfiguration"), _on_function),
+}
 READERS: Final[dict[str, Reader]] = {
     "StatorListTriggers": on_named_or_each("StatorListTriggers"),
     **{
         name: partial(_on_dead_letters, name)
         for name in ("StatorListDeadLetters", "StatorRedriveDeadLetters", "StatorDeleteDeadLetters")
     },
-    **{
-        f"{LAMBDA}:{name}": partial(reader, f"{LAMBDA}:{name}")
-        for reader, names in (
-            (_create, "CreateEventSourceMapping"),
-            (
-                _on_mapping,
-                "GetEventSourceMapping UpdateEventSourceMapping DeleteEventSourceMapping",
-            ),
-            (_on_tags, "ListTags TagResource UntagResource"),
-            (_on_function, "GetFunction GetFunctionConfiguration"),
-            (_on_all, "ListEventSourceMappings ListFunctions"),
-        )
-        for name in names.split()
-    },
+    **{f"{LAMBDA}:{name}": partial(it, f"{LAMBDA}:{name}") for name, it in _OF_LAMBDA.items()},
+    f"{LAMBDA}:ListEventSourceMappings": on_all("ListEventSourceMappings", LAMBDA),
+    f"{LAMBDA}:ListFunctions": on_all("ListFunctions", LAMBDA),
 }

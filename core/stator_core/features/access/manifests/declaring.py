@@ -2,7 +2,7 @@
 
 Invariants: the declaration is never refused as a whole, so no object can keep a key from being
 disabled. A manifest with a flaw is left out, and the account refuses everything to whoever names
-what is missing (`accounts/principals.py`). An account policy with a flaw refuses everybody.
+what is missing (`accounts/account.py`). An account policy with a flaw refuses everybody.
 """
 
 from __future__ import annotations

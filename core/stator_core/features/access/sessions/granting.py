@@ -12,6 +12,7 @@ from typing import Final
 from stator_core.errors import AccessDeniedException, ValidationException
 from stator_core.features.access.accounts.account import Account
 from stator_core.features.access.accounts.entities import ManagedPolicy, Role
+from stator_core.features.access.accounts.rules import refused
 from stator_core.features.access.sessions import session_principals
 from stator_core.features.access.sessions.requests import ROLE_SECONDS, RoleRequest, invalid_value
 from stator_core.features.access.sessions.session import Session, Terms, WebIdentity
@@ -22,7 +23,6 @@ from stator_core.model.policies.decisions import AccessRequest, decide
 from stator_core.model.policies.documents import parse
 from stator_core.model.policies.policy import Kind, PolicyRefused
 from stator_core.model.policies.principal import Principal, PrincipalType
-from stator_core.services import ServiceError
 
 SESSION_NAME: Final = "sts:rolesessionname"
 WEB_REFUSAL: Final = f"Not authorized to perform {session_principals.WEB_ACTION}"
@@ -97,21 +97,15 @@ def _check_terms(account: Account, terms: Terms) -> None:
     try:
         if terms.policy:
             ineffective.check(parse(terms.policy, Kind.SESSION), account.number)
-    except PolicyRefused as refused:
-        raise _malformed(str(refused)) from None
+    except PolicyRefused as error:
+        raise refused("MalformedPolicyDocument", str(error)) from None
     for arn in terms.policy_arns:
         if account.at(ManagedPolicy, arn) is None:
-            raise _malformed(f"Policy {arn[:2_048]} does not exist or is not attachable.")
+            message = f"Policy {arn[:2_048]} does not exist or is not attachable."
+            raise refused("MalformedPolicyDocument", message)
     if (percent := terms.percent()) > 100:
-        raise ServiceError(
-            "PackedPolicyTooLargeException",
-            f"Packed policy consumes {percent}% of allotted space, please use smaller policy.",
-            "PackedPolicyTooLarge",
-        )
-
-
-def _malformed(message: str) -> ServiceError:
-    return ServiceError("MalformedPolicyDocumentException", message, "MalformedPolicyDocument")
+        message = f"Packed policy consumes {percent}% of allotted space, please use smaller policy."
+        raise refused("PackedPolicyTooLarge", message)
 
 
 def _with_inherited(terms: Terms, caller: Principal) -> Terms:

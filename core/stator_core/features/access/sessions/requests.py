@@ -7,9 +7,11 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass, field
-from typing import Any, Final
+from typing import Final
 
 from stator_core.errors import AccessDeniedException, ValidationException
+from stator_core.features.access.accounts.entities import Members
+from stator_core.features.access.accounts.rules import TAGS_MAX
 from stator_core.features.access.sessions.session import Terms
 from stator_core.limits import TAG_KEY_CHARACTERS_MAX, TAG_VALUE_CHARACTERS_MAX
 from stator_core.requests.members.constraints import Violations, match_pattern, path_name
@@ -25,14 +27,11 @@ from stator_core.requests.members.shapes import (
 )
 from stator_core.services import ServiceError
 
-Members = dict[str, Any]
-
 SECONDS_MIN: Final = 900
 ROLE_SECONDS: Final = 3_600  # by default, and at most for a session that a role's session begins
 ROLE_SECONDS_MAX: Final = 43_200
 KEY_SECONDS: Final = 43_200
 KEY_SECONDS_MAX: Final = 129_600
-TAGS_MAX: Final = 50
 POLICY_ARNS_MAX: Final = 10
 TOKEN_CHARACTERS_MAX: Final = 20_000
 

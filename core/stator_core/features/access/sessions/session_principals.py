@@ -10,9 +10,8 @@ from dataclasses import replace
 from functools import lru_cache
 from typing import Final
 
-from stator_core.features.access.accounts.account import Account
+from stator_core.features.access.accounts.account import Account, named, trust_of
 from stator_core.features.access.accounts.entities import ManagedPolicy, Provider, Role
-from stator_core.features.access.accounts.principals import named, trust_of
 from stator_core.features.access.sessions.session import Session, Terms, WebIdentity
 from stator_core.model.policies import context as keys
 from stator_core.model.policies.context import Context, Value

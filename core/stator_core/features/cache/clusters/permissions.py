@@ -16,9 +16,10 @@ from stator_core.features.access.authorization.required import (
     Reader,
     TableLookup,
     implied,
+    on_all,
     tagging_keys,
 )
-from stator_core.features.cache.clusters import cluster_operations, members
+from stator_core.features.cache.clusters import cluster_operations, group_operations, members
 from stator_core.features.cache.rules import cache_arn
 from stator_core.model.tables.arn import region_in_arns
 from stator_core.services import DAX
@@ -39,13 +40,7 @@ def _on_clusters(operation: str, body: Body, table_lookup: TableLookup) -> list[
     return needs or [Permission(action, arn(EVERY))]
 
 
-def _on_all(operation: str, _body: Body, _table_lookup: TableLookup) -> list[Permission]:
-    return [Permission(f"{DAX}:{operation}", "*")]
-
-
 READERS: Final[dict[str, Reader]] = {
-    f"{DAX}:{name}": partial(
-        _on_clusters if name in cluster_operations.OPERATIONS else _on_all, name
-    )
-    for name in members.MEMBERS
+    **{f"{DAX}:{name}": partial(_on_clusters, name) for name in cluster_operations.OPERATIONS},
+    **{f"{DAX}:{name}": on_all(name, DAX) for name in group_operations.OPERATIONS},
 }

@@ -15,7 +15,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import secrets
-from collections import OrderedDict
+from collections import Counter, OrderedDict
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import replace
@@ -39,11 +39,12 @@ from stator_core.features.access.accounts.entities import (
     identifier,
 )
 from stator_core.features.access.accounts.references import References
-from stator_core.services import ServiceError
+from stator_core.features.access.accounts.rules import refused
 from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.storage.records import Record, Records
 from stator_node.features.access.accounts.account_cache import AccountCache, Use
 from stator_node.interfaces import Caller, Clock, ItemStore, StorageFailed
+from stator_node.roles.archived_records import ArchivedRecords, ByName
 
 logger = logging.getLogger(__name__)
 
@@ -257,7 +258,7 @@ class AccountStore:
         is_of_keys = all(name in before and name.startswith(Key.KIND) for name in records)
         if after > max(size, BYTES_MAX) and not is_of_keys and all(records.values()):
             message = f"Cannot exceed quota for the size of an account: {BYTES_MAX} bytes"
-            raise ServiceError("LimitExceededException", message, "LimitExceeded", 409)
+            raise refused("LimitExceeded", message)
         return after
 
     def _save(self, records: Mapping[str, Record | None]) -> None:
@@ -298,3 +299,22 @@ def _entities(records: Records) -> dict[str, Entity]:
         except TypeError as error:
             logger.error("the record of %s is passed over: %s", place, error)
     return made
+
+
+def archived_account(store: AccountStore) -> ArchivedRecords:
+    """Offer the account to the archive, without what is declared: files or objects bring that."""
+
+    def conflicts(archived: ByName) -> list[str]:
+        """Entities name each other, so a namesake would give or get rights that it never had."""
+        own = {name.lower(): each for name, each in store.archived().items() if _kind(name)}
+        return [name for name, each in archived.items() if own.get(name.lower(), each) != each]
+
+    def count(archived: ByName) -> Counter[str]:
+        return Counter(filter(None, map(_kind, archived)))
+
+    return ArchivedRecords(store.archived, store.restore, count, conflicts, is_secret=True)
+
+
+def _kind(name: str) -> str | None:
+    kind = name.partition("/")[0]
+    return kind if kind in KINDS else None

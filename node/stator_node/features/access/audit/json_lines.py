@@ -21,6 +21,7 @@ from pathlib import Path
 from typing import Final
 
 from stator_core.features.access.audit.records import Record
+from stator_node.engine.object_store.atomic_files import sync_path
 from stator_node.features.access.audit.record_queue import NotRecorded
 
 FILE_BYTES_MAX: Final = 64 * 2**20
@@ -128,11 +129,7 @@ class RotatedFile:
                 fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
             except BlockingIOError:
                 raise OSError(errno.EBUSY, "another process writes its audit there") from None
-            folder = os.open(self._path.parent, os.O_RDONLY)
-            try:
-                os.fsync(folder)
-            finally:
-                os.close(folder)
+            sync_path(self._path.parent)
         except OSError:
             os.close(descriptor)
             raise

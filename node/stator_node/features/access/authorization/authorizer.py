@@ -8,32 +8,25 @@ is needed.
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final
 
 from stator_core.features.access.authorization.leading_keys import OF_BATCHES, OF_ONE_TABLE, UNUSUAL
 from stator_core.services import SCALING, named
-from stator_node.features.access.accounts.account_cache import AccountCache
 from stator_node.features.access.authorization.definitions import (
     EXPLAIN_OPERATIONS,
     POLICY_MEMBERS,
-    LookUp,
-    Place,
+    GatewayParts,
 )
-from stator_node.interfaces import Caller, Clock, Executor, RefusalCallback, ignore_refusal
+from stator_node.interfaces import Caller, Executor
 from stator_node.pending import Pending
-from stator_node.roles.gateway import KnownTables
 
 if TYPE_CHECKING:
-    from stator_core.features.access.authorization.required import Readers
     from stator_core.model.policies.principal import Principal
     from stator_node.features.access.authorization.fast_path import FastPath
     from stator_node.features.access.authorization.full_evaluation import FullEvaluation
 
-__all__ = ["Authorizer", "KnownTables", "LookUp", "Place"]
 
-KEPT_MAX: Final = 8_192  # fast paths, and as many plans
 # These can touch a table in another Region, whose policy binds administrators too.
 _ACROSS_REGIONS: Final = frozenset(
     (
@@ -49,34 +42,17 @@ _ACROSS_REGIONS: Final = frozenset(
 class Authorizer:
     """An `interfaces.Executor`."""
 
-    def __init__(
-        self,
-        executor: Executor,
-        known: KnownTables,
-        directory: AccountCache,
-        place: Place,
-        clock: Clock,
-        readers: Callable[[], Readers],
-        turned_away: RefusalCallback = ignore_refusal,
-        look_up: LookUp | None = None,
-        kept_max: int = KEPT_MAX,
-    ) -> None:
-        self._readers = readers
-        self._look_up = look_up
-        self._kept_max = kept_max
+    def __init__(self, executor: Executor, parts: GatewayParts) -> None:
         self.operations = executor.operations | EXPLAIN_OPERATIONS
         self._execute = executor.execute
-        self._known = known
-        self._directory = directory
-        self._place = place
-        self._others = place.others or ()
+        self._parts = parts
+        self._known = parts.known
+        self._others = parts.place.others or ()
         self._always_evaluated = EXPLAIN_OPERATIONS.union(POLICY_MEMBERS)
-        if place.others is not None:
+        if parts.place.others is not None:
             self._always_evaluated |= _ACROSS_REGIONS
-        self._clock = clock
-        self._turned_away = turned_away
         self._fast_paths: dict[tuple[Principal | None, str, str, str | None], FastPath] = {}
-        directory.watch(self._fast_paths.clear)
+        parts.directory.watch(self._fast_paths.clear)
 
     def execute(
         self, operation: str, body: dict[str, Any], caller: Caller
@@ -115,13 +91,11 @@ class Authorizer:
         self, who: Principal | None, operation: str, name: str, index: str | None
     ) -> FastPath:
         """Raises KeyError for what is not the name of a table, or of an index that is read."""
-        table, fast_path = (
-            self._known.tables[name],
-            self._fast_paths.get((who, operation, name, index)),
-        )
+        table = self._known.tables[name]
+        fast_path = self._fast_paths.get((who, operation, name, index))
         if fast_path is None or fast_path.table is not table:
             fast_path = self._full_evaluation.fast_path(who, operation, table, index)
-            if len(self._fast_paths) >= self._kept_max:
+            if len(self._fast_paths) >= self._parts.kept_max:
                 del self._fast_paths[next(iter(self._fast_paths))]
             self._fast_paths[who, operation, name, index] = fast_path
         return fast_path
@@ -130,7 +104,4 @@ class Authorizer:
     def _full_evaluation(self) -> FullEvaluation:
         from stator_node.features.access.authorization.full_evaluation import FullEvaluation
 
-        parts = self._known, self._directory, self._place, self._clock, self._readers()
-        return FullEvaluation(
-            self._execute, *parts, self._turned_away, self._kept_max, self._look_up
-        )
+        return FullEvaluation(self._execute, self._parts)

@@ -4,13 +4,18 @@ from __future__ import annotations
 
 from collections.abc import Callable, Container
 from dataclasses import dataclass
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
-from stator_node.interfaces import Caller
+from stator_node.features.access.accounts.account_cache import AccountCache
+from stator_node.interfaces import Caller, Clock, RefusalCallback, ignore_refusal
 from stator_node.pending import Pending
+from stator_node.roles.gateway import KnownTables
+
+if TYPE_CHECKING:
+    from stator_core.features.access.authorization.required import Readers
 
 POLICY_MEMBERS: Final = {"CreateTable": "ResourcePolicy", "PutResourcePolicy": "Policy"}
-# Answered by the gateway itself, in `explain.py`.
+# Answered by the gateway itself, in `full_evaluation.py`.
 EXPLAIN_OPERATIONS: Final = frozenset(
     ("StatorExplainAccess", "iam:SimulatePrincipalPolicy", "iam:SimulateCustomPolicy")
 )
@@ -26,3 +31,17 @@ class Place:
     region: str
     others: Container[str] | None = None
     is_strict: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class GatewayParts:
+    """What the authorizer needs of its gateway. `readers` is called at the first evaluation."""
+
+    known: KnownTables
+    directory: AccountCache
+    place: Place
+    clock: Clock
+    readers: Callable[[], Readers]
+    turned_away: RefusalCallback = ignore_refusal
+    look_up: LookUp | None = None
+    kept_max: int = 8_192  # fast paths, and as many plans

@@ -17,7 +17,14 @@ from typing import Any, Final
 import orjson
 
 from stator_core.errors import AccessDeniedException, DynamoDBError, ServiceUnavailable
-from stator_core.features.access.authorization import evaluator, one_region, requester, statements
+from stator_core.features.access.accounts import simulations
+from stator_core.features.access.authorization import (
+    evaluator,
+    explain_access,
+    one_region,
+    requester,
+    statements,
+)
 from stator_core.features.access.authorization.leading_keys import OF_BATCHES, OF_ONE_TABLE
 from stator_core.features.access.authorization.lookups import Found, completed, found_of
 from stator_core.features.access.authorization.operations import (
@@ -30,7 +37,6 @@ from stator_core.features.access.authorization.required import (
     Body,
     Lookup,
     Permission,
-    Readers,
     TableLookup,
 )
 from stator_core.features.access.authorization.shapes import Shapes
@@ -44,24 +50,19 @@ from stator_core.requests.transactions.actions import cancelled, reason_of
 from stator_core.services import IAM, MONITORING
 from stator_node.api.origins import connection_keys
 from stator_node.engine.operations.items import Answer
-from stator_node.features.access.accounts.account_cache import AccountCache
-from stator_node.features.access.authorization import explain
 from stator_node.features.access.authorization.definitions import (
     EXPLAIN_OPERATIONS,
     POLICY_MEMBERS,
-    LookUp,
-    Place,
+    GatewayParts,
 )
 from stator_node.features.access.authorization.fast_path import FastPath, fast_path_of
 from stator_node.features.access.authorization.resource_lookup import as_authorized
 from stator_node.features.global_tables.links.callers import is_stand_in
-from stator_node.interfaces import Caller, Clock, RefusalCallback
+from stator_node.interfaces import Caller
 from stator_node.pending import Tasks, answer_to, as_pending, then
-from stator_node.roles.gateway import KnownTables
 
-TABLE_LOOKUPS_MAX: Final = (
-    8  # Each keeps the plans of statements, and a client may sign for any Region.
-)
+# Each keeps the plans of statements, and a client may sign for any Region.
+TABLE_LOOKUPS_MAX: Final = 8
 _IN_NO_REGION: Final = (f"{MONITORING}:", f"{IAM}:")
 UNCONFIRMED: Final = (
     "This gateway cannot tell who has access to table {}: it has heard neither a leader nor a "
@@ -73,32 +74,21 @@ Refusals = dict[int, tuple[Permission, AccessDeniedException]]  # by the number 
 
 
 class FullEvaluation:
-    def __init__(
-        self,
-        execute: Callable[[str, Body, Caller], Answer],
-        known: KnownTables,
-        directory: AccountCache,
-        place: Place,
-        clock: Clock,
-        readers: Readers,
-        turned_away: RefusalCallback,
-        plans_max: int,
-        look_up: LookUp | None,
-    ) -> None:
+    def __init__(self, execute: Callable[[str, Body, Caller], Answer], parts: GatewayParts) -> None:
         self._execute = execute
-        self._known = known
-        self._directory = directory
-        self._place = place
-        self._clock = clock
-        self._readers = readers
-        self._turned_away = turned_away
-        self._look_up = look_up
+        self._known = parts.known
+        self._directory = parts.directory
+        self._place = parts.place
+        self._clock = parts.clock
+        self._readers = parts.readers()
+        self._turned_away = parts.turned_away
+        self._look_up = parts.look_up
         self._tasks = Tasks()
-        self._evaluator = evaluator.Evaluator(plans_max)
+        self._evaluator = evaluator.Evaluator(parts.kept_max)
         self._shapes = Shapes()
-        self._administrator = administrator(place.account)
+        self._administrator = administrator(parts.place.account)
         self._table_lookup = lru_cache(TABLE_LOOKUPS_MAX)(self._new_table_lookup)
-        directory.watch(self._evaluator.plans.clear)
+        parts.directory.watch(self._evaluator.plans.clear)
 
     def fast_path(
         self, who: Principal | None, operation: str, table: Table, index: str | None
@@ -122,8 +112,7 @@ class FullEvaluation:
     def execute(self, operation: str, body: Body, caller: Caller) -> Answer:
         """Raises AccessDeniedException, and what the operation's parser raises."""
         if operation in EXPLAIN_OPERATIONS:
-            parts = self._directory.account(), self._own_table_lookup(), self._evaluator
-            return explain.answer(operation, body, caller, *parts, self._readers, self._clock.now())
+            return orjson.dumps(self._explained(operation, body, caller))
         with self._counting(operation, body):
             table_lookup = self._table_lookup_of(operation, caller)
             if caller.principal is None and (
@@ -140,6 +129,23 @@ class FullEvaluation:
                 self._after(in_doubt, lookups, operation, body, caller, table_lookup, needs)
             )
         return self._authorized(operation, body, caller, table_lookup, needs)
+
+    def _explained(self, operation: str, body: Body, caller: Caller) -> Body:
+        """Answer StatorExplainAccess or IAM's simulator from this gateway's current state."""
+        account, table_lookup = self._directory.account(), self._own_table_lookup()
+        setting = connection_keys(caller, self._clock.now(), table_lookup.region)
+        is_simulation = operation in simulations.OPERATIONS
+        if is_simulation:
+            needs = [Permission(operation, simulations.resource_of(operation, body))]
+        else:
+            needs = explain_access.permissions_of(body, account)
+        who = caller.principal
+        for need in needs:
+            if who and (error := self._evaluator.refusal(who, need, setting)):
+                raise error
+        if is_simulation:
+            return simulations.simulate(operation, body, account)
+        return explain_access.answer(body, account, table_lookup, self._readers, setting)
 
     def _is_in_doubt(self, table: Table, who: Principal | None) -> bool:
         """Only a policy binds administrators, so they are served where none can have been missed.
@@ -305,38 +311,28 @@ class FullEvaluation:
         return place.others is None and not is_apart
 
     def _table_lookup_of(self, operation: str, caller: Caller) -> TableLookup:
-        place, signed = self._place, region_in_arns(caller.region)
+        place = self._place
         if place.others is not None:
             is_remote = caller.region in place.others and operation not in OF_THE_ACCOUNT
-            return (
-                self._table_lookup(caller.region, caller.region)
-                if is_remote
-                else self._own_table_lookup()
-            )
-        if self._are_regions_one(operation):
-            principal = caller.principal or self._administrator
-            return self._table_lookup(
-                one_region.evaluated_in(principal, place.region, signed), signed
-            )
-        return self._table_lookup(signed, signed)
+            region = signed = caller.region if is_remote else place.region
+        else:
+            region = signed = region_in_arns(caller.region)
+            if self._are_regions_one(operation):
+                principal = caller.principal or self._administrator
+                region = one_region.evaluated_in(principal, place.region, signed)
+        return self._table_lookup(region, signed)
 
     def _own_table_lookup(self) -> TableLookup:
         return self._table_lookup(self._place.region, self._place.region)
 
     def _new_table_lookup(self, region: str, signed: str) -> TableLookup:
-        others, where = self._place.others, (self._place.account, region, signed)
-        if others is not None and region in others:
-            find = partial(self._replica, region)
-            return TableLookup(
-                find,
-                tuple,
-                *where,
-                has_regions=True,
-                is_remote=True,
-                is_strict=self._place.is_strict,
-            )
+        place = self._place
+        where = place.account, region, signed
         found = self._table, lambda: self._known.tables
-        return TableLookup(*found, *where, others is not None, is_strict=self._place.is_strict)
+        own = TableLookup(*found, *where, place.others is not None, is_strict=place.is_strict)
+        if place.others is None or region not in place.others:
+            return own
+        return replace(own, find=partial(self._replica, region), names=tuple, is_remote=True)
 
     def _table(self, name: str) -> Table | None:
         table = self._known.tables.get(name)

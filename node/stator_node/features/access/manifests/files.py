@@ -10,12 +10,14 @@ Invariant: one flaw refuses everything. There is no status here in which to show
 
 from __future__ import annotations
 
+import json
 import os
 import re
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, Final
 
+from stator_core.features.access.accounts.declared import read as read_declaration
 from stator_core.features.access.manifests.declaring import declare
 from stator_core.features.access.manifests.manifest import (
     GROUP,
@@ -33,7 +35,7 @@ from stator_core.features.access.manifests.manifest import (
 )
 from stator_core.located import FileRefused, Items, Members, Place, place_of
 from stator_node.documents import documents
-from stator_node.features.access.manifests.providers import provider_of
+from stator_node.features.access.sessions import web_tokens
 
 BYTES_MAX: Final = 4 << 20  # of all files
 FILES_MAX: Final = 1_000
@@ -79,7 +81,7 @@ def read(path: Path, number: str, opened: set[Path]) -> dict[str, Any]:
         assert isinstance(manifest.spec, Members)
         raise FileRefused(place_of(manifest.spec, flaw.path), f"{manifest}: {flaw}")
     for url, spec in reading.providers:
-        name, members = provider_of(url, spec, number)
+        name, members = _provider_of(url, spec, number)
         if declared.members.setdefault("providers", {}).setdefault(name, members) is not members:
             raise FileRefused(spec.place, f"provider {name} is there twice")
     return declared.members
@@ -261,3 +263,28 @@ class _Reading:
             self.providers.append((name, spec))
         else:
             self._found.append((kind, name, spec, namespace))
+
+
+def _provider_of(url: str, spec: Members, number: str) -> tuple[str, dict[str, Any]]:
+    """A token issuer's name, and its members in a declaration. Raises FileRefused.
+
+    The URL may lack `https://`. On Kubernetes the operator supplies the cluster's issuer.
+    """
+    name = url.removeprefix("https://").rstrip("/")
+
+    def refused(member: str, cause: str) -> FileRefused:
+        return FileRefused(place_of(spec, [member]), f"provider {name}: {cause}")
+
+    for member in spec.keys() - {"audiences", "jwks"}:
+        raise refused(member, f"there is no member {member}, only audiences and jwks")
+    audiences, jwks = spec.get("audiences"), spec.get("jwks")
+    if not audiences:
+        raise refused("audiences", "give it audiences: a token must have one of them as its aud")
+    text = jwks if isinstance(jwks, str) else json.dumps(jwks)
+    members = {"audiences": [audiences] if isinstance(audiences, str) else audiences, "jwks": text}
+    for problem in read_declaration({"providers": {name: members}}, number)[1]:
+        raise refused(problem.message.partition(":")[0], problem.message)
+    if not web_tokens.public_keys(text):
+        cause = f"jwks must be a key set with a public key for {', '.join(web_tokens.ALGORITHMS)}"
+        raise refused("jwks", cause)
+    return name, members

@@ -30,6 +30,7 @@ from stator_node.engine.routing.remote_tables import RemoteTables
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.features.access.accounts.account_cache import AccountCache
 from stator_node.features.access.authorization import authorizer
+from stator_node.features.access.authorization.definitions import GatewayParts, Place
 from stator_node.features.access.authorization.resource_lookup import ResourceLookup
 from stator_node.features.global_tables.links.forwarding import Forwarding
 from stator_node.interfaces import Origin
@@ -59,11 +60,11 @@ class Front:
             self.catalog.save(MUSIC.changed(**table))
         self.directory = AccountCache(self.clock)
         self.directory.take(Account(ACCOUNT))
-        place = authorizer.Place(ACCOUNT, REGION)
+        place = Place(ACCOUNT, REGION)
         if isinstance(executor, Forwarding):
-            place = authorizer.Place(ACCOUNT, executor.region, executor.others)
-        self.parts = self.catalog, self.directory, place, self.clock, lambda: READERS
-        self.guard = authorizer.Authorizer(executor or Served(), *self.parts)
+            place = Place(ACCOUNT, executor.region, executor.others)
+        self.parts = GatewayParts(self.catalog, self.directory, place, self.clock, lambda: READERS)
+        self.guard = authorizer.Authorizer(executor or Served(), self.parts)
         if isinstance(executor, Forwarding):
             executor.arrive = self.guard.execute
 
@@ -215,7 +216,7 @@ def test_a_change_of_the_table_holds_at_once() -> None:
 
 def test_what_is_kept_is_bounded_and_goes_with_the_account() -> None:
     front, ann = Front(), user(ACCOUNT, allow())
-    front.guard = authorizer.Authorizer(Served(), *front.parts, kept_max=3)
+    front.guard = authorizer.Authorizer(Served(), replace(front.parts, kept_max=3))
     for _ in range(5):
         front.get(replace(ann))
     kept = front.guard
@@ -321,7 +322,7 @@ def unconfirmed_front(supervisor: Any, **table: Any) -> Front:
 
     front = Front(**table)
     front.catalog.unconfirmed = front.catalog.unconfirmed_since_start = frozenset({"Music"})
-    front.guard = authorizer.Authorizer(Served(), *front.parts, look_up=look_up)
+    front.guard = authorizer.Authorizer(Served(), replace(front.parts, look_up=look_up))
     return front
 
 
