@@ -66,7 +66,9 @@ class EncryptedFolder:
         self.is_whole = self._key_files.is_whole
 
     def for_worker(self) -> HandedKeys:
-        return HandedKeys.of(self._key_sets)
+        key_sets = self._key_sets
+        secrets = {number: each.secret for number, each in key_sets.open.items()}
+        return HandedKeys(secrets, dict(key_sets.key_records), dict(key_sets.refused))
 
     def serve(self, below: RocksItemStore | QueuedStore) -> tuple[EncryptedStore, KeyManager]:
         """The key manager works until the store is closed. Raises StorageFailed."""

@@ -76,13 +76,13 @@ class EncryptionAtRest(Feature):
             fresh = role.view.fresh()
             return {f"{it.pod} ({it.node_id[:8]})": it.report.get(status.REPORTED) for it in fresh}
 
-        own = partial(status.encryption_status_of, keys)
         records = Records(role.store, AWAY, role.life.storage_failed)
         role.life.keys = table_keys = TableKeys(
             keys.source, role.catalog, records, role.clock, lambda: (keys.away, keys.failing), nodes
         )
         role.run(partial(table_keys.run, role.life.save))
-        role.add_metrics(lambda: status.families(own()))
+        role.add_metrics(lambda: status.families(keys.status()))
+        own = keys.status
         self.pool_facts = lambda: {"encryption": status.facts({"the supervisor": own(), **nodes()})}
 
     def storage(self, role: StorageRole) -> None:
@@ -93,10 +93,8 @@ class EncryptionAtRest(Feature):
 
             host.keys, keys.on_changed = keys, host.keys_changed
             keys.shares_secrets = self._shares_secrets
-            role.node.requests.reported[status.REPORTED] = partial(
-                status.encryption_status_of, keys
-            )
-            role.add_metrics(lambda: status.families(status.encryption_status_of(keys)))
+            role.node.requests.reported[status.REPORTED] = keys.status
+            role.add_metrics(lambda: status.families(keys.status()))
 
 
 def _describe_key(role: ControlRole, body: dict[str, Any], caller: Caller) -> bytes:

@@ -23,11 +23,6 @@ class HandedKeys:
     key_records: dict[int, KeyRecord] = field(repr=False)
     refused: dict[int, KeyRefused]
 
-    @classmethod
-    def of(cls, key_sets: DataKeySets) -> HandedKeys:
-        secrets = {number: each.secret for number, each in key_sets.open.items()}
-        return cls(secrets, dict(key_sets.key_records), dict(key_sets.refused))
-
     def __call__(self, view: SeekingStore) -> EncryptedStore:
         """Raises StorageFailed."""
         return EncryptedStore(view, _KeySetsForReading(self))

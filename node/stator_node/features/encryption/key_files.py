@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import base64
 from pathlib import Path
-from typing import Final, NamedTuple, Protocol
+from typing import Final, NamedTuple
 
 from stator_node.engine.object_store.atomic_files import write_atomically
 from stator_node.engine.storage.folder import KEYS, FolderRefused, with_checksum, without_checksum
@@ -27,22 +27,12 @@ class KeyRecord(NamedTuple):
     wrapped: Wrapped
 
 
-class KeyFiles(Protocol):
-    def read(self) -> dict[int, KeyRecord]:
-        """By key set. Raises FolderRefused."""
-
-    def put(self, number: int, key_record: KeyRecord) -> None:
-        """Whole and durable, or not at all. Raises StorageFailed."""
-
-    def remove(self, number: int) -> None:
-        """A crash may undo it. Raises StorageFailed."""
-
-
 class FolderKeyFiles:
     def __init__(self, folder: Path) -> None:
         self._path = folder / KEYS
 
     def read(self) -> dict[int, KeyRecord]:
+        """By key set. Raises FolderRefused."""
         try:
             files = self._path.iterdir() if self._path.exists() else ()
             return {int(each.name): _read(each) for each in files if each.name.isdecimal()}
@@ -50,6 +40,7 @@ class FolderKeyFiles:
             raise FolderRefused(f"cannot read the wrapped data keys: {error}") from error
 
     def put(self, number: int, key_record: KeyRecord) -> None:
+        """Whole and durable, or not at all. Raises StorageFailed."""
         key, (version, text) = key_record
         secret = base64.b64encode(text).decode()
         line = with_checksum(
@@ -58,6 +49,7 @@ class FolderKeyFiles:
         self._write(str(number), line.encode())
 
     def remove(self, number: int) -> None:
+        """A crash may undo it. Raises StorageFailed."""
         try:
             (self._path / str(number)).unlink(missing_ok=True)
         except OSError as error:

@@ -12,7 +12,6 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable
-from dataclasses import dataclass
 
 from stator_core.engine.scheduling import WorkClass
 from stator_core.model.tables.table import Table
@@ -28,6 +27,7 @@ from stator_node.features.encryption.key_sources.key_source import (
     Wrapped,
 )
 from stator_node.features.encryption.owners import key_name_of, may_share_secret
+from stator_node.features.encryption.status import EncryptionStatus, shown
 from stator_node.features.encryption.store import EncryptedStore
 from stator_node.interfaces import StorageFailed, StorageLocked
 from stator_node.scheduler import running_scheduler
@@ -39,16 +39,6 @@ RETRY_SECONDS = 1.0
 BEHIND_SECONDS = 0.002
 MOVE_STEPS = 250  # what one batch of a migration counts for, in the scheduler's steps
 REMOVAL_ROUNDS = (3, 10, 30, 100, 300)  # after a deletion; reads from before end meanwhile
-
-
-@dataclass(frozen=True, slots=True)
-class Progress:
-    """How far a folder is."""
-
-    stage: str  # "sealing", "purging" or "done"
-    moved: int  # entries, since the start
-    plain_tables: list[int]  # the identifiers of tables and global indexes with plain items
-    versions: dict[str, list[str]]  # of each key, those that the folder needs
 
 
 class KeyManager:
@@ -63,9 +53,8 @@ class KeyManager:
         self.failing: dict[str, KeyRefused] = {}  # likewise; their open key sets serve
         self._not_wrapping: set[str] = set()  # the keys of which the log has said so
         self._ownerless: dict[int, int] = {}  # the key sets of deleted tables: for how many rounds
-        self.on_changed: Callable[[], None] = lambda: (
-            None
-        )  # a key went or came, or a key set opened
+        # Called when a key went or came, or a key set opened.
+        self.on_changed: Callable[[], None] = lambda: None
         self._note(self._key_sets.refused)
 
     def refusal(self, table: Table) -> StorageLocked | None:
@@ -96,7 +85,7 @@ class KeyManager:
         except StorageFailed as error:
             logger.warning("table %d may get a secret of its own here: %s", identifier, error)
 
-    def progress(self) -> Progress:
+    def status(self) -> EncryptionStatus:
         """Raises StorageFailed."""
         store, versions = self._store, dict[str, set[str]]()
         # What a deleted table has left under a key that is gone is not needed.
@@ -104,9 +93,14 @@ class KeyManager:
         for number, (key, wrapped) in self._key_sets.key_records.items():
             if key is not None and number not in lost:
                 versions.setdefault(key, set()).add(wrapped.version)
-        stage = "sealing" if store.plain else "done" if self.is_whole else "purging"
-        needed = {key: sorted(each) for key, each in versions.items()}
-        return Progress(stage, store.moved, store.plain_tables(), needed)
+        return EncryptionStatus(
+            stage="sealing" if store.plain else "done" if self.is_whole else "purging",
+            moved=store.moved,
+            plain_tables=len(store.plain_tables()),
+            versions={key: sorted(each) for key, each in versions.items()},
+            away={name: str(why) for name, why in self.away.items()},
+            failing=sorted(self.failing),
+        )
 
     # Keys.
 
@@ -149,7 +143,7 @@ class KeyManager:
                 refused.setdefault(number, not_wrapping[name])
         still_used = not_wrapping.keys() & asked.unwrapping
         for name in still_used - self._not_wrapping:
-            logger.warning("%s unwraps, but wraps nothing: %s", _shown(name), not_wrapping[name])
+            logger.warning("%s unwraps, but wraps nothing: %s", shown(name), not_wrapping[name])
         self._not_wrapping = still_used
         if self._note(refused) or len(key_sets.refused) < closed:
             self.on_changed()
@@ -195,10 +189,8 @@ class KeyManager:
 
     async def _wrap(self, number: int, desired: str | None, asked: _Asked) -> None:
         """Have the newest version of the desired key wrap a key set. Raises KeyRefused."""
-        key_sets, version = (
-            self._key_sets,
-            None if desired is None else await asked.version(desired),
-        )
+        key_sets = self._key_sets
+        version = None if desired is None else await asked.version(desired)
         if number not in key_sets.key_records:  # Its table has nothing stored yet.
             return
         (key, wrapped), secret = key_sets.key_records[number], key_sets.open[number].secret
@@ -230,11 +222,11 @@ class KeyManager:
                 else:
                     failing[name] = why
         for name in failing.keys() - self.failing.keys():
-            logger.warning("%s fails, and is tried again: %s", _shown(name), failing[name])
+            logger.warning("%s fails, and is tried again: %s", shown(name), failing[name])
         for name in away.keys() - self.away.keys():
-            logger.error("the tables under %s are inaccessible: %s", _shown(name), away[name])
+            logger.error("the tables under %s are inaccessible: %s", shown(name), away[name])
         for name in (self.away | self.failing).keys() - (away | failing).keys():
-            logger.info("%s is back, or no longer needed", _shown(name))
+            logger.info("%s is back, or no longer needed", shown(name))
         before, self.away, self.failing = self.away, away, failing
         return before.keys() != away.keys()
 
@@ -313,7 +305,3 @@ class _Asked:
         if isinstance(answer, KeyRefused):
             raise answer.with_traceback(None)
         return answer
-
-
-def _shown(name: str) -> str:
-    return "the default key" if name == DEFAULT_KEY else f"the key {name}"

@@ -23,7 +23,7 @@ from stator_node.features.encryption.data_keys import (
     Chance,
     DataKeySet,
 )
-from stator_node.features.encryption.key_files import KeyFiles, KeyRecord
+from stator_node.features.encryption.key_files import FolderKeyFiles, KeyRecord
 from stator_node.features.encryption.key_sources.key_source import (
     DEFAULT_KEY,
     KeyFailing,
@@ -36,7 +36,9 @@ from stator_node.interfaces import StorageLocked
 
 
 class DataKeySets:
-    def __init__(self, key_files: KeyFiles, source: KeySource, chance: Chance = os.urandom) -> None:
+    def __init__(
+        self, key_files: FolderKeyFiles, source: KeySource, chance: Chance = os.urandom
+    ) -> None:
         """Open what can be opened, or create a new folder's key set. Waits for the source.
 
         Raises KeyRefused for the default key, FolderRefused and StorageFailed.

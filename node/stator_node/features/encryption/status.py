@@ -3,38 +3,23 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from typing import TYPE_CHECKING, Final, NotRequired, TypedDict
+from typing import Final, NotRequired, TypedDict
 
 from stator_core.exposition import Family, by, one
-
-if TYPE_CHECKING:
-    from stator_node.features.encryption.key_manager import KeyManager
 
 REPORTED: Final = "encryption"  # a member of the report of every node that has a key
 SENTENCES_MAX: Final = 10
 
 
 class EncryptionStatus(TypedDict):
-    """`key_manager.Progress`, and why each key that is away is so. Keys go by their names."""
+    """How far a folder is. Keys go by their names."""
 
-    stage: str
-    moved: int
-    plain_tables: int
-    versions: dict[str, list[str]]
-    away: dict[str, str]
+    stage: str  # "sealing", "purging" or "done"
+    moved: int  # entries, since the start
+    plain_tables: int  # tables and global indexes with plain items
+    versions: dict[str, list[str]]  # of each key, those that the folder needs
+    away: dict[str, str]  # why each key that is away is so
     failing: NotRequired[list[str]]  # Earlier releases do not say.
-
-
-def encryption_status_of(key_manager: KeyManager) -> EncryptionStatus:
-    progress = key_manager.progress()
-    return EncryptionStatus(
-        stage=progress.stage,
-        moved=progress.moved,
-        plain_tables=len(progress.plain_tables),
-        versions=progress.versions,
-        away={name: str(why) for name, why in key_manager.away.items()},
-        failing=sorted(key_manager.failing),
-    )
 
 
 def families(status: EncryptionStatus) -> Iterator[Family]:
@@ -70,12 +55,12 @@ def facts(folders: Mapping[str, EncryptionStatus | None]) -> dict[str, list[str]
             away.setdefault(name, []).append((pod, why))
         for name, each in status["versions"].items():
             versions.setdefault(name, set()).update(each)
-    left += [f"{_shown(name)} is being rotated" for name in versions if len(versions[name]) > 1]
+    left += [f"{shown(name)} is being rotated" for name in versions if len(versions[name]) > 1]
     reasons = [
-        f"{_shown(name)} is away for {len(said)} of {len(folders)} pods; {': '.join(said[0])}"
+        f"{shown(name)} is away for {len(said)} of {len(folders)} pods; {': '.join(said[0])}"
         for name, said in sorted(away.items())
     ]
-    needed = [f"{_shown(name)}: {', '.join(sorted(versions[name]))}" for name in sorted(versions)]
+    needed = [f"{shown(name)}: {', '.join(sorted(versions[name]))}" for name in sorted(versions)]
     return {"away": _few(reasons), "left": _few(left), "versions": _few(needed)}
 
 
@@ -84,5 +69,5 @@ def _few(sentences: list[str]) -> list[str]:
     return sentences if more <= 0 else [*sentences[:SENTENCES_MAX], f"and {more} more"]
 
 
-def _shown(name: str) -> str:
+def shown(name: str) -> str:
     return f"the key {name}" if name else "the default key"

@@ -64,7 +64,7 @@ async def serve(
         try:
             async with asyncio.timeout(60):
                 for turn in itertools.count():
-                    stage = encryption.key_manager.progress().stage
+                    stage = encryption.key_manager.status()["stage"]
                     assert store.get(item(turn % 300)[1]) == item(turn % 300)[2]
                     if stage == "done":
                         assert files_showing(path, VALUE, PARTITION_KEY) == []

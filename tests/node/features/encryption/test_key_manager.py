@@ -63,7 +63,7 @@ def test_after_a_rotation_the_old_version_is_not_needed() -> None:
     folder.round()
     folder.keys.versions.pop()
 
-    assert folder.key_manager.progress().versions == {"": ["2"], "own": ["2"]}
+    assert folder.key_manager.status()["versions"] == {"": ["2"], "own": ["2"]}
     assert folder.start().has_all()
 
 
@@ -101,14 +101,15 @@ def test_a_migration_passes_over_a_locked_table_and_comes_back_to_it() -> None:
 
     for _ in range(9):
         folder.store.move()
-    progress = folder.key_manager.progress()
-    assert (progress.stage, progress.plain_tables) == ("sealing", [OWN.identifier])
+    status = folder.key_manager.status()
+    assert (status["stage"], status["plain_tables"]) == ("sealing", 1)
+    assert folder.store.plain_tables() == [OWN.identifier]
 
     folder.keys.away.clear()
     folder.round()
     while folder.store.plain:
         folder.store.move()
-    assert folder.key_manager.progress().stage == "purging"
+    assert folder.key_manager.status()["stage"] == "purging"
     assert folder.has_all()
 
 

@@ -55,17 +55,18 @@ class Cron:
     fields: str
     years: frozenset[int]
     near: int | None
+    zone: tzinfo
 
-    def following(self, after: float, zone: tzinfo) -> float | None:
-        return next((each for each in self._walk(after, zone, back=False) if each > after), None)
+    def following(self, after: float) -> float | None:
+        return next((each for each in self._walk(after, back=False) if each > after), None)
 
-    def newest(self, until: float, zone: tzinfo) -> float | None:
-        return next((it for it in self._walk(until + 1, zone, back=True) if it <= until), None)
+    def newest(self, until: float) -> float | None:
+        return next((it for it in self._walk(until + 1, back=True) if it <= until), None)
 
-    def _walk(self, start: float, zone: tzinfo, *, back: bool) -> Iterator[float]:
+    def _walk(self, start: float, *, back: bool) -> Iterator[float]:
         """A year or a day that does not count is left in one step."""
-        end = datetime(_YEAR.most + 1, 1, 2, tzinfo=zone).timestamp()
-        moment = datetime.fromtimestamp(min(start, end), zone)
+        end = datetime(_YEAR.most + 1, 1, 2, tzinfo=self.zone).timestamp()
+        moment = datetime.fromtimestamp(min(start, end), self.zone)
         while True:
             try:
                 found = next(CronSim(self.fields, moment, reverse=back))
@@ -75,7 +76,7 @@ class Cron:
                 years = [it for it in self.years if (it < found.year) == back]
                 if not years:
                     return
-                edge = datetime(max(years) + 1 if back else min(years), 1, 1, tzinfo=zone)
+                edge = datetime(max(years) + 1 if back else min(years), 1, 1, tzinfo=self.zone)
             elif self.near and found.day != _working_day(found.year, found.month, self.near):
                 edge = found.replace(hour=0, minute=0) + timedelta(days=not back)
             else:
@@ -85,7 +86,7 @@ class Cron:
             moment = edge - timedelta(seconds=not back)
 
 
-def parse(expression: str) -> Cron:
+def parse(expression: str, zone: tzinfo) -> Cron:
     """Raises Unreadable."""
     words = [_Word(it[0].upper(), it.start()) for it in re.finditer(r"\S+", expression)]
     fields = (_MINUTE, _HOUR, _DAY, _MONTH, _WEEKDAY, _YEAR)
@@ -108,7 +109,7 @@ def parse(expression: str) -> Cron:
     )
     if (day.text == "?") == (weekday.text == "?"):
         raise Unreadable(weekday.position, "Exactly one of day of month and day of week is '?'.")
-    return Cron(" ".join(spelt), frozenset(_values(year, _YEAR)), near_day)
+    return Cron(" ".join(spelt), frozenset(_values(year, _YEAR)), near_day, zone)
 
 
 def _days(word: _Word) -> str:

@@ -6,6 +6,7 @@ AWS: Application Auto Scaling API Reference.
 from __future__ import annotations
 
 import re
+from collections.abc import Container
 
 from stator_core.errors import ValidationException
 from stator_core.features.capacity.scaling.targets import DIRECTIONS, Key, Members, Tracking
@@ -21,6 +22,7 @@ from stator_core.requests.members.shapes import (
     STRING,
     STRING_LIST,
     STRING_MAP,
+    List,
     Shape,
     Structure,
     check,
@@ -44,11 +46,11 @@ TRACKING_MEMBERS: dict[str, Shape] = {
     "ScaleOutCooldown": INTEGER,
     "DisableScaleIn": BOOLEAN,
 }
-FILTER_ENTRIES_MAX = 50
+LIST_ENTRIES_MAX = 50
 TAG_KEYS_MAX = 200
 SECONDS_MAX = 253_402_300_799  # the end of the year 9999
 
-_BOUNDS: dict[str, Shape] = {"MinCapacity": INTEGER, "MaxCapacity": INTEGER}
+BOUNDS: dict[str, Shape] = {"MinCapacity": INTEGER, "MaxCapacity": INTEGER}
 _TARGET: dict[str, Shape] = dict.fromkeys(
     ("ServiceNamespace", "ResourceId", "ScalableDimension"), STRING
 )
@@ -57,7 +59,7 @@ _METRIC = Structure("PredefinedMetricSpecification", {"PredefinedMetricType": ST
 MEMBERS: dict[str, dict[str, Shape]] = {
     "RegisterScalableTarget": {
         **_TARGET,
-        **_BOUNDS,
+        **BOUNDS,
         "RoleARN": STRING,
         "SuspendedState": Structure("SuspendedState", dict.fromkeys(SUSPENSIONS, BOOLEAN)),
         "Tags": STRING_MAP,
@@ -75,7 +77,7 @@ MEMBERS: dict[str, dict[str, Shape]] = {
         **_TARGET,
         "StartTime": DOUBLE,
         "EndTime": DOUBLE,
-        "ScalableTargetAction": Structure("ScalableTargetAction", _BOUNDS),
+        "ScalableTargetAction": Structure("ScalableTargetAction", BOUNDS),
     },
     "DeleteScheduledAction": {"ScheduledActionName": STRING, **_TARGET},
     "DescribeScalableTargets": {**_PAGE, "ResourceIds": STRING_LIST},
@@ -93,11 +95,13 @@ _REQUIRED = {
 _LENGTHS = {
     **dict.fromkeys(("ResourceId", "RoleARN", "Schedule", "Timezone"), (1, 1_600)),
     **dict.fromkeys(("PolicyName", "ScheduledActionName"), (1, 256)),
-    **dict.fromkeys(
-        ("ResourceIds", "PolicyNames", "ScheduledActionNames"), (0, FILTER_ENTRIES_MAX)
-    ),
+    **dict.fromkeys(("ResourceIds", "PolicyNames", "ScheduledActionNames"), (0, LIST_ENTRIES_MAX)),
     "ResourceARN": (1, 1_011),
     "TagKeys": (0, TAG_KEYS_MAX),
+}
+_RANGES: dict[str, tuple[int, int | None]] = {
+    **dict.fromkeys(("StartTime", "EndTime"), (0, SECONDS_MAX)),
+    **dict.fromkeys(("MinimumUnits", "MaximumUnits"), (1, None)),
 }
 _ENUMS = {
     "ServiceNamespace": NAMESPACES,
@@ -121,21 +125,13 @@ def check_members(operation: str, body: Members) -> None:
     required = _REQUIRED | ({"Tags"} if operation == "TagResource" else set())
     if not operation.startswith("Describe"):
         required |= _TARGET.keys()
-    _collect(violations, "", body, shape, required)
+    collect(violations, "", body, shape, required)
     for key, value in body.get("Tags", {}).items() if "Tags" in shape.members else ():
         violations.length("tags.key", key, 1, TAG_KEY_CHARACTERS_MAX)
         violations.length("tags.value", value, 0, TAG_VALUE_CHARACTERS_MAX)
         if violations.full:
             break
     violations.raise_any()
-
-
-def collect_text(violations: Violations, path: str, name: str, value: str) -> None:
-    """The length and the pattern of the member `name`."""
-    if name in _LENGTHS:
-        violations.length(path, value, *_LENGTHS[name])
-    if name in PATTERNS and not PATTERNS[name][1].fullmatch(value):
-        violations.add(path, value, match_pattern(PATTERNS[name][0]))
 
 
 def key_of(body: Members) -> Key:
@@ -163,19 +159,28 @@ def present(members: Members) -> Members:
     return {name: value for name, value in members.items() if value is not None}
 
 
-def _collect(
-    violations: Violations, prefix: str, body: Members, shape: Structure, required: set[str]
+def collect(
+    violations: Violations, prefix: str, body: Members, shape: Structure, required: Container[str]
 ) -> None:
+    """Check each member by its name, also in the requests of `replica_requests.py`."""
     for name, inner in shape.members.items():
         path, value = prefix + path_name(name), body.get(name)
         if value is None:
             if name in required:
                 violations.require(path, None)
         elif isinstance(inner, Structure):
-            _collect(violations, f"{path}.", value, inner, required)
+            collect(violations, f"{path}.", value, inner, required)
+        elif isinstance(inner, List) and isinstance(inner.of, Structure):
+            violations.length(path, value, 0 if prefix else 1, LIST_ENTRIES_MAX)
+            for number, each in enumerate(value[:LIST_ENTRIES_MAX], 1):
+                collect(violations, f"{path}.{number}.member.", each or {}, inner.of, required)
+        elif name == "IndexName":
+            violations.name(path, value)
         elif name in _ENUMS:
             violations.enum(path, value, _ENUMS[name])
-        elif name.endswith("Time"):
-            violations.range(path, value, 0, SECONDS_MAX)
-        else:
-            collect_text(violations, path, name, value)
+        elif name in _RANGES:
+            violations.range(path, value, *_RANGES[name])
+        elif name in _LENGTHS:
+            violations.length(path, value, *_LENGTHS[name])
+            if name in PATTERNS and not PATTERNS[name][1].fullmatch(value):
+                violations.add(path, value, match_pattern(PATTERNS[name][0]))

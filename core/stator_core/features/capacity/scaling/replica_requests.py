@@ -12,7 +12,7 @@ from stator_core.features.capacity.scaling import replicas, settings
 from stator_core.features.capacity.scaling.members import (
     TRACKING,
     TRACKING_MEMBERS,
-    collect_text,
+    collect,
     tracking_members,
     tracking_of,
 )
@@ -22,14 +22,12 @@ from stator_core.features.global_tables.membership.membership import replica_sta
 from stator_core.model.replicas.agreement import Agreement
 from stator_core.model.tables.table import Table
 from stator_core.model.values.rules import INVALID
-from stator_core.requests.members.constraints import Violations, path_name
+from stator_core.requests.members.constraints import Violations
 from stator_core.requests.members.shapes import BOOLEAN, LONG, STRING, List, Structure, check
 from stator_core.requests.tables.members import read_table_name
 
-WRITES, READS = (
-    "ProvisionedWriteCapacityAutoScalingUpdate",
-    "ProvisionedReadCapacityAutoScalingUpdate",
-)
+WRITES = "ProvisionedWriteCapacityAutoScalingUpdate"
+READS = "ProvisionedReadCapacityAutoScalingUpdate"
 INDEXES = "GlobalSecondaryIndexUpdates"
 
 _POLICY = Structure(
@@ -68,14 +66,13 @@ UPDATE = Structure(
     },
 )
 _REQUIRED = ("RegionName", "IndexName", TRACKING, "TargetValue")
-LIST_ENTRIES_MAX = 50
 
 
 def table_name(body: Members, shape: Structure) -> str:
     """Check all members. Raises SerializationException or ValidationException."""
     check(body, shape)
     name, violations = read_table_name(body), Violations()
-    _collect(violations, "", body, shape)
+    collect(violations, "", body, shape, _REQUIRED)
     violations.raise_any()
     return name
 
@@ -141,26 +138,6 @@ def described(table: Table, agreement: Agreement) -> Members:
     ]
     status = {"TableName": table.name, "TableStatus": table.shown_status}
     return {"TableAutoScalingDescription": {**status, "Replicas": shown}}
-
-
-def _collect(violations: Violations, prefix: str, body: Members, shape: Structure) -> None:
-    for name, inner in shape.members.items():
-        path, value = prefix + path_name(name), body.get(name)
-        if value is None:
-            if name in _REQUIRED:
-                violations.require(path, None)
-        elif isinstance(inner, Structure):
-            _collect(violations, f"{path}.", value, inner)
-        elif isinstance(inner, List) and isinstance(inner.of, Structure):
-            violations.length(path, value, 0 if prefix else 1, LIST_ENTRIES_MAX)
-            for number, each in enumerate(value[:LIST_ENTRIES_MAX], 1):
-                _collect(violations, f"{path}.{number}.member.", each or {}, inner.of)
-        elif name == "IndexName":
-            violations.name(path, value)
-        elif name.endswith("Units"):
-            violations.range(path, value, 1)
-        else:
-            collect_text(violations, path, name, value)
 
 
 def _asked(

@@ -9,7 +9,7 @@ import re
 from collections.abc import Callable
 from dataclasses import dataclass
 from datetime import UTC, datetime, tzinfo
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeAlias
 
 from stator_core.errors import ValidationException
 
@@ -55,19 +55,7 @@ class Every:
         return None if passed < 0 else self.first + passed * self.seconds
 
 
-@dataclass(frozen=True, slots=True)
-class Calendar:
-    fields: Cron
-    zone: tzinfo
-
-    def following(self, after: float) -> float | None:
-        return self.fields.following(after, self.zone)
-
-    def newest(self, until: float) -> float | None:
-        return self.fields.newest(until, self.zone)
-
-
-Schedule = Once | Every | Calendar
+Schedule: TypeAlias = "Once | Every | Cron"
 
 
 def parse(text: str, zone_name: str | None, zones: Zones, first: float) -> Schedule:
@@ -86,7 +74,7 @@ def parse(text: str, zone_name: str | None, zones: Zones, first: float) -> Sched
         from stator_core.features.capacity.scaling import cron
 
         try:
-            return Calendar(cron.parse(match[1]), zone)
+            return cron.parse(match[1], zone)
         except cron.Unreadable as error:
             raise ValidationException(f"{INVALID}Invalid CRON expression: {error}") from None
     raise ValidationException(NO_FORM)

@@ -11,7 +11,7 @@ from dataclasses import replace
 
 from stator_core.errors import ValidationException
 from stator_core.features.capacity.scaling import settings
-from stator_core.features.capacity.scaling.members import TRACKING_MEMBERS, tracking_of
+from stator_core.features.capacity.scaling.members import BOUNDS, TRACKING_MEMBERS, tracking_of
 from stator_core.features.capacity.scaling.settings import Setting
 from stator_core.features.capacity.scaling.targets import (
     DIRECTIONS,
@@ -22,16 +22,13 @@ from stator_core.features.capacity.scaling.targets import (
     Target,
 )
 from stator_core.model.tables.table import Table
-from stator_core.requests.members.shapes import INTEGER, STRING, List, Structure, check
+from stator_core.requests.members.shapes import STRING, List, Structure, check
 
 MEMBER = "AutoScaling"
 ScalingSpecs = dict[Key, Members]
 
-_BOUNDS = {"MinCapacity": INTEGER, "MaxCapacity": INTEGER}
-_PLAN = Structure(
-    "Schedule", {**dict.fromkeys(("Name", "Schedule", "TimeZone"), STRING), **_BOUNDS}
-)
-_SPEC = Structure("Scaling", {**_BOUNDS, **TRACKING_MEMBERS, "Schedules": List(_PLAN)})
+_PLAN = Structure("Schedule", {**dict.fromkeys(("Name", "Schedule", "TimeZone"), STRING), **BOUNDS})
+_SPEC = Structure("Scaling", {**BOUNDS, **TRACKING_MEMBERS, "Schedules": List(_PLAN)})
 _BOTH = Structure(MEMBER, {each.title(): _SPEC for each in DIRECTIONS})
 
 
@@ -43,7 +40,7 @@ def scaling_specs_of(table: str, index: str, members: Members) -> ScalingSpecs:
     }
     for key, spec in found.items():
         plans = (each or {} for each in spec.get("Schedules", ()))
-        if not _BOUNDS.keys() <= spec.keys() or any({"Name", "Schedule"} - {*it} for it in plans):
+        if not BOUNDS.keys() <= spec.keys() or any({"Name", "Schedule"} - {*it} for it in plans):
             raise ValidationException(f"{MEMBER} of the {key.spoken} lacks a member")
     return found
 
@@ -59,7 +56,7 @@ def applied(target: Target | None, key: Key, table: Table, spec: Members, given:
     setting, plans = _setting(key, spec), _plans(spec)
     setting.check(key)
     if target is not None and before is not None and set(_plans(before)) <= set(plans):
-        if all(before[each] == spec[each] for each in _BOUNDS):
+        if all(before[each] == spec[each] for each in BOUNDS):
             setting = replace(setting, minimum=target.minimum, maximum=target.maximum)
     target = settings.with_setting(target, key, table, setting, given)
     names = {each.name for each in plans}
@@ -102,6 +99,6 @@ def _setting(key: Key, spec: Members) -> Setting:
 
 def _plans(spec: Members) -> list[Plan]:
     return [
-        Plan(it["Name"], it["Schedule"], it.get("TimeZone"), *(it.get(name) for name in _BOUNDS))
+        Plan(it["Name"], it["Schedule"], it.get("TimeZone"), *(it.get(name) for name in BOUNDS))
         for it in spec.get("Schedules", ())
     ]

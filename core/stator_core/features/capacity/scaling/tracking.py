@@ -76,10 +76,6 @@ def read(target: Target, watch: Watch, consumed: Mapping[int, float], now: float
     return Reading()
 
 
-def is_at_maximum(target: Target, units: int, reading: Reading) -> bool:
-    return reading.is_high and units >= target.maximum
-
-
 def settled(target: Target, units: int, now: float) -> Target:
     """With what time has done: bounds are met, and no cooldown begins in the future."""
     changes: Members = {}

@@ -13,11 +13,11 @@ from datetime import UTC, datetime
 from typing import Final
 
 from stator_core.errors import LimitExceededException, ThrottlingException
+from stator_core.model.tables.description import DAY_SECONDS
 from stator_core.model.tables.table import Table
 from stator_core.requests.tables.settings import STANDARD
 from stator_core.times import time_text
 
-DAY_SECONDS: Final = 86_400
 CLASS_CHANGES_MAX: Final = 2
 CLASS_DAYS: Final = 30
 ON_DEMAND_SWITCHES_MAX: Final = 4  # in a day

@@ -21,6 +21,7 @@ from stator_core.features.monitoring.cloudwatch.queries import Found, Queries
 from stator_core.features.monitoring.cloudwatch.statistics import (
     MINUTE,
     NAMESPACE,
+    Metric,
     check_percentile,
 )
 from stator_core.model.tables.arn import table_arn
@@ -227,3 +228,37 @@ def _by_points(
     if missing and is_filled:
         reason += f" {missing} missing datapoints were treated as [{treated}]."
     return "ALARM" if is_alarm else "OK" if good or is_filled else None, reason
+
+
+def filter_of_names(body: Members) -> Callable[[Members], bool]:
+    """The filters of DescribeAlarms, except that by state. Raises ValidationException.
+
+    There are metric alarms alone, so none has a parent or child.
+    """
+    names, prefix = set(body.get("AlarmNames", ())), body.get("AlarmNamePrefix", "")
+    if names and prefix:
+        raise ValidationException("AlarmNames and AlarmNamePrefix cannot both be specified")
+    is_asked = "MetricAlarm" in (body.get("AlarmTypes") or ["MetricAlarm"])
+    is_asked &= not body.keys() & {"ChildrenOfAlarmName", "ParentsOfAlarmName"}
+    action = body.get("ActionPrefix")
+
+    def asks(alarm: Members) -> bool:
+        name, actions = alarm["AlarmName"], (it for kind in ACTIONS for it in alarm.get(kind, ()))
+        return (
+            is_asked
+            and (name in names if names else name.startswith(prefix))
+            and (action is None or any(each.startswith(action) for each in actions))
+        )
+
+    return asks
+
+
+def filter_of_metric(body: Members) -> Callable[[Members], bool]:
+    """That of DescribeAlarmsForMetric. Alarms on an expression are not found."""
+    metric = Metric.of(body, None)
+    given = [name for name in ("Statistic", "ExtendedStatistic", "Period", "Unit") if name in body]
+    return lambda alarm: (
+        alarm.get("MetricName") == body["MetricName"]
+        and Metric.of(alarm, None) == metric
+        and all(alarm.get(name) == body[name] for name in given)
+    )

@@ -53,11 +53,6 @@ def hour_of_size(key: bytes) -> int:
     return int(key[-_HOUR_DIGITS:], 16)
 
 
-def end_of(prefix: bytes) -> bytes:
-    """The least key after all that begin so."""
-    return prefix[:-1] + bytes([prefix[-1] + 1])
-
-
 def appended(key: bytes, stored: bytes | None, minute: int, point: Point) -> bytes:
     """The row with one more minute of its hour, 0 to 59. Raises item_format.Damaged."""
     buckets = list(point.buckets)

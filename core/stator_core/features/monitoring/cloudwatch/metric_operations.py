@@ -58,10 +58,8 @@ def get_metric_statistics(body: Members, now: float) -> Work[Members]:
 def get_metric_data(body: Members, now: float) -> Work[Members]:
     """A page ends when it is full, or when its work is used up."""
     body = members.checked("GetMetricData", body)
-    queries, computing = (
-        Queries(body["MetricDataQueries"]),
-        Computing(*statistics.span_of(body), now),
-    )
+    queries = Queries(body["MetricDataQueries"])
+    computing = Computing(*statistics.span_of(body), now)
     first, first_line, last_given = members.place_of(body, "GetMetricData", 0, 0, _NONE_YET)
     room = min(body.get("MaxDatapoints", PAGE_POINTS_MAX), PAGE_POINTS_MAX)
     order = 1 if body.get("ScanBy") == "TimestampAscending" else -1

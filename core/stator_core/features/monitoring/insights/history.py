@@ -33,7 +33,7 @@ Line = tuple[Insight, Measure, Grain]
 class History:
     def __init__(self, bytes_max: int = BYTES_MAX) -> None:
         self._bytes_max = bytes_max
-        self._lines: dict[Line, dict[int, Sketch[bytes]]] = {}
+        self._lines: dict[Line, dict[int, Sketch]] = {}
         self._ages: deque[tuple[int, Line]] = deque()  # in the order of their making
         self.bytes = 0
 
@@ -62,7 +62,7 @@ class History:
 
     def minutes(
         self, insight: Insight, weights: Weights, grain: Grain, start: float, end: float
-    ) -> Iterator[tuple[int, Sketch[bytes], float]]:
+    ) -> Iterator[tuple[int, Sketch, float]]:
         """The sketches of the minutes that overlap [start, end), each with its weight."""
         for measure, weight in weights.items():
             for minute, sketch in self._lines.get((insight, measure, grain), {}).items():
@@ -71,13 +71,13 @@ class History:
 
     def over(
         self, insight: Insight, weights: Weights, grain: Grain, start: float, end: float
-    ) -> Sketch[bytes]:
+    ) -> Sketch:
         """The same as one sketch."""
-        whole: Sketch[bytes] = Sketch()
+        whole = Sketch()
         for _, sketch, weight in self.minutes(insight, weights, grain, start, end):
             whole.merge(sketch, weight)
         return whole
 
 
-def _bytes_of(sketch: Sketch[bytes]) -> int:
+def _bytes_of(sketch: Sketch) -> int:
     return SKETCH_BYTES + KEY_BYTES * len(sketch.counts) + sum(map(len, sketch.counts))

@@ -68,7 +68,7 @@ class SketchDelta(NamedTuple):
     insight: Insight
     measure: Measure
     grain: Grain
-    sketch: Sketch[bytes]
+    sketch: Sketch
 
 
 class KeyCounter:
@@ -79,8 +79,8 @@ class KeyCounter:
         self._is_index = subject.index is not None
         self._hashed = tuple(each.type for each in schema.hash)
         self._ordered = tuple(each.type for each in schema.range)
-        self._partitions: dict[Measure, Sketch[bytes]] = defaultdict(Sketch)
-        self._items: dict[Measure, Sketch[bytes]] = defaultdict(Sketch)
+        self._partitions: dict[Measure, Sketch] = defaultdict(Sketch)
+        self._items: dict[Measure, Sketch] = defaultdict(Sketch)
 
     def see(self, key: bytes, is_write: bool, units: float, is_throttled: bool) -> None:
         """`key`: of an item or an entry; of a Query, what its partition key's all begin with."""
@@ -100,7 +100,7 @@ class KeyCounter:
 
     def drain(self) -> list[SketchDelta]:
         """What it has seen since it was last asked."""
-        grains: dict[Grain, dict[Measure, Sketch[bytes]]]
+        grains: dict[Grain, dict[Measure, Sketch]]
         grains = {"partition": self._partitions, "item": self._items}
         deltas = []
         for grain, sketches in grains.items():
@@ -123,7 +123,7 @@ def from_json(said: list[Any]) -> SketchDelta | None:
     setting, measure, grain, total, error, counts = said
     if measure not in get_args(Measure) or grain not in get_args(Grain):
         return None
-    sketch: Sketch[bytes] = Sketch()
+    sketch = Sketch()
     sketch.total, sketch.error = float(total), float(error)
     sketch.counts = {a2b_base64(key): float(count) for key, count in counts.items()}
     return SketchDelta(Insight(*setting), measure, grain, sketch)

@@ -7,18 +7,17 @@ Out: CloudWatch's answer. Every value of a key is a lower bound (`sketch.py`); t
 from __future__ import annotations
 
 import heapq
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 import orjson
 
+from stator_core.features.monitoring.cloudwatch.members import Members
 from stator_core.features.monitoring.insights.history import MINUTE, History
 from stator_core.features.monitoring.insights.key_counter import Subject
 from stator_core.features.monitoring.insights.rules import Rule
 from stator_core.features.monitoring.insights.sketch import Sketch
 from stator_core.model.tables.table import KeyAttribute
 from stator_core.model.values.item import Item
-
-Members = dict[str, Any]
 
 
 class Asked(NamedTuple):
@@ -51,7 +50,7 @@ class Report:
     def add(self, subject: Subject, history: History) -> None:
         asked, rule = self._asked, self._rule
         first = int(asked.start // MINUTE) * MINUTE
-        periods: dict[int, Sketch[bytes]] = {}
+        periods: dict[int, Sketch] = {}
         found = history.minutes(subject.insight, rule.weights, rule.grain, asked.start, asked.end)
         for minute, sketch, weight in found:
             begins = minute - (minute - first) % asked.period

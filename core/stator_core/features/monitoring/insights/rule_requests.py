@@ -7,9 +7,10 @@ API Reference; it gives no texts for these refusals.
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable
-from typing import Any, Final
+from typing import Final
 
 from stator_core.features.monitoring.cloudwatch.members import (
+    Members,
     checked,
     invalid_value,
     place_of,
@@ -21,8 +22,6 @@ from stator_core.features.monitoring.insights.report import Asked
 from stator_core.features.monitoring.insights.sketch import SIZE
 from stator_core.requests.tables.contributor_insights import RULE_PREFIX
 from stator_core.services import ServiceError
-
-Members = dict[str, Any]
 
 ENABLED, DISABLED = "ENABLED", "DISABLED"
 RULES_MAX: Final = 100  # AWS: CloudWatch service quotas
@@ -73,10 +72,8 @@ def page(body: Members, names: Iterable[str]) -> tuple[list[str], str | None]:
     """The names that a DescribeInsightRules asks for, and the token of the rest."""
     known = checked("DescribeInsightRules", body)
     (after,) = place_of(known, "DescribeInsightRules", "")
-    rest, limit = (
-        sorted(name for name in names if name > after),
-        known.get("MaxResults", PAGE_RULES),
-    )
+    rest = sorted(name for name in names if name > after)
+    limit = known.get("MaxResults", PAGE_RULES)
     more = token("DescribeInsightRules", rest[limit - 1]) if len(rest) > limit else None
     return rest[:limit], more
 

@@ -10,11 +10,11 @@ are no logs here, so a rule of one's own is over the keys of the tables that hav
 
 from __future__ import annotations
 
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
 import orjson
 
-from stator_core.features.monitoring.cloudwatch.members import invalid_value
+from stator_core.features.monitoring.cloudwatch.members import Members, invalid_value
 from stator_core.features.monitoring.insights.key_counter import (
     ACCESSED,
     THROTTLED,
@@ -24,8 +24,6 @@ from stator_core.features.monitoring.insights.key_counter import (
 )
 from stator_core.requests.members.constraints import is_table_name
 from stator_core.requests.tables.contributor_insights import rule_names
-
-Members = dict[str, Any]
 
 SCHEMA: Final = {"Name": "DynamoDBContributorInsights", "Version": 1}
 MANAGED_SCHEMA: Final = {"Name": "ServiceLogRule", "Version": 1}

@@ -11,33 +11,30 @@ amount from more than `size` keys, which is why.
 from __future__ import annotations
 
 import heapq
-from collections.abc import Hashable
-from typing import Final, Generic, TypeVar
+from typing import Final
 
 SIZE: Final = 100  # the most contributors that a report may ask for
 
-Key = TypeVar("Key", bound=Hashable)
 
-
-class Sketch(Generic[Key]):
+class Sketch:
     """Holds up to twice `size` keys, so that lowering is rare; `size` after `trim`."""
 
     __slots__ = ("_size", "counts", "error", "total")
 
     def __init__(self, size: int = SIZE) -> None:
         self._size = size
-        self.counts: dict[Key, float] = {}
+        self.counts: dict[bytes, float] = {}
         self.total = 0.0
         self.error = 0.0
 
-    def add(self, key: Key, weight: float) -> None:
+    def add(self, key: bytes, weight: float) -> None:
         counts = self.counts
         counts[key] = counts.get(key, 0.0) + weight
         self.total += weight
         if len(counts) > 2 * self._size:
             self.trim()
 
-    def merge(self, other: Sketch[Key], factor: float = 1.0) -> None:
+    def merge(self, other: Sketch, factor: float = 1.0) -> None:
         """Add all that the other has seen, times `factor`. Only `trim` bounds the keys again."""
         counts = self.counts
         for key, count in other.counts.items():
@@ -51,6 +48,6 @@ class Sketch(Generic[Key]):
             self.counts = {key: count - cut for key, count in self.counts.items() if count > cut}
             self.error += cut
 
-    def top(self, number: int) -> list[tuple[Key, float]]:
+    def top(self, number: int) -> list[tuple[bytes, float]]:
         """The keys with the greatest counts, in falling order."""
         return heapq.nlargest(number, self.counts.items(), key=lambda each: each[1])

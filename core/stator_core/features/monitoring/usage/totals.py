@@ -16,9 +16,8 @@ from stator_core.exposition import Buckets, Family, Reading
 from stator_core.features.monitoring.usage.by_table import OTHER, ByTable
 from stator_core.model.samples import LATENCY_MILLISECONDS, Point, Sample, Series
 
-LEVEL_SECONDS: Final = (
-    360.0  # a level that is not reported again is over; some come every five minutes
-)
+# A level that is not reported again is over. Some come every five minutes.
+LEVEL_SECONDS: Final = 360.0
 _LEVEL = re.compile(
     "Provisioned|OnDemandMax|Account|MaxProvisioned|OnlineIndexPercentage|Pending|Replication"
 )

@@ -87,11 +87,8 @@ class Costs:
             await asyncio.sleep(ROUND_SECONDS)
             if len(self._catalog.tables) == tables and (not tables or self._now() < due):
                 continue
-            tables, due, worked = (
-                len(self._catalog.tables),
-                self._now() + METRICS_SECONDS,
-                self._worked,
-            )
+            tables, due = len(self._catalog.tables), self._now() + METRICS_SECONDS
+            worked = self._worked
             try:
                 self._metrics = await self._computed()
             except (price_file.PricesRefused, StorageFailed) as error:

@@ -36,20 +36,14 @@ class ObjectScaling:
             table = target_store.catalog.tables[name]
             try:
                 if key.throughput(table) is not None:
-                    target_store.keep(
-                        key,
-                        specs.applied(
-                            target_store.target(key), key, table, spec, target_store.given()
-                        ),
-                    )
+                    before, given = target_store.target(key), target_store.given()
+                    target_store.keep(key, specs.applied(before, key, table, spec, given))
             except DynamoDBError as error:
                 self._refusals[name] = f"autoScaling of the {key.spoken}: {error.message}"
         scaled = {*desired.scaling, *target_store.by_table.get(name, ())}
-        return (
-            with_scaled_units(desired, target_store.catalog.tables[name], scaled)
-            if scaled
-            else desired
-        )
+        if not scaled:
+            return desired
+        return with_scaled_units(desired, target_store.catalog.tables[name], scaled)
 
     def disown(self, name: str) -> None:
         """Another object takes the table. Its targets go on as a client's. Raises StorageFailed."""

@@ -30,9 +30,8 @@ logger = logging.getLogger(__name__)
 
 LOOK_SECONDS = 1.0
 FAILED_SECONDS = 10.0
-REQUESTS_MAX = (
-    16  # under way at a time: clients' changes of tables count against one limit with them
-)
+# Under way at a time. Clients' changes of tables count against one limit with them.
+REQUESTS_MAX = 16
 
 
 @dataclass(slots=True)
@@ -113,15 +112,13 @@ class Scaler:
             "1 while auto scaling wants more units than its maximum",
             [(_labels(each.key), float(self._is_at_maximum(each))) for each in tracked],
         )
+        counts = self._target_store.counts
         yield Family(
             "stator_table_scaling_activities_total",
             "counter",
             "changes of units and of bounds by auto scaling",
             [
-                (
-                    {**_labels(each.key), "status": status},
-                    self._target_store.counts[each.key, status],
-                )
+                ({**_labels(each.key), "status": status}, counts[each.key, status])
                 for each in self._target_store.targets()
                 for status in ("Successful", "Failed")
             ],
@@ -129,7 +126,7 @@ class Scaler:
 
     def _is_at_maximum(self, target: Target) -> bool:
         seen = self.seen.get(target.key)
-        return seen is not None and tracking.is_at_maximum(target, seen.watch.units, seen.reading)
+        return seen is not None and seen.reading.is_high and seen.watch.units >= target.maximum
 
     def _is_resting(self, name: str) -> bool:
         if name in self._target_store.changed or name not in self._rests:
@@ -221,10 +218,8 @@ class Scaler:
         target_store, name = self._target_store, next(iter(changes)).table
         throughput = next(iter(changes)).throughput(target_store.catalog.visible(name))
         assert throughput is not None
-        body, target = (
-            tracking.update_of(changes, throughput),
-            target_store.by_table[name][min(changes)],
-        )
+        body = tracking.update_of(changes, throughput)
+        target = target_store.by_table[name][min(changes)]
         caller = ScalingCaller("auto-scaling", target.account, target.region)
         try:
             target_store.life.prepare("UpdateTable", body, caller)

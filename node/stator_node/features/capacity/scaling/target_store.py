@@ -41,9 +41,7 @@ class TargetStore:
     ) -> None:
         self.catalog, self.life, self.clock = catalog, lifecycle, clock
         self.by_table: dict[str, dict[Key, Target]] = {}
-        self.counts: Counter[tuple[Key, str]] = (
-            Counter()
-        )  # of activities by status, since the start
+        self.counts: Counter[tuple[Key, str]] = Counter()  # activities by status, since the start
         self.changed: set[str] = set()  # tables, until the scaler has seen it
         self.news = asyncio.Event()
         self.on_released: Callable[[str], None] = lambda _: None  # a table has lost a target
@@ -121,17 +119,15 @@ class TargetStore:
                 replicas.say(agreement, key, agreement.own, _setting(target), now)
         self.agree(name, agreement)
         for key in keys:
-            self._become(key, table, replicas.said(agreement, key, agreement.own))
+            setting = replicas.said(agreement, key, agreement.own)
+            if setting != _setting(self.target(key)):
+                self._write(key, self.as_set(key, table, setting), ())
 
     def as_set(self, key: Key, table: Table, setting: Setting | None) -> Target | None:
         """What the target would be with this setting."""
         if setting is None:
             return None
         return settings.with_setting(self.target(key), key, table, setting, self.given())
-
-    def _become(self, key: Key, table: Table, setting: Setting | None) -> None:
-        if setting != _setting(self.target(key)):
-            self._write(key, self.as_set(key, table, setting), ())
 
     def _write(self, key: Key, target: Target | None, activities: Sequence[Activity]) -> None:
         before = self.target(key)

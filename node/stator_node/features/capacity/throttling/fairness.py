@@ -23,9 +23,8 @@ from stator_node.pending import Pending, as_pending, failed, pass_on
 SLICE_SECONDS: Final = 0.000_2  # of a turn, for each table; it always has one request
 LONE_SLICE_SECONDS: Final = 0.02  # for a table that has no neighbour
 NEIGHBOUR_SECONDS: Final = 1.0  # so long ago another table's request may be
-WAIT_SECONDS_MAX: Final = (
-    2.0  # with a gateway's eight for its partition call, clients give up after that
-)
+# With a gateway's eight seconds for its partition call, clients give up after that.
+WAIT_SECONDS_MAX: Final = 2.0
 REFUSALS_PER_SECOND: Final = 100
 REFUSALS_AT_ONCE: Final = 50
 HOLD_SECONDS_MAX: Final = 1.0
@@ -52,6 +51,7 @@ class FairExecutor:
     """The executor behind it, in turns."""
 
     def __init__(self, executor: Executor, clock: Clock) -> None:
+        self.operations = executor.operations
         self._executor = executor
         self._now = clock.monotonic
         self._loop = asyncio.get_running_loop()
@@ -62,10 +62,6 @@ class FairExecutor:
         self._shared_until = -inf
         self._refused_until: dict[str, float] = {}  # when a table's refusals so far are paid for
         self.shed = 0
-
-    @property
-    def operations(self) -> frozenset[str]:
-        return self._executor.operations
 
     def execute(
         self, operation: str, body: dict[str, Any], caller: Caller

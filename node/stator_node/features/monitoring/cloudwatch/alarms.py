@@ -17,7 +17,7 @@ from stator_core.engine.scheduling import WorkClass
 from stator_core.errors import DynamoDBError, ValidationException
 from stator_core.exposition import Family
 from stator_core.features.access.authorization.lookups import Resource
-from stator_core.features.monitoring.cloudwatch import alarm_filters, alarms, members
+from stator_core.features.monitoring.cloudwatch import alarms, members
 from stator_core.features.monitoring.cloudwatch.alarms import ALARMS_MAX, Alarm
 from stator_core.features.monitoring.cloudwatch.members import STATES, Members
 from stator_core.features.monitoring.cloudwatch.statistics import MINUTE
@@ -127,7 +127,7 @@ class Alarms:
     async def describe(self, body: Members) -> Members:
         body = members.checked("DescribeAlarms", body)
         [after], most = members.place_of(body, "DescribeAlarms", ""), body.get("MaxRecords")
-        asks, most = alarm_filters.of_names(body), most or PAGE_ALARMS
+        asks, most = alarms.filter_of_names(body), most or PAGE_ALARMS
         found = await self._described(asks, after, body.get("StateValue"), most + 1)
         answer: Members = {"MetricAlarms": found[:most], "CompositeAlarms": []}
         if len(found) > most:
@@ -135,7 +135,7 @@ class Alarms:
         return answer
 
     async def describe_for_metric(self, body: Members) -> Members:
-        asks = alarm_filters.of_metric(members.checked("DescribeAlarmsForMetric", body))
+        asks = alarms.filter_of_metric(members.checked("DescribeAlarmsForMetric", body))
         return {"MetricAlarms": await self._described(asks, "", None, ALARMS_MAX)}
 
     def families(self) -> Iterator[Family]:

@@ -10,11 +10,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from functools import partial
-from typing import Any, Final
+from typing import Final
 
 import orjson
 
 from stator_core.engine.scheduling import WorkClass
+from stator_core.features.monitoring.cloudwatch.members import Members
 from stator_core.features.monitoring.insights import rule_requests, rules
 from stator_core.features.monitoring.insights.report import Asked, Report
 from stator_core.features.monitoring.insights.rule_requests import DISABLED, ENABLED
@@ -28,8 +29,6 @@ from stator_node.pending import Pending, Tasks
 from stator_node.scheduler import running_scheduler
 
 RULES: Final = "insight-rule"  # the kind of their records
-
-Members = dict[str, Any]
 
 
 class InsightRules:

@@ -18,9 +18,10 @@ from typing import Any, Final
 
 from stator_core.engine.scheduling import WorkClass
 from stator_core.features.monitoring.cloudwatch import history_format
-from stator_core.features.monitoring.cloudwatch.history_format import SERIES, SIZES, end_of
+from stator_core.features.monitoring.cloudwatch.history_format import SERIES, SIZES
 from stator_core.model import samples
 from stator_core.model.formats.item_format import Damaged
+from stator_core.model.keys.key_format import successor
 from stator_core.model.samples import Point, Series
 from stator_node.interfaces import Clock, ItemStore, Operation, StorageDamaged, StorageFailed
 from stator_node.scheduler import running_scheduler
@@ -60,7 +61,7 @@ class History:
         self._is_list_stale = False
         self.dropped = 0  # samples that met a bound
         try:
-            for key, stored in store.cursor("meta", SIZES, end_of(SIZES)):
+            for key, stored in store.cursor("meta", SIZES, successor(SIZES)):
                 self._sizes[history_format.hour_of_size(key)] = _number(key, stored, "bytes")
         except StorageDamaged as error:
             logger.error("stored metrics are passed over: %s", error)
@@ -211,7 +212,7 @@ class History:
         ):
             hour = max(self._sizes, key=lambda each: abs(each - present))
             prefix = history_format.points_prefix(hour)
-            self._store.delete_range("meta", prefix, end_of(prefix))
+            self._store.delete_range("meta", prefix, successor(prefix))
             self._store.write([("meta", history_format.size_key(hour), None)], sync=False)
             del self._sizes[hour]
             self._is_list_stale = True
@@ -230,7 +231,7 @@ class History:
         self, prefix: bytes, after: bytes, work_class: WorkClass
     ) -> AsyncIterator[list[tuple[bytes, int]]]:
         """Names and last hours, in slices. No cursor outlives its turn: it would hold the store."""
-        start, end = SERIES + max(prefix, after + b"\0"), end_of(SERIES + prefix)
+        start, end = SERIES + max(prefix, after + b"\0"), successor(SERIES + prefix)
         while start < end and (rows := self._store.cursor("meta", start, end).take(SLICE)):
             yield [(key[len(SERIES) :], _number(key, stored, "hour")) for key, stored in rows]
             start = rows[-1][0] + b"\0"

@@ -58,10 +58,10 @@ def check(days, times, years, zone, *moments):
         if day.year in YEARS[years] and DAYS[days](day)
         for time in TIMES[times]
     ]
-    parsed = cron.parse(f"{times} {days} {years}")
+    parsed = cron.parse(f"{times} {days} {years}", zone)
     for now in (*moments, *every[:40]):
-        assert parsed.following(now, zone) == min((it for it in every if it > now), default=None)
-        assert parsed.newest(now, zone) == max((it for it in every if it <= now), default=None)
+        assert parsed.following(now) == min((it for it in every if it > now), default=None)
+        assert parsed.newest(now) == max((it for it in every if it <= now), default=None)
 
 
 @pytest.mark.parametrize("days", DAYS)
@@ -79,12 +79,13 @@ def test_the_times_around_a_moment_are_those_of_the_model(days, times, years, zo
 
 
 def test_an_hour_that_is_skipped_or_comes_twice_fires_once():
-    berlin, parsed = ZoneInfo("Europe/Berlin"), cron.parse("30 2 * * ? *")
+    berlin = ZoneInfo("Europe/Berlin")
+    parsed = cron.parse("30 2 * * ? *", berlin)
 
     def three_after(month, day):
         moment, found = datetime(2027, month, day, tzinfo=berlin).timestamp(), []
         for _ in range(3):
-            moment = parsed.following(moment, berlin)
+            moment = parsed.following(moment)
             found.append(f"{datetime.fromtimestamp(moment, berlin):%d %H:%M%z}")
         return found
 
@@ -93,19 +94,20 @@ def test_an_hour_that_is_skipped_or_comes_twice_fires_once():
 
 
 def test_a_clock_beyond_the_last_year_finds_nothing_more():
-    assert cron.parse("0 0 * * ? *").following(2.7e11, UTC) is None
+    assert cron.parse("0 0 * * ? *", UTC).following(2.7e11) is None
 
 
 def test_a_day_that_never_comes_is_not_looked_for_minute_by_minute():
-    assert cron.parse("* * 30W FEB ? *").following(1_800_000_000, UTC) is None
+    assert cron.parse("* * 30W FEB ? *", UTC).following(1_800_000_000) is None
 
 
 def test_every_minute_goes_through_an_hour_that_comes_twice():
-    berlin, parsed = ZoneInfo("Europe/Berlin"), cron.parse("* * * * ? *")
+    berlin = ZoneInfo("Europe/Berlin")
+    parsed = cron.parse("* * * * ? *", berlin)
     first = datetime(2027, 10, 31, 1, 58, tzinfo=berlin).timestamp()
 
     for now in range(int(first), int(first) + 7_500, 60):
-        assert (parsed.newest(now + 1, berlin), parsed.following(now, berlin)) == (now, now + 60)
+        assert (parsed.newest(now + 1), parsed.following(now)) == (now, now + 60)
 
 
 @pytest.mark.parametrize(
@@ -123,7 +125,7 @@ def test_every_minute_goes_through_an_hour_that_comes_twice():
 )
 def test_what_cannot_be_read_is_named_with_its_place(expression, position, why):
     with pytest.raises(cron.Unreadable) as caught:
-        cron.parse(expression)
+        cron.parse(expression, UTC)
 
     assert str(caught.value) == f"error at position {position}, details: {why}"
 
@@ -131,7 +133,7 @@ def test_what_cannot_be_read_is_named_with_its_place(expression, position, why):
 @given(st.lists(st.text("0123*?/-,LW#MON²", min_size=1, max_size=4), min_size=6, max_size=6))
 def test_any_text_is_refused_or_can_be_walked(words):
     try:
-        parsed = cron.parse(" ".join(words))
+        parsed = cron.parse(" ".join(words), UTC)
     except cron.Unreadable:
         return
-    parsed.following(1_800_000_000, UTC)
+    parsed.following(1_800_000_000)

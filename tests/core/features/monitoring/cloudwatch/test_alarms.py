@@ -2,7 +2,9 @@
 
 import pytest
 
+from stator_core.errors import ValidationException
 from stator_core.features.monitoring.cloudwatch import alarms
+from stator_core.features.monitoring.cloudwatch.alarms import filter_of_metric, filter_of_names
 from stator_core.model.samples import Point
 from support.monitoring.past_minutes import BEGIN, alarm, finish, reads, refusal, stat
 
@@ -132,3 +134,34 @@ def test_a_percentile_of_few_samples_can_be_ignored(samples, state):
 )
 def test_settings_are_refused(change, said):
     assert said in refusal(alarms.settings_of, alarm(**change))
+
+
+DIMENSIONS = [{"Name": "TableName", "Value": "Music"}, {"Name": "Operation", "Value": "Scan"}]
+METRIC = {"Namespace": "AWS/DynamoDB", "MetricName": "SystemErrors", "Dimensions": DIMENSIONS}
+ALARM = METRIC | {"AlarmName": "Busy", "Statistic": "Sum", "InsufficientDataActions": ["arn:a"]}
+
+
+@pytest.mark.parametrize(
+    "body, is_found",
+    [
+        ({"AlarmNames": [], "AlarmTypes": []}, True),
+        ({"AlarmNames": ["Bus"]}, False),
+        ({"AlarmNamePrefix": "Bus", "ActionPrefix": "arn:a"}, True),
+        ({"AlarmNamePrefix": "Bus", "ActionPrefix": "arn:b"}, False),
+        ({"ParentsOfAlarmName": "Busy"}, False),
+    ],
+)
+def test_by_name_and_action(body, is_found):
+    assert filter_of_names(body)(ALARM) is is_found
+
+
+def test_names_and_a_prefix_are_refused_together():
+    with pytest.raises(ValidationException, match="cannot both be specified"):
+        filter_of_names({"AlarmNames": ["Busy"], "AlarmNamePrefix": "B"})
+
+
+def test_a_metric_is_named_by_all_its_dimensions_in_any_order():
+    assert filter_of_metric(METRIC | {"Dimensions": DIMENSIONS[::-1]})(ALARM)
+    assert not filter_of_metric(METRIC | {"Dimensions": DIMENSIONS[:1]})(ALARM)
+    assert not filter_of_metric(METRIC | {"Statistic": "Average"})(ALARM)
+    assert not filter_of_metric(METRIC)({"AlarmName": "of an expression", "Metrics": []})

@@ -114,7 +114,7 @@ def test_a_key_that_unwraps_is_not_away_and_rotates_when_it_can(folder, member, 
     assert sum("unwraps, but wraps nothing" in each for each in caplog.messages) == 1
     setattr(folder.own, member, well)
     assert folder.serves_for(12)
-    assert folder.key_manager.progress().versions["own"] == ["kms:two"]
+    assert folder.key_manager.status()["versions"]["own"] == ["kms:two"]
 
 
 @pytest.mark.parametrize("kind", [Aws])
