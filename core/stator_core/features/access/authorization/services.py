@@ -25,13 +25,9 @@ from stator_core.model.tables import encryption
 from stator_core.model.tables.arn import kms_key_arn
 from stator_core.services import KMS, MONITORING, SCALING
 
-_LIKE_DELETION: Final = ("EnableInsightRules", "DisableInsightRules")  # in their members
-
 
 def _monitoring(operation: str, body: Body, table_lookup: TableLookup) -> list[Permission]:
-    known = monitoring.checked(
-        "DeleteInsightRules" if operation in _LIKE_DELETION else operation, body
-    )
+    known = monitoring.checked(operation, body)
     action, keys = f"cloudwatch:{operation}", tagging_keys(known)
     if actions := tuple(each for name in monitoring.ACTIONS for each in known.get(name, ())):
         keys[ALARM_ACTIONS] = actions
@@ -97,10 +93,7 @@ def _with_tagging(
 
 
 READERS: Final[dict[str, Reader]] = {
-    **{
-        f"{MONITORING}:{name}": partial(_monitoring, name)
-        for name in (*monitoring.OPERATIONS, *_LIKE_DELETION)
-    },
+    **{f"{MONITORING}:{name}": partial(_monitoring, name) for name in monitoring.OPERATIONS},
     **{f"{SCALING}:{name}": partial(_scaling, name) for name in scaling.MEMBERS},
     f"{KMS}:DescribeKey": _describe_key,
 }

@@ -129,16 +129,8 @@ def _place(key: Key) -> str:
     return f"{key.resource_id} {key.direction}"
 
 
-def _named(key: Key) -> Members:
-    return {
-        "ServiceNamespace": "dynamodb",
-        "ResourceId": key.resource_id,
-        "ScalableDimension": key.dimension,
-    }
-
-
 def _target(target: Target) -> Members:
-    return _named(target.key) | {
+    return target.key.members() | {
         "MinCapacity": target.minimum,
         "MaxCapacity": target.maximum,
         "RoleARN": role_arn(target.account),
@@ -151,7 +143,7 @@ def _target(target: Target) -> Members:
 def _policy(target: Target) -> Members:
     assert target.policy is not None
     metric = {"PredefinedMetricSpecification": {"PredefinedMetricType": target.key.metric_type}}
-    return _named(target.key) | {
+    return target.key.members() | {
         "PolicyARN": target.policy_arn,
         "PolicyName": target.policy.tracking.name,
         "PolicyType": "TargetTrackingScaling",
@@ -163,7 +155,7 @@ def _policy(target: Target) -> Members:
 
 def _action(target: Target, action: Action) -> Members:
     plan = action.plan
-    return _named(target.key) | {
+    return target.key.members() | {
         "ScheduledActionName": plan.name,
         "ScheduledActionARN": target.action_arn(plan.name),
         "Schedule": plan.schedule,
@@ -174,7 +166,7 @@ def _action(target: Target, action: Action) -> Members:
 
 
 def _activity(activity: Activity) -> Members:
-    return _named(activity.key) | {
+    return activity.key.members() | {
         "ActivityId": activity.identifier,
         "Description": activity.description,
         "Cause": activity.cause,

@@ -65,6 +65,14 @@ class Key:
     def spoken(self) -> str:
         return f"{self.direction}s of {f'index {self.index}' if self.index else 'the table'}"
 
+    def members(self) -> Members:
+        """As requests and answers name it."""
+        return {
+            "ServiceNamespace": "dynamodb",
+            "ResourceId": self.resource_id,
+            "ScalableDimension": self.dimension,
+        }
+
     def throughput(self, table: Table | None) -> Throughput | None:
         """None where there is nothing to scale."""
         if table is None or table.billing_mode != "PROVISIONED":

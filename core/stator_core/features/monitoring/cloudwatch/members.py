@@ -55,6 +55,7 @@ _QUERIES: Final = List(
 _TIMES: Final[dict[str, Shape]] = {"StartTime": DOUBLE, "EndTime": DOUBLE}
 _WATCHED: Final = _METRIC | _members("Statistic", "ExtendedStatistic", "Unit") | {"Period": INTEGER}
 _NAMES: Final[dict[str, Shape]] = {"AlarmNames": STRING_LIST}
+_OF_RULES: Final = _members(RuleNames=STRING_LIST), "RuleNames"
 
 # By operation: its members, and those that it requires.
 OPERATIONS: Final[dict[str, tuple[dict[str, Shape], str]]] = {
@@ -107,7 +108,9 @@ OPERATIONS: Final[dict[str, tuple[dict[str, Shape], str]]] = {
         "RuleName RuleDefinition",
     ),
     "DescribeInsightRules": ({"NextToken": STRING, "MaxResults": INTEGER}, ""),
-    "DeleteInsightRules": ({"RuleNames": STRING_LIST}, "RuleNames"),
+    "DeleteInsightRules": _OF_RULES,
+    "EnableInsightRules": _OF_RULES,
+    "DisableInsightRules": _OF_RULES,
     "GetInsightRuleReport": (
         _members("RuleName", "OrderBy")
         | _TIMES

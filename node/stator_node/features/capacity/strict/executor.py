@@ -17,6 +17,7 @@ from stator_core.errors import (
     ThrottlingException,
     ValidationException,
 )
+from stator_core.features.capacity.scaling.targets import Key
 from stator_core.features.global_tables import legacy_requests
 from stator_core.model.tables.table import Table
 from stator_core.requests.items.batch_get_item import BY_PARTITION
@@ -82,17 +83,11 @@ class StrictExecutor:
             return
         if replicas is None or replicas.kind != "Create":
             return
-        indexes = (
-            ("GSI", "index", f"/index/{each.name}") for each in table.global_secondary_indexes
-        )
-        for word, kind, path in (("Table", "table", ""), *indexes):
-            asked = {
-                "ServiceNamespace": "dynamodb",
-                "ResourceId": f"table/{table.name}{path}",
-                "ScalableDimension": f"dynamodb:{kind}:WriteCapacityUnits",
-            }
+        for index in ("", *(each.name for each in table.global_secondary_indexes)):
+            asked = Key(table.name, index, "write").members()
             found = as_pending(self._execute(f"{SCALING}:DescribeScalingPolicies", asked, caller))
             if not orjson.loads(found.result())["ScalingPolicies"]:  # It is answered from memory.
+                word = "GSI" if index else "Table"
                 raise ValidationException(
                     f"{word} write capacity should either be Pay-Per-Request or AutoScaled."
                 )
