@@ -69,7 +69,7 @@ class Music(Triggering):
 
     async def start(self):
         await super().start()
-        destinations.attach(self.role, self.kept, lambda: self.target)
+        destinations.Destinations(self.role, self.kept, lambda: self.target)
 
     async def make_music(self):
         await self.call("CreateTable", **table_body())

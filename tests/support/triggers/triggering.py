@@ -18,7 +18,10 @@ from stator_core.model.formats import change_format
 from stator_core.model.tables.table import TableTrigger
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.system_partition.leadership import Leadership
-from stator_node.features.triggers import api, wiring
+from stator_node.features.triggers import wiring
+from stator_node.features.triggers.dead_letter_operations import DeadLetterOperations
+from stator_node.features.triggers.operations import TriggerOperations
+from stator_node.features.triggers.resources import TriggerResources
 from stator_node.pending import wait
 from stator_node.roles.control import ClusterData, ControlRole, LocalData, NoStorageNodes
 from support import virtual_hosts
@@ -125,7 +128,8 @@ def control_role(store, catalog, life, data, clock, call):
         role, partial(delivery, data), call, lambda: Target("http://kinesis", "kinesis")
     )
     kept.functions.of_flags["f"] = Target("http://f")
-    api.serve(role, kept)
+    for part in (TriggerOperations, DeadLetterOperations, TriggerResources):
+        part(role, kept)
     return role, kept
 
 

@@ -85,16 +85,10 @@ def _stored_event(action: str, before: Json, after: Json) -> Json:
     return alarm_events.event_of(action, before, after) | called_as
 
 
-def attach(role: ControlRole, kept: Control, alarms: Alarms) -> None:
-    actions = AlarmActions(role, kept)
-    alarms.on_transitions = actions.take
-    role.add_metrics(actions.families)
-
-
 class AlarmActions:
     """A function that a `Trigger` object has bound is that object's own, and gets none."""
 
-    def __init__(self, role: ControlRole, kept: Control) -> None:
+    def __init__(self, role: ControlRole, kept: Control, alarms: Alarms) -> None:
         self._records = Records(role.store, KIND, role.life.storage_failed)
         self._role = role
         self._functions = kept.functions
@@ -103,6 +97,8 @@ class AlarmActions:
         self._numbers = itertools.count(max(map(int, self._records), default=0) + 1)
         for name in sorted(self._records):
             self._enqueue(name, Action(**self._records[name]))
+        alarms.on_transitions = self.take
+        role.add_metrics(self.families)
 
     def take(self, changes: Sequence[tuple[Json, Json]]) -> None:
         """Alarms before and after their changes of state. Raises StorageFailed."""

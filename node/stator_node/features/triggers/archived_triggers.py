@@ -37,12 +37,6 @@ VERSION: Final = 1
 RESTORED: Final = "The pool was restored from the archive: enable it again"
 
 
-def attach(role: ControlRole, service: TriggerService, destinations: Destinations) -> None:
-    archived = ArchivedTriggers(role, service, destinations)
-    role.archived["triggers"] = ArchivedRecords(archived.offer, archived.restore, _counts)
-    role.run(archived.run)
-
-
 class ArchivedTriggers:
     def __init__(
         self, role: ControlRole, service: TriggerService, destinations: Destinations
@@ -53,6 +47,8 @@ class ArchivedTriggers:
         self._service = service
         self._destinations = destinations
         self._news = asyncio.Event()
+        role.archived["triggers"] = ArchivedRecords(self.offer, self.restore, _counts)
+        role.run(self.run)
 
     def offer(self) -> ByName:
         offered: dict[str, Json] = defaultdict(

@@ -8,7 +8,6 @@ Invariant: records go only to a table that was made here, so nobody gets them by
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable
 from typing import Final, Literal
 
 from stator_core.errors import DynamoDBError, ResourceInUseException
@@ -16,30 +15,28 @@ from stator_core.features.triggers import dead_letters
 from stator_core.features.triggers.trigger import Json
 from stator_core.model.tables.table import Table
 from stator_node.engine.storage.records import Records
-from stator_node.engine.tables.catalog import Catalog
-from stator_node.roles.archived_records import ByName
+from stator_node.pending import answer_to
+from stator_node.roles.archived_records import ArchivedRecords, ByName
+from stator_node.roles.control import ControlRole
 
 KIND: Final = "dead-letters"
-
-Ask = Callable[[str, Json], Awaitable[object]]  # one of the operations on tables
 
 
 class DeadLetterKeeping:
     """`source` is always the name of the table that the trigger is on."""
 
-    def __init__(
-        self, records: Records, catalog: Catalog, ask: Ask, size_of: Callable[[Table], int]
-    ) -> None:
-        self._records = records
-        self._catalog = catalog
-        self._ask = ask
-        self._size_of = size_of
+    def __init__(self, role: ControlRole) -> None:
+        self._records = Records(role.store, KIND, role.life.storage_failed)
+        self._catalog = role.catalog
+        self._role = role
+        role.archived[KIND] = ArchivedRecords(self.archived, self.restore, lambda _: {})
 
     def state(self, source: str) -> Literal["absent", "ready", "full"]:
         table = self._own(dead_letters.table_name(source))
         if table is None or not table.is_served or not self._records[table.name]["is_ready"]:
             return "absent"
-        return "full" if self._size_of(table) >= dead_letters.TABLE_BYTES_MAX else "ready"
+        size = self._role.life.shown(table).size_bytes
+        return "full" if size >= dead_letters.TABLE_BYTES_MAX else "ready"
 
     async def make(self, source: str) -> None:
         """One step towards `ready`. Raises DynamoDBError, StorageFailed."""
@@ -77,6 +74,9 @@ class DeadLetterKeeping:
         """The restore of the pool has just begun these tables. Raises StorageFailed."""
         tables = filter(None, map(self._catalog.tables.get, archived))
         self._records.save({it.name: {"table_id": it.table_id, "is_ready": True} for it in tables})
+
+    async def _ask(self, operation: str, body: Json) -> None:
+        await answer_to(self._role.operations[operation](body, self._role.caller))
 
     def _own(self, name: str) -> Table | None:
         table, record = self._catalog.tables.get(name), self._records.get(name)

@@ -14,7 +14,7 @@ from stator_core.features.triggers.batches import Batch, Event
 from stator_core.features.triggers.dead_letters import Letter
 from stator_core.features.triggers.outcomes import one_line
 from stator_core.features.triggers.trigger import Json, Trigger
-from stator_node.features.triggers.operations import PAGE_MAX, Handler
+from stator_node.features.triggers.operations import PAGE_MAX, Handler, serve
 from stator_node.features.triggers.wiring import Control
 from stator_node.interfaces import Caller
 from stator_node.roles.control import ControlRole
@@ -28,13 +28,12 @@ class DeadLetterOperations:
         self._leadership = role.leadership
         self._calls: dict[str, asyncio.Task[Json]] = {}  # by UUID, until the result is told
         role.at_stop(self._stop)
-
-    def handlers(self) -> dict[str, Handler]:
-        return {
+        handlers: dict[str, Handler] = {
             "StatorListDeadLetters": self._list,
             "StatorRedriveDeadLetters": self._redrive,
             "StatorDeleteDeadLetters": self._delete,
         }
+        serve(role, handlers)
 
     async def _list(self, body: Json, _: Caller) -> Json:
         limit = min(body.get("MaxItems", PAGE_MAX), PAGE_MAX)

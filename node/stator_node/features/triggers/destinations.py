@@ -26,7 +26,6 @@ from stator_core.features.triggers.trigger import Definition, Json, Settings, Ta
 from stator_core.model.tables.table import Table, TableTrigger
 from stator_core.requests.tables import kinesis_destinations as requests
 from stator_core.requests.tables.kinesis_destinations import Destination
-from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.storage.records import Records
 from stator_node.features.triggers.service import ROUND_SECONDS, Status
 from stator_node.features.triggers.wiring import Control
@@ -41,13 +40,6 @@ LOOK_SECONDS: Final = 30.0  # so long Enable tries an endpoint that is away
 DRAIN_SECONDS: Final = 10.0  # so long Disable waits for the changes before it
 NO_ENDPOINT: Final = "No Kinesis endpoint is configured: an administrator gives --kinesis-endpoint"
 NO_LEADERS: Final = "Not all partitions of the table have a leader that knows of the change"
-
-
-def attach(role: ControlRole, kept: Control, target: Callable[[], Target | None]) -> Destinations:
-    destinations = Destinations(role, kept, target)
-    role.operations |= destinations.operations()
-    role.run(destinations.run)
-    return destinations
 
 
 class Destinations:
@@ -66,13 +58,10 @@ class Destinations:
         self._news = asyncio.Event()
         self._working: dict[str, asyncio.Task[None]] = {}  # by table id, as is the next
         self._waits_for: dict[str, str] = {}
-
-    def operations(self) -> dict[str, StreamOperation]:
-        changes = requests.ENABLE, requests.DISABLE, requests.UPDATE
-        return {
-            **{name: partial(self._change, name) for name in changes},
-            requests.DESCRIBE: self._describe,
-        }
+        for name in (requests.ENABLE, requests.DISABLE, requests.UPDATE):
+            role.operations[name] = partial(self._change, name)
+        role.operations[requests.DESCRIBE] = self._describe
+        role.run(self.run)
 
     def enabled(self) -> Iterator[tuple[str, Destination]]:
         """Each with its table's name."""

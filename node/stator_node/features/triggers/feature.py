@@ -40,9 +40,9 @@ class Triggers(Feature):
     def prepare(self, settings: ServerSettings) -> None:
         targets = targets_of(settings)
         if targets.kinesis_endpoint:
-            from stator_node.features.triggers.kinesis_endpoint import KinesisEndpoint
+            from stator_node.features.triggers.renewed_target import kinesis_endpoint
 
-            endpoint = KinesisEndpoint(targets.kinesis_endpoint, targets.kinesis_credentials)
+            endpoint = kinesis_endpoint(targets.kinesis_endpoint, targets.kinesis_credentials)
             self._kinesis = endpoint.target
 
     def must_preload(self, settings: LocalSettings, tables: Iterable[Table]) -> bool:
@@ -64,24 +64,26 @@ class Triggers(Feature):
 
     def _add_service(self, role: ControlRole, delivery: MakeDelivery) -> None:
         from stator_node.engine.object_store.store import open_store
-        from stator_node.features.triggers import (
-            alarm_actions,
-            api,
-            archived_triggers,
-            destinations,
-            wiring,
-        )
+        from stator_node.features.triggers import wiring
+        from stator_node.features.triggers.alarm_actions import AlarmActions
+        from stator_node.features.triggers.archived_triggers import ArchivedTriggers
+        from stator_node.features.triggers.dead_letter_operations import DeadLetterOperations
+        from stator_node.features.triggers.destinations import Destinations
+        from stator_node.features.triggers.operations import TriggerOperations
+        from stator_node.features.triggers.resources import TriggerResources
 
         call = self._call(role, open_store(role.settings.store), role.clock)
-        self.kept = wiring.control(role, delivery, call, self._kinesis)
-        api.serve(role, self.kept)
-        of_kinesis = destinations.attach(role, self.kept, self._kinesis)
-        archived_triggers.attach(role, self.kept.service, of_kinesis)
-        alarm_actions.attach(role, self.kept, self.find(Monitoring).alarms)
+        self.kept = kept = wiring.control(role, delivery, call, self._kinesis)
+        # Each of these adds its operations and its background work to the role.
+        TriggerOperations(role, kept)
+        DeadLetterOperations(role, kept)
+        TriggerResources(role, kept)
+        ArchivedTriggers(role, kept.service, Destinations(role, kept, self._kinesis))
+        AlarmActions(role, kept, self.find(Monitoring).alarms)
         if not all(each.url for each in targets_of(role.settings).functions):
             from stator_node.features.triggers.local_functions.serving import LocalFunctions
 
-            self.local = LocalFunctions(role, self.kept.functions)
+            self.local = LocalFunctions(role, kept.functions)
 
     def storage(self, role: StorageRole) -> None:
         from stator_node.features.triggers.node_requests import TriggerRequests

@@ -17,8 +17,9 @@ from typing import Final
 import orjson
 
 from stator_core.features.triggers.trigger import MESSAGE_PROTOCOLS, Target, target_json
-from stator_node.engine.storage.pool_key import PoolKey, PoolKeyRefused
+from stator_node.engine.storage.pool_key import PoolKeyRefused
 from stator_node.engine.storage.records import Record, Records
+from stator_node.roles.control import ControlRole
 
 logger = logging.getLogger(__name__)
 
@@ -29,14 +30,14 @@ KIND_WITH_SCHEME: Final = "target"
 class Functions(Mapping[str, Target]):
     """`of_flags` lasts as long as the process, and wins. `on_changed` is called after a change."""
 
-    def __init__(self, records: Records, with_scheme: Records, pool_key: PoolKey) -> None:
+    def __init__(self, role: ControlRole) -> None:
         self.of_flags: dict[str, Target] = {}
         self.on_changed: Callable[[], None] = lambda: None
-        self._records = records
-        self._with_scheme = with_scheme
-        self._pool_key = pool_key
+        self._records = Records(role.store, KIND, role.life.storage_failed)
+        self._with_scheme = Records(role.store, KIND_WITH_SCHEME, role.life.storage_failed)
+        self._pool_key = role.pool_key
         self._stored: dict[str, Target] = {}
-        for name, record in {**with_scheme, **records}.items():
+        for name, record in {**self._with_scheme, **self._records}.items():
             if (target := self._opened(name, record)) is not None:
                 self._stored[name] = target
 

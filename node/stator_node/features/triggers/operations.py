@@ -7,7 +7,10 @@ from __future__ import annotations
 
 import uuid
 from collections.abc import Awaitable, Callable, Iterable
+from functools import partial
 from typing import Final
+
+import orjson
 
 from stator_core.features.triggers import mappings, members, progress
 from stator_core.features.triggers.trigger import HAS_NO_WINDOWS, NEEDS_NEW_IMAGES, Json, Trigger
@@ -18,11 +21,26 @@ from stator_core.services import LAMBDA
 from stator_node.features.triggers.service import Status
 from stator_node.features.triggers.wiring import Control
 from stator_node.interfaces import Caller
+from stator_node.pending import Pending, Tasks
 from stator_node.roles.control import ControlRole
 
 PAGE_MAX: Final = 100
 
 Handler = Callable[[Json, Caller], Awaitable[Json]]  # gets a body that has been checked
+
+
+def serve(role: ControlRole, handlers: dict[str, Handler]) -> None:
+    """Add these operations to the role. Each request is checked before its handler gets it."""
+    tasks = Tasks()
+
+    async def answer(name: str, body: Json, caller: Caller) -> bytes:
+        members.checked(name, body)
+        return orjson.dumps(await handlers[name](body, caller))
+
+    def start(name: str, body: Json, caller: Caller) -> Pending[bytes]:
+        return tasks.start(answer(name, body, caller))
+
+    role.operations |= {name: partial(start, name) for name in handlers}
 
 
 class TriggerOperations:
@@ -32,8 +50,6 @@ class TriggerOperations:
         self._functions = kept.functions
         self._is_strict = role.settings.strict
         self._under_way: dict[str, str] = {}  # by UUID: its State until the last change settles
-
-    def handlers(self) -> dict[str, Handler]:
         of_lambda = {
             "CreateEventSourceMapping": self._create,
             "GetEventSourceMapping": self._get,
@@ -48,7 +64,7 @@ class TriggerOperations:
             "GetFunctionConfiguration": self._get_configuration,
         }
         named: dict[str, Handler] = {f"{LAMBDA}:{name}": it for name, it in of_lambda.items()}
-        return named | {"StatorListTriggers": self._list_triggers}
+        serve(role, named | {"StatorListTriggers": self._list_triggers})
 
     async def _create(self, body: Json, _: Caller) -> Json:
         tables, now = self._role.catalog.tables, self._role.clock.now()
@@ -176,9 +192,7 @@ class TriggerOperations:
             "LagSeconds": round(told.lag_seconds, 3),
             "SendsExistingItems": told.sends_items,
             "WaitsFor": told.problem,
-            "UnboundDestination": destination
-            if destination and not definition.on_failure
-            else None,
+            "UnboundDestination": None if definition.on_failure else destination or None,
             "LastCalledAt": told.called_at or None,
             "LastFailedAt": told.failed_at or None,
             "LastError": told.last_error,

@@ -5,14 +5,17 @@ from __future__ import annotations
 import logging
 import time
 from collections.abc import Callable
+from pathlib import Path
 from typing import Final
 
 from stator_core.features.triggers.trigger import Target
+from stator_node.features.triggers.targets import credentials
 from stator_node.roles.role import CannotStart
 
 logger = logging.getLogger(__name__)
 
 READ_SECONDS: Final = 1.0
+KINESIS_TIMEOUT_SECONDS: Final = 10.0
 
 
 class RenewedTarget:
@@ -43,3 +46,19 @@ class RenewedTarget:
                     logger.error("%s keeps its last credentials: %s", self._flag, error)
                 self._logged = str(error)
         return self._target
+
+
+def kinesis_endpoint(
+    url: str, folder: Path | None, now: Callable[[], float] = time.monotonic
+) -> RenewedTarget:
+    """The target of all Kinesis destinations. Raises CannotStart.
+
+    Without a `folder` the environment has the credentials. Nothing else is asked for them.
+    """
+    where = str(folder or "the environment (--kinesis-credentials is not given)")
+
+    def read() -> Target:
+        found = credentials.of_aws(credentials.read(folder, credentials.OF_AWS), where)
+        return Target(url, "kinesis", KINESIS_TIMEOUT_SECONDS, found)
+
+    return RenewedTarget("--kinesis-endpoint", read, now)

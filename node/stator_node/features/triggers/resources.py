@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterator
 
 from stator_core.features.access.authorization import required
 from stator_core.features.access.authorization.lookups import Resource
@@ -10,21 +10,17 @@ from stator_core.features.triggers import mappings, members
 from stator_core.features.triggers.trigger import Trigger
 from stator_core.model.policies.context import FUNCTION_ARN
 from stator_core.model.tables.arn import table_arn
-from stator_node.features.triggers.functions import Functions, arn_of
-from stator_node.features.triggers.service import TriggerService
-from stator_node.interfaces import Caller
+from stator_node.features.triggers.functions import arn_of
+from stator_node.features.triggers.wiring import Control
+from stator_node.roles.control import ControlRole
 
 
 class TriggerResources:
-    """`own` has the server's Region and account."""
-
-    def __init__(self, service: TriggerService, functions: Functions, own: Caller) -> None:
-        self._service = service
-        self._functions = functions
-        self._own = own
-
-    def finders(self) -> dict[str, Callable[[str], Iterable[Resource]]]:
-        return {
+    def __init__(self, role: ControlRole, kept: Control) -> None:
+        self._service = kept.service
+        self._functions = kept.functions
+        self._own = role.caller  # has the server's Region and account
+        role.finders |= {
             required.MAPPING: self._mapping,
             required.TRIGGER_TABLE: self._table,
             required.TRIGGER_STREAM: self._stream,

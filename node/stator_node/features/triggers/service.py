@@ -31,11 +31,12 @@ from stator_core.features.triggers.trigger import (
 from stator_core.limits import STREAM_RETENTION_SECONDS
 from stator_core.model.tables.table import Table, TableTrigger
 from stator_node.engine.storage.records import Records
-from stator_node.engine.tables.catalog import Catalog
 from stator_node.features.triggers.dead_letter_keeping import DeadLetterKeeping
+from stator_node.features.triggers.functions import Functions, on_failure_name
 from stator_node.features.triggers.leaders import Leaders
-from stator_node.interfaces import Clock, StorageFailed
+from stator_node.interfaces import StorageFailed
 from stator_node.pending import rest
+from stator_node.roles.control import ControlRole
 
 logger = logging.getLogger(__name__)
 
@@ -65,31 +66,27 @@ class Status:
 class TriggerService:
     """`triggers` and `statuses` are by UUID, and only for reading.
 
-    `save_table` is `TableLifecycle.save`. `target_of` and `on_failure_of` give None if unbound.
+    `kinesis` gives the target of all Kinesis destinations, or None if there is no endpoint.
     """
 
     def __init__(
         self,
-        records: Records,
-        catalog: Catalog,
-        save_table: Callable[[Table], None],
+        role: ControlRole,
         leaders: Leaders,
-        dead_letters: DeadLetterKeeping,
-        target_of: Callable[[Trigger], Target | None],
-        on_failure_of: Callable[[Trigger], Target | None],
-        clock: Clock,
+        functions: Functions,
+        kinesis: Callable[[], Target | None],
     ) -> None:
+        records = self._records = Records(role.store, KIND, role.life.storage_failed)
         self.triggers = {uuid: trigger_of(each["trigger"]) for uuid, each in records.items()}
         self.statuses = {uuid: Status(counts=Counter(it["counts"])) for uuid, it in records.items()}
         self.news = asyncio.Event()  # A target has changed.
-        self._records = records
-        self._catalog = catalog
-        self._save_table = save_table
+        self._catalog = role.catalog
+        self._life = role.life
+        self._clock = role.clock
         self._leaders = leaders
-        self._dead_letters = dead_letters
-        self._target_of = target_of
-        self._on_failure_of = on_failure_of
-        self._clock = clock
+        self._functions = functions
+        self._kinesis = kinesis
+        self._dead_letters = DeadLetterKeeping(role)
         self._changes = self._told = 0  # how many there were, and how many all nodes know
         self._making: dict[str, asyncio.Task[None]] = {}  # tables of dead letters, by source
         self._not_made: dict[str, str] = {}  # why not
@@ -117,7 +114,8 @@ class TriggerService:
         await self._spread(lambda: self._told >= change)
 
     def definition(self, trigger: Trigger) -> Definition:
-        state, target = self._dead_letters.state(trigger.table_name), self._target_of(trigger)
+        is_mapping = mappings.is_mapping(trigger)
+        target = self._functions.get(trigger.function) if is_mapping else self._kinesis()
         counts = self.statuses.get(trigger.uuid, Status()).counts
         return Definition(
             trigger.uuid,
@@ -125,7 +123,7 @@ class TriggerService:
             trigger.settings,
             target and mappings.with_limit(trigger, target),
             trigger.is_enabled,
-            state,
+            self._dead_letters.state(trigger.table_name),
             mappings.function_arn(trigger) if "EventSourceArn" in trigger.shown else "",
             self._on_failure_of(trigger),
             bool(target and counts[progress.delivered_to(target.place)]),
@@ -168,6 +166,13 @@ class TriggerService:
             if news:
                 changed[uuid] = self._records[uuid] | {"counts": dict(status.counts)}
         self._records.save(changed)
+
+    def _on_failure_of(self, trigger: Trigger) -> Target | None:
+        functions = self._functions
+        if trigger.owner:
+            return functions.get(on_failure_name(trigger.owner))
+        arn = mappings.destination_of(trigger.shown)
+        return functions[name] if arn and (name := functions.bound_to(arn)) else None
 
     def _store(self, trigger: Trigger) -> None:
         counts = self._records.get(trigger.uuid, {}).get("counts", {})
@@ -224,7 +229,7 @@ class TriggerService:
         for table in list(self._catalog.tables.values()):
             feeds = tuple(wanted.get(table.table_id, ()))
             if feeds != table.triggers and table.status != "DELETING":
-                self._save_table(table.changed(triggers=feeds))
+                self._life.save(table.changed(triggers=feeds))
 
     def _with_dead_letters(self, trigger: Trigger, told: Progress) -> Progress:
         """Have their table made where leaders wait for it. Their report then says why it is not."""

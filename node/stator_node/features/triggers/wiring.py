@@ -3,16 +3,15 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, replace
 from functools import partial
 
-from stator_core.features.triggers import mappings
-from stator_core.features.triggers.trigger import Json, Target, Trigger
+from stator_core.features.triggers import outcomes
+from stator_core.features.triggers.batches import Event
+from stator_core.features.triggers.outcomes import Outcome
+from stator_core.features.triggers.trigger import Definition, Target
 from stator_node.engine.operations.items import ItemOperations
-from stator_node.engine.storage.records import Records
-from stator_node.features.triggers import dead_letter_keeping, functions, service
-from stator_node.features.triggers.dead_letter_keeping import DeadLetterKeeping
 from stator_node.features.triggers.dead_letter_table import DeadLetterTables
 from stator_node.features.triggers.delivery.context import Call, DeliveryContext
 from stator_node.features.triggers.delivery.deliverers import Deliverers
@@ -21,25 +20,29 @@ from stator_node.features.triggers.functions import Functions
 from stator_node.features.triggers.leaders import ClusterLeaders, Leaders, LocalLeaders
 from stator_node.features.triggers.service import TriggerService
 from stator_node.features.triggers.targets import invoke, protocols
-from stator_node.features.triggers.turns.control_calls import in_turns
 from stator_node.features.triggers.turns.keeper import TURNS, MemoryKeeper
 from stator_node.features.triggers.turns.taking import Turns
-from stator_node.pending import answer_to
-from stator_node.roles.archived_records import ArchivedRecords
 from stator_node.roles.control import ClusterData, ControlRole, LocalData
 
 Delivery = tuple[Leaders, DeadLetterTables, Turns]
 MakeDelivery = Callable[[ControlRole, Call], Delivery]
 
 
+class NoTurn(Exception):
+    """Its text says why."""
+
+
 @dataclass(frozen=True, slots=True)
 class Control:
-    """What the operations on triggers work with."""
+    """What the operations on triggers work with.
+
+    `call` makes the control role's own calls, for redrives and alarms. They take turns too.
+    """
 
     service: TriggerService
     functions: Functions
     dead_letters: DeadLetterTables
-    call: Call
+    call: Callable[[Definition, Event], Awaitable[Outcome]]
 
 
 def control(
@@ -47,47 +50,45 @@ def control(
 ) -> Control:
     """`kinesis` gives the target of all Kinesis destinations."""
 
-    def records(kind: str) -> Records:
-        return Records(role.store, kind, role.life.storage_failed)
-
-    async def ask(operation: str, body: Json) -> bytes:
-        return await answer_to(role.operations[operation](body, role.caller))
-
-    def target_of(trigger: Trigger) -> Target | None:
-        return kinesis() if trigger.feed.stream_label is None else bound.get(trigger.function)
-
-    def on_failure_of(trigger: Trigger) -> Target | None:
-        if trigger.owner:
-            return bound.get(functions.on_failure_name(trigger.owner))
-        arn = mappings.destination_of(trigger.shown)
-        return bound[name] if arn and (name := bound.bound_to(arn)) else None
-
     leaders, tables, turns = delivery(role, call)
-    bound = Functions(records(functions.KIND), records(functions.KIND_WITH_SCHEME), role.pool_key)
-    keeping = DeadLetterKeeping(
-        records(dead_letter_keeping.KIND),
-        role.catalog,
-        ask,
-        lambda it: role.life.shown(it).size_bytes,
-    )
-    role.archived["dead-letters"] = ArchivedRecords(keeping.archived, keeping.restore, lambda _: {})
-    parts = role.catalog, role.life.save, leaders, keeping, target_of, on_failure_of, role.clock
-    made = TriggerService(records(service.KIND), *parts)
+    functions = Functions(role)
+    service = TriggerService(role, leaders, functions, kinesis)
     for each in targets_of(role.settings).functions:
         if protocols.protocol_of(each.url):
-            _bind_with_credentials(role, each, bound)
+            _bind_with_credentials(role, each, functions)
         elif each.url:
-            bound.of_flags[each.name] = _at_url(each)
-    bound.on_changed = made.news.set
-    role.run(made.run)
+            url = invoke.url_of(each.url, each.name)
+            functions.of_flags[each.name] = _limited(Target(url), each)
+    functions.on_changed = service.news.set
+    role.run(service.run)
     role.at_stop(turns.stop)
-    own_call = in_turns(call, turns, partial(role.view.all_know, TURNS), role.leadership.confirm)
-    return Control(made, bound, tables, own_call)
+    return Control(service, functions, tables, partial(_call_in_turn, role, call, turns))
 
 
-def _at_url(function: FunctionSettings) -> Target:
-    url = invoke.url_of(function.url, function.name)
-    return Target(url, "invoke", function.timeout_seconds, {}, function.concurrency, function.limit)
+async def _call_in_turn(
+    role: ControlRole, call: Call, turns: Turns, definition: Definition, event: Event
+) -> Outcome:
+    """A call that has no turn within its timeout fails."""
+
+    async def give_up(reason: str | None) -> None:
+        if reason is not None:
+            raise NoTurn(reason)
+
+    target = definition.target
+    if target is None or target.limit is None or not role.view.all_know(TURNS):
+        return await call(definition, event)
+    try:
+        async with turns.turn(target, give_up):
+            await role.leadership.confirm()  # Its turn may have come late.
+            return await call(definition, event)
+    except NoTurn as error:
+        return outcomes.failed(str(error), is_away=True)
+
+
+def _limited(target: Target, by: FunctionSettings) -> Target:
+    return replace(
+        target, timeout_seconds=by.timeout_seconds, concurrency=by.concurrency, limit=by.limit
+    )
 
 
 def _bind_with_credentials(role: ControlRole, function: FunctionSettings, to: Functions) -> None:
@@ -96,12 +97,8 @@ def _bind_with_credentials(role: ControlRole, function: FunctionSettings, to: Fu
     from stator_node.features.triggers.targets import binding
 
     def read() -> Target:
-        return replace(
-            binding.of_flag(function.url, targets_of(role.settings).kinesis_credentials),
-            timeout_seconds=function.timeout_seconds,
-            concurrency=function.concurrency,
-            limit=function.limit,
-        )
+        aws_folder = targets_of(role.settings).kinesis_credentials
+        return _limited(binding.of_flag(function.url, aws_folder), function)
 
     async def renew() -> None:
         while True:

@@ -46,7 +46,7 @@ class Alarming(Triggering):
         store, clock, failed = self.process.store, self.process.clock, lambda _: None
         self.history = History(store, clock, failed)
         self.alarms = Alarms(Records(store, "alarm", failed), self.history, clock)
-        alarm_actions.attach(self.role, self.kept, self.alarms)
+        alarm_actions.AlarmActions(self.role, self.kept, self.alarms)
 
     def put_alarm(self, name, **more):
         self.alarms.put(alarm(name, **ALL | more), self.role.caller)

@@ -25,8 +25,8 @@ class Pool(Triggering):
 
     async def start(self):
         await super().start()
-        made = destinations.attach(self.role, self.kept, lambda: TARGET)
-        archived_triggers.attach(self.role, self.service, made)
+        made = destinations.Destinations(self.role, self.kept, lambda: TARGET)
+        archived_triggers.ArchivedTriggers(self.role, self.service, made)
         return self
 
     def offered(self):

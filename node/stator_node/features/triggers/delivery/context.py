@@ -24,10 +24,6 @@ Confirm = Callable[[], Awaitable[None]]
 CursorOf = Callable[[Table, int, str], int]
 
 
-class Outdated(Exception):
-    """The trigger has changed, or the batch has expired. It goes on from its cursor."""
-
-
 class Call(Protocol):
     async def __call__(
         self, definition: Definition, event: Event, confirm: Confirm | None = None, /

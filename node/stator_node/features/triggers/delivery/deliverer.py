@@ -14,20 +14,25 @@ import logging
 import math
 from collections.abc import Sequence
 from contextlib import suppress
+from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Self
 
 from stator_core.clock import milliseconds_of, stamp_at
 from stator_core.engine.partitions.feed_position import last_shard_end, split_ahead
 from stator_core.engine.partitions.state import FeedCursor
-from stator_core.features.triggers.attempts import Attempts
+from stator_core.errors import DynamoDBError
+from stator_core.features.triggers.attempts import PAUSE_SECONDS_MAX, Attempts, GivenUp
 from stator_core.features.triggers.batches import Batch, Event, Window
 from stator_core.features.triggers.outcomes import Outcome
 from stator_core.features.triggers.progress import (
+    DEAD_LETTERS,
     DELIVERED,
+    DROPPED,
     ERRORS,
     MISSED,
     SKIPPED,
+    UNREPORTED,
     Progress,
     delivered_to,
 )
@@ -40,15 +45,10 @@ from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.feeds.consumer import Consumer
 from stator_node.engine.feeds.portions import Changes
 from stator_node.engine.feeds.sources import Source, settle
-from stator_node.features.triggers.delivery.context import Calls, DeliveryContext, Outdated
-from stator_node.features.triggers.delivery.giving_up import (
-    FOR_DEAD_LETTERS,
-    RETRY_SECONDS,
-    GivingUp,
-)
+from stator_node.features.triggers.delivery.context import Calls, DeliveryContext
 from stator_node.features.triggers.delivery.reading import GroupReader
 from stator_node.interfaces import StorageFailed
-from stator_node.pending import rest, wait_until_set
+from stator_node.pending import doubling_pauses, rest, wait_until_set
 
 if TYPE_CHECKING:
     from stator_node.features.triggers.delivery.buffer import Buffer
@@ -61,7 +61,16 @@ EXPIRY_MILLISECONDS = 60_000  # so much expires at once
 LOG_SECONDS = 60.0  # so often a trigger that goes on waiting may log another cause
 MEASURE_SECONDS = 0.2  # so often the changes that wait for an object are measured
 WINDOW_GRACE_SECONDS = 1.0  # for the last changes of a tumbling window to be committed
+RETRY_SECONDS = 0.2
+REPORT_SECONDS = 60.0  # so long a message to the OnFailure destination may hold later changes
+ONE_TRY_SECONDS = 300.0  # after one was given up; otherwise each failed batch would cost a minute
 NO_DEFINITION = "This node has not heard from a supervisor since it started"
+NOT_TOLD = "The OnFailure destination takes no message"
+FOR_DEAD_LETTERS = "The table for dead letters is being created"
+
+
+class Outdated(Exception):
+    """The trigger has changed, or the batch has expired. It goes on from its cursor."""
 
 
 class Deliverer(Consumer):
@@ -90,7 +99,7 @@ class Deliverer(Consumer):
         self._window: Window | None = None
         self._buffer: Buffer | None = None  # where the target is a bucket
         self._called_at = -math.inf
-        self._giving_up = GivingUp(self, context, calls)
+        self._unreported_at = -math.inf  # when the last message was given up, if none went since
 
     def progress(self) -> Progress:
         lag = 0.0
@@ -285,12 +294,12 @@ class Deliverer(Consumer):
             if given_up is None:
                 outcome = await self._call(definition, attempts.records)
                 for refused in attempts.refused(outcome):
-                    await self._giving_up.keep(refused)
+                    await self._give_up(refused)
                     self._calls.failed_at = self._calls.called_at
                     self._calls.last_error, self.problem = refused.problem, outcome.problem
                 given_up = attempts.note(outcome)
             if given_up is not None and given_up.records:
-                await self._giving_up.keep(given_up)
+                await self._give_up(given_up)
             if attempts.is_over:
                 return
             if attempts.records:
@@ -320,6 +329,51 @@ class Deliverer(Consumer):
             calls.counts[ERRORS] += 1
             self.complain(outcome.problem, outcome.for_log)
         return outcome
+
+    async def _give_up(self, given_up: GivenUp) -> None:
+        """Keep records as dead letters, and then tell the OnFailure destination.
+
+        The cursor passes them only afterwards, so after a crash the next leader does both.
+        Raises Outdated, NotLeading.
+        """
+        counts, tables = self._calls.counts, self._context.dead_letters
+        while (definition := (self._context.definitions or {}).get(self.uuid)) is not None:
+            try:
+                if definition.dead_letters == "ready":
+                    await tables.put(self.source.table().name, self.uuid, given_up)
+            except DynamoDBError as error:
+                self.complain(f"The table for dead letters takes none: {error}")
+            else:
+                if definition.dead_letters != "absent":
+                    is_kept = definition.dead_letters == "ready"
+                    counts[DEAD_LETTERS if is_kept else DROPPED] += len(given_up.records)
+                    self.problem = None
+                    await self._report(definition, given_up)
+                    return
+                self.problem = FOR_DEAD_LETTERS
+            await self.pause(RETRY_SECONDS)
+        raise Outdated
+
+    async def _report(self, definition: Definition, given_up: GivenUp) -> None:
+        """Tell the OnFailure destination, or count the records as unreported."""
+        if definition.on_failure is None:
+            return
+        from stator_core.features.triggers.invocation_records import event_of
+
+        calls, clock = self._calls, self._context.clock
+        pauses = doubling_pauses(2 * RETRY_SECONDS, PAUSE_SECONDS_MAX)
+        event = event_of(definition, given_up, clock.now())
+        destination = replace(definition, target=definition.on_failure)
+        has_one_try = self.now() - self._unreported_at < ONE_TRY_SECONDS
+        due = self.now() + (0 if has_one_try else REPORT_SECONDS)
+        while (outcome := await self._context.call(destination, event, self.confirm)).problem:
+            calls.failed_at, calls.last_error = clock.now(), f"{NOT_TOLD}: {outcome.problem}"
+            if self.now() >= due:
+                calls.counts[UNREPORTED] += len(given_up.records)
+                break
+            self.complain(calls.last_error, f"{NOT_TOLD}: {outcome.for_log}")
+            await self.pause(next(pauses))
+        self.problem, self._unreported_at = None, self.now() if outcome.problem else -math.inf
 
     async def _wait_for_turn(self, problem: str | None) -> None:
         """Raises Outdated, NotLeading."""

@@ -35,19 +35,18 @@ class Answer(NamedTuple):
 
     def failure(self, done: int = 0) -> Outcome:
         """For a status that is no success. A denial may quote the secret, so it is not shown."""
+        members = outcomes.members_of(self.body)
+        name, message = error_of(members)
+        said = members.get("errorMessage") or message
         problem, cause = f"The target answers {self.status}", ""
         if 300 <= self.status < 400:
             problem += ": no redirect is followed"
-        elif self.status not in DENIED_STATUSES and (said := _message(self.body)):
+        elif self.status not in DENIED_STATUSES and said:
             # With such a status, a local function's listener speaks, and no handler.
             problem, cause = f"{problem}: {said}", "" if LOCAL_HEADER in self.headers else problem
-        is_away = self.status in AWAY_STATUSES or self._blames_clock()
-        return outcomes.failed(problem, done, is_away=is_away, cause=cause)
-
-    def _blames_clock(self) -> bool:
-        name, message = error_of(outcomes.members_of(self.body))
         code = self.headers.get(ERROR_TYPE_HEADER, name).partition(":")[0]
-        return outcomes.blames_clock(self.status, code, message)
+        is_away = self.status in AWAY_STATUSES or outcomes.blames_clock(self.status, code, message)
+        return outcomes.failed(problem, done, is_away=is_away, cause=cause)
 
 
 class NoAnswer(Exception):
@@ -78,10 +77,3 @@ async def note_result(
         requests.note_failure(error.failure())
     else:
         requests.note_answer(part, answer.status, answer.body)
-
-
-def _message(body: bytes) -> str:
-    """That of an error in the JSON of AWS."""
-    members = outcomes.members_of(body)
-    _, message = error_of(members)
-    return str(members.get("errorMessage") or message)

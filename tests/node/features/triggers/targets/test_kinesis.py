@@ -10,7 +10,7 @@ from botocore.credentials import Credentials
 from stator_core.features.triggers.batches import Event
 from stator_core.features.triggers.records import Record
 from stator_core.features.triggers.trigger import Definition, Settings
-from stator_node.features.triggers.kinesis_endpoint import KinesisEndpoint
+from stator_node.features.triggers.renewed_target import kinesis_endpoint
 from stator_node.features.triggers.targets import kinesis
 from stator_node.features.triggers.targets.credentials import KEY_ID, SECRET, TOKEN, sent_headers
 from stator_node.features.triggers.targets.posts import Answer
@@ -28,7 +28,7 @@ def test_a_request_is_signed_as_botocore_does_it_and_has_no_secret(tmp_path, tok
         sent.extend((body, {**sent_headers(target), **headers}))
         return Answer(500, {}, b"")
 
-    definition = Definition("u", arn, Settings(), KinesisEndpoint(URL, tmp_path).target())
+    definition = Definition("u", arn, Settings(), kinesis_endpoint(URL, tmp_path).target())
     asyncio.run(kinesis.send(post, definition, Event([Record(1, "", "", "", b"{}", "K")])))
 
     body, headers = sent
