@@ -12,6 +12,7 @@ from real_supervisor import NAMESPACE, POOL, Kept, play
 from resource_changes import an_object
 from samples.sample_regions import AP, EU, REGION, US, global_table_spec, strong_spec
 from stator_node.features.global_tables.links.calls import RegionUnreachable
+from stator_node.features.global_tables.membership.context import RegionsContext
 from stator_node.features.global_tables.membership.service import GlobalTables
 from stator_node.features.global_tables.node_requests import ReplicationRequests
 from stator_node.features.global_tables.replication.cluster import ClusterReplication
@@ -37,7 +38,8 @@ class Regions:
         for pod in cluster.pods:
             ReplicationRequests(pod.node, partial(self._carry, name))
         data, ask = ClusterReplication(cluster.partition_calls), partial(self._ask, name)
-        tables = GlobalTables(name, {}, cluster.catalog, cluster.tables, data, ask, cluster.clock)
+        parts = cluster.catalog, cluster.tables, data, ask, cluster.clock
+        tables = GlobalTables(RegionsContext(name, {}, *parts))
         self._endpoints[name] = tables.receive, data.arrivals.take
         kept = Kept(server, cluster, want_replicas=tables.want)
         tables.change_by(kept.supervisor.asks.operations())

@@ -32,6 +32,7 @@ from stator_node.engine.tables.statistics import TableCounter
 from stator_node.engine.transport.frame_format import Status
 from stator_node.features.global_tables.links.calls import RegionCalls
 from stator_node.features.global_tables.links.server import RegionServer
+from stator_node.features.global_tables.membership.context import RegionsContext
 from stator_node.features.global_tables.membership.service import GlobalTables
 from stator_node.features.global_tables.node_requests import ReplicationRequests
 from stator_node.features.global_tables.replication.cluster import ClusterReplication
@@ -90,7 +91,8 @@ class Region:
     def _control(self, catalog, work, items, calls):
         self.catalog, self.region_logs, clock = catalog, items.region_logs, self.front.clock
         life = TableLifecycle(catalog, work, clock, delay_seconds=0.0, account=ACCOUNT)
-        tables = GlobalTables(self.name, self._endpoints, catalog, life, items, calls.ask, clock)
+        context = RegionsContext(self.name, self._endpoints, catalog, life, items, calls.ask, clock)
+        tables = GlobalTables(context)
         self.start(RegionServer(self.name, items.arrivals.take, tables.receive).start("", PORT))
         life.resume()
         self.start(tables.run())

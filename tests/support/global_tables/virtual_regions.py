@@ -10,6 +10,7 @@ import pytest
 
 from stator_core.errors import DynamoDBError
 from stator_node.features.global_tables.links.calls import RegionUnreachable
+from stator_node.features.global_tables.membership.context import RegionsContext
 from stator_node.features.global_tables.membership.service import GlobalTables
 from stator_node.features.global_tables.replication.local import LocalReplication
 from stator_node.interfaces import Caller
@@ -43,7 +44,8 @@ class Region(LoopClock):
 
     def control(self, life, plane):
         parts, self.plane = (self.node.catalog, life, plane, self._ask, self), plane
-        self.tables = GlobalTables(self.name, {each: f"{each}:1" for each in NAMES}, *parts)
+        context = RegionsContext(self.name, {each: f"{each}:1" for each in NAMES}, *parts)
+        self.tables = GlobalTables(context)
         self.running = [asyncio.create_task(self.tables.run())]
 
     async def crash(self, put_back=None):

@@ -15,7 +15,7 @@ import orjson
 from stator_core.errors import ServiceUnavailable
 from stator_node.clock import SystemClock
 from stator_node.interfaces import Caller, Executor
-from stator_node.pending import Pending, Tasks, as_pending, wait
+from stator_node.pending import Pending, Tasks, answer_to
 from stator_node.roles.feature import Feature
 from stator_node.roles.role import CannotStart, Role
 from stator_node.roles.settings import LocalSettings, RegionSettings
@@ -102,6 +102,7 @@ class GlobalTables(Feature):
         from stator_node.engine.system_partition.client import StoreAway
         from stator_node.features.global_tables.links.link import RegionUnreachable
         from stator_node.features.global_tables.membership import service
+        from stator_node.features.global_tables.membership.context import RegionsContext
 
         calls = _calls(role, regions)
         items = make_items(calls)
@@ -113,9 +114,10 @@ class GlobalTables(Feature):
                 raise RegionUnreachable(f"Region {region} was not asked: {error}") from None
             return await calls.ask(region, endpoint, members)
 
-        made = service.GlobalTables(
+        context = RegionsContext(
             regions.own, regions.endpoints, role.catalog, role.life, items, ask, role.clock
         )
+        made = service.GlobalTables(context)
         role.operations |= made.operations()
         role.ask_region, made.listeners = made.ask, role.listeners
         role.run(made.run)
@@ -127,7 +129,7 @@ class GlobalTables(Feature):
         if (regions := role.settings.regions) is not None:
             from stator_node.features.global_tables.region_health import faults_of_process
 
-            self._add_stages(role, regions, self._local, partial(faults_of_process, role.problems))
+            _add_stages(role, regions, self._local, partial(faults_of_process, role.problems))
 
     def cluster_gateway(self, role: GatewayRole, calls: PartitionCalls) -> None:
         if (regions := role.settings.regions) is not None:
@@ -135,54 +137,7 @@ class GlobalTables(Feature):
             from stator_node.features.global_tables.replication.cluster import ClusterReplication
 
             items = ClusterReplication(calls, lambda: role.answered())
-            self._add_stages(role, regions, items, partial(faults_of_cluster, calls.view))
-
-    def _add_stages(
-        self,
-        role: GatewayRole,
-        regions: RegionSettings,
-        items: ReplicationInterface,
-        faults: StorageFaults,
-    ) -> None:
-        from stator_node.engine.operations.own_region import OwnRegion
-
-        tables, account = lambda: role.known.tables, role.settings.account
-        role.add_stage("own Region", partial(OwnRegion, tables=tables, account=account))
-        role.add_stage("forwarding", partial(self._forwarding, role, regions, items, faults))
-
-    def _forwarding(
-        self,
-        role: GatewayRole,
-        regions: RegionSettings,
-        items: ReplicationInterface,
-        faults: StorageFaults,
-        inner: Executor,
-    ) -> Executor:
-        from stator_node.features.global_tables import region_health
-        from stator_node.features.global_tables.links import listening
-        from stator_node.features.global_tables.links.forwarding import Forwarding
-        from stator_node.features.global_tables.links.server import RegionServer
-
-        async def receive(sender: str, message: dict[str, Any]) -> dict[str, Any]:
-            if region_health.QUESTION in message:
-                return await health.tell(sender)
-            answer = role.control.operation(RECEIVE)(message, Caller("", "", sender))
-            encoded: bytes = await wait(as_pending(answer))
-            return dict(orjson.loads(encoded))
-
-        settings, calls = role.settings, _calls(role, regions)
-        health = region_health.RegionHealth(role.known, faults, items, calls.ask, role.clock)
-        role.endpoints[region_health.PATH] = health.answer
-        role.at_stop(health.stop)
-        waits, is_strict = not settings.refuses_mistakes, settings.strict
-        forwarding = Forwarding(
-            inner, regions.own, settings.account, regions.endpoints, calls, is_strict=is_strict
-        )
-        # What other Regions forward is audited and authorized like any request.
-        forwarding.arrive = lambda *request: role.front.execute(*request)
-        port = RegionServer(regions.own, items.arrivals.take, receive, forwarding.serve)
-        role.at_start(partial(listening.listen, role, port, regions, waits_for_files=waits))
-        return forwarding
+            _add_stages(role, regions, items, partial(faults_of_cluster, calls.view))
 
     def storage(self, role: StorageRole) -> None:
         if role.regions is not None:
@@ -190,6 +145,48 @@ class GlobalTables(Feature):
 
             carrier = _calls(role, role.regions).carry
             role.add_metrics(ReplicationRequests(role.node, carrier).families)
+
+
+def _add_stages(
+    role: GatewayRole, regions: RegionSettings, items: ReplicationInterface, faults: StorageFaults
+) -> None:
+    from stator_node.engine.operations.own_region import OwnRegion
+
+    tables, account = lambda: role.known.tables, role.settings.account
+    role.add_stage("own Region", partial(OwnRegion, tables=tables, account=account))
+    role.add_stage("forwarding", partial(_forwarding, role, regions, items, faults))
+
+
+def _forwarding(
+    role: GatewayRole,
+    regions: RegionSettings,
+    items: ReplicationInterface,
+    faults: StorageFaults,
+    inner: Executor,
+) -> Executor:
+    from stator_node.features.global_tables import region_health
+    from stator_node.features.global_tables.links.forwarding import Forwarding
+    from stator_node.features.global_tables.links.server import RegionServer, listen
+
+    async def receive(sender: str, message: dict[str, Any]) -> dict[str, Any]:
+        if region_health.QUESTION in message:
+            return await health.tell(sender)
+        answer = role.control.operation(RECEIVE)(message, Caller("", "", sender))
+        return dict(orjson.loads(await answer_to(answer)))
+
+    settings, calls = role.settings, _calls(role, regions)
+    health = region_health.RegionHealth(role.known, faults, items, calls.ask, role.clock)
+    role.endpoints[region_health.PATH] = health.answer
+    role.at_stop(health.stop)
+    forwarding = Forwarding(
+        inner, regions.own, settings.account, regions.endpoints, calls, is_strict=settings.strict
+    )
+    # What other Regions forward is audited and authorized like any request.
+    forwarding.arrive = lambda *request: role.front.execute(*request)
+    port = RegionServer(regions.own, items.arrivals.take, receive, forwarding.serve)
+    waits = not settings.refuses_mistakes
+    role.at_start(partial(listen, role, port, regions, waits_for_files=waits))
+    return forwarding
 
 
 def _calls(role: Role, regions: RegionSettings) -> RegionCalls:

@@ -25,7 +25,7 @@ from stator_node.features.global_tables.links import callers
 from stator_node.features.global_tables.links.calls import RegionCalls, RegionUnreachable
 from stator_node.features.global_tables.links.protocol import Call, Members, members_of
 from stator_node.interfaces import Caller, Executor
-from stator_node.pending import Pending, Tasks, as_pending, wait
+from stator_node.pending import Pending, Tasks, answer_to
 
 _OF_THE_ACCOUNT = (f"{IAM}:", f"{STS}:")
 
@@ -82,9 +82,8 @@ class Forwarding:
                 "invocation": str(invocation),
             } if not operation.startswith(_OF_THE_ACCOUNT):
                 caller = Caller(key, self._account, self.region, endpoint, invocation)
-                return await wait(
-                    as_pending(self.arrive(operation, body, callers.decode_caller(members, caller)))
-                )
+                caller = callers.decode_caller(members, caller)
+                return await answer_to(self.arrive(operation, body, caller))
         raise ValidationException("The forwarded request cannot be read")
 
     async def _forward(self, operation: str, body: Members, caller: Caller) -> bytes:

@@ -6,8 +6,7 @@ from enum import IntEnum
 from pathlib import Path
 from typing import Any
 
-import orjson
-
+from stator_core.answers import object_of
 from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import Address
 from stator_node.engine.transport.tls_files import TlsFiles
@@ -47,8 +46,4 @@ def address_of(endpoint: str) -> Address:
 
 def members_of(body: bytes) -> Members | None:
     """None: it is no JSON object."""
-    try:
-        members = orjson.loads(body)
-    except ValueError:
-        return None
-    return members if isinstance(members, dict) else None
+    return object_of(body) if body else None

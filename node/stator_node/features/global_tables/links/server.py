@@ -6,10 +6,12 @@ bounded for each sender and kind of call, so batches never crowd out messages.
 
 from __future__ import annotations
 
+import asyncio
 import logging
 import ssl
 from collections import Counter
 from collections.abc import Awaitable, Callable
+from functools import partial
 from pathlib import Path
 
 import orjson
@@ -19,11 +21,14 @@ from stator_node.engine.cluster_client.partition_call import refusal
 from stator_node.engine.transport.connection import FrameConnection
 from stator_node.engine.transport.frame_format import FrameRefused, Hello, Status
 from stator_node.engine.transport.server import FrameServer, Request
-from stator_node.engine.transport.tls_files import dns_names, for_listening
-from stator_node.engine.transport.tls_renewal import Renewal
+from stator_node.engine.transport.tls_files import TlsRefused, dns_names, for_listening
+from stator_node.engine.transport.tls_renewal import LOOK_SECONDS, Renewal
 from stator_node.features.global_tables.links import protocol
 from stator_node.features.global_tables.links.protocol import Call, Members
 from stator_node.pending import Tasks
+from stator_node.printing import host_and_port
+from stator_node.roles.role import CannotStart, Role
+from stator_node.roles.settings import RegionSettings
 
 logger = logging.getLogger(__name__)
 
@@ -109,3 +114,42 @@ class RegionServer:
         if members is None:
             raise ValidationException("A message must be a JSON object")
         return orjson.dumps(await self._receive(sender, members))
+
+
+async def listen(
+    role: Role, port: RegionServer, settings: RegionSettings, *, waits_for_files: bool
+) -> None:
+    """Open a gateway's port, at once or when its certificates can be read. Raises CannotStart.
+
+    A pod `waits_for_files`, and serves its own clients meanwhile.
+    """
+    role.at_stop(port.stop)
+    try:
+        await _start(port, settings)
+    except TlsRefused as error:
+        if not waits_for_files:
+            raise CannotStart(f"--region-tls: {error}") from error
+        role.run(partial(_start_later, port, settings))
+
+
+async def _start(port: RegionServer, settings: RegionSettings) -> None:
+    assert settings.listens is not None
+    address = settings.listens.host, settings.listens.port
+    try:
+        await port.start(*address, settings.tls)
+    except OSError as error:
+        where = host_and_port(*address)
+        raise CannotStart(f"cannot listen for other Regions on {where}: {error}") from error
+
+
+async def _start_later(port: RegionServer, settings: RegionSettings) -> None:
+    assert settings.tls is not None
+    files, tried = protocol.tls_files(settings.tls), None
+    while True:
+        if (signature := files.signature()) != tried:
+            tried = signature
+            try:
+                return await _start(port, settings)
+            except (TlsRefused, CannotStart) as error:
+                logger.error("other Regions are not heard until --region-tls changes: %s", error)
+        await asyncio.sleep(LOOK_SECONDS)

@@ -25,7 +25,7 @@ from stator_node.features.global_tables.links.calls import RegionUnreachable
 from stator_node.features.global_tables.replication.progress import LinkState, ReplicationInterface
 from stator_node.features.global_tables.replication.region_log_client import RegionLogState
 from stator_node.interfaces import Caller, Clock, StorageFailed
-from stator_node.pending import as_pending, wait
+from stator_node.pending import answer_to
 
 logger = logging.getLogger(__name__)
 
@@ -85,6 +85,7 @@ class RegionsContext:
         ask: Ask,
         clock: Clock,
     ) -> None:
+        """`endpoints`: HOST:PORT by Region. The operator's specs add to them."""
         self.region = region
         self.endpoints = dict(endpoints)
         self.tables = catalog.tables
@@ -160,7 +161,7 @@ class RegionsContext:
 
     async def request(self, operation: str, body: Members) -> None:
         """Change a table here as a client would, so that its `Table` object learns of it."""
-        await wait(as_pending(self.operations[operation](body, self.caller)))
+        await answer_to(self.operations[operation](body, self.caller))
 
 
 @contextmanager

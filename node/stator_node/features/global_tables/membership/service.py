@@ -17,11 +17,8 @@ from stator_core.exposition import Family
 from stator_core.model.samples import Sample, series, value
 from stator_core.requests.tables import update_table
 from stator_node.engine.operations.streams import StreamOperation
-from stator_node.engine.tables.catalog import Catalog
-from stator_node.engine.tables.lifecycle import TableLifecycle
 from stator_node.features.global_tables.membership.context import (
     UNREADABLE,
-    Ask,
     Contact,
     Members,
     Operation,
@@ -35,8 +32,7 @@ from stator_node.features.global_tables.membership.replica_changes import Replic
 from stator_node.features.global_tables.membership.specs import GlobalTableSpecs
 from stator_node.features.global_tables.membership.stator_operations import StatorOperations
 from stator_node.features.global_tables.membership.strong_changes import StrongChanges
-from stator_node.features.global_tables.replication.progress import ReplicationInterface
-from stator_node.interfaces import Caller, Clock, RegionListener
+from stator_node.interfaces import Caller, RegionListener
 from stator_node.pending import Pending, Tasks, rest
 
 LOOK_SECONDS = 1.0
@@ -45,20 +41,8 @@ BREATH_SECONDS = 0.02  # between two looks, however many updates arrive
 
 
 class GlobalTables:
-    def __init__(
-        self,
-        region: str,
-        endpoints: Mapping[str, str],
-        catalog: Catalog,
-        lifecycle: TableLifecycle,
-        replicating: ReplicationInterface,
-        ask: Ask,
-        clock: Clock,
-    ) -> None:
-        """`endpoints`: HOST:PORT by Region. `want` adds to them."""
-        context = self._context = RegionsContext(
-            region, endpoints, catalog, lifecycle, replicating, ask, clock
-        )
+    def __init__(self, context: RegionsContext) -> None:
+        self._context = context
         self._tasks = Tasks()
         self._specs = GlobalTableSpecs(context)
         self._exchange = Exchange(context, self._specs)
@@ -68,11 +52,9 @@ class GlobalTables:
         own = StatorOperations(context, self._specs, self._strong, self._controller)
         self._operations = own.operations() | LegacyOperations(context, self._changes).operations()
         self.want = own.want
-        self.listeners: dict[
-            str, RegionListener
-        ] = {}  # of other features' messages, by their member
+        self.listeners: dict[str, RegionListener] = {}  # of other features, by a message's member
         self._reported_minute = 0
-        lifecycle.amend, lifecycle.follower = self._changes.amended, context.caller
+        context.life.amend, context.life.follower = self._changes.amended, context.caller
 
     def change_by(self, operations: Mapping[str, StreamOperation]) -> None:
         """Tables are changed through these, in place of those of `TableLifecycle`."""

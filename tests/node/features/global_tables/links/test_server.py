@@ -6,12 +6,18 @@ import contextlib
 import pytest
 
 from stator_core.errors import ValidationException
+from stator_node.engine.transport.links import Address
+from stator_node.engine.transport.tls_files import TlsRefused
+from stator_node.engine.transport.tls_renewal import LOOK_SECONDS
 from stator_node.features.global_tables.links.calls import RegionUnreachable
 from stator_node.features.global_tables.links.protocol import Call
+from stator_node.features.global_tables.links.server import listen
+from stator_node.roles.role import CannotStart, Role
+from stator_node.roles.settings import RegionSettings
 from support.engine import frame_peers
 from support.global_tables.region_link import open_link
 from support.machine.certificates import Authority, region_folder
-from support.virtual_hosts import run
+from support.virtual_hosts import in_virtual_time, run
 
 
 @pytest.mark.parametrize("size, most", [(0, 256), (13 << 20, 4)])
@@ -93,3 +99,53 @@ def test_files_that_come_late_or_are_replaced_are_taken_up_on_both_sides(tmp_pat
                     await link.send()
 
     frame_peers.run(story())
+
+
+class Port:
+    """It opens no socket, and raises `error` while there is one."""
+
+    def __init__(self, error):
+        self.error, self.is_open = error, False
+
+    async def start(self, *_):
+        if self.error:
+            raise self.error
+        self.is_open = True
+
+    async def stop(self):
+        self.is_open = False
+
+
+def settings(folder):
+    return RegionSettings("eu", {}, folder, Address("::1", 7))
+
+
+@pytest.mark.parametrize(
+    "error, waits, said",
+    [
+        (TlsRefused("no ca"), False, "--region-tls: no ca"),
+        (OSError("in use"), True, r"other Regions on \[::1\]:7: in use"),
+    ],
+)
+@in_virtual_time
+async def test_what_it_does_not_wait_for_ends_the_start(tmp_path, error, waits, said):
+    with pytest.raises(CannotStart, match=said):
+        await listen(Role(), Port(error), settings(tmp_path), waits_for_files=waits)
+
+
+@in_virtual_time
+async def test_a_pod_logs_bad_files_once_and_listens_when_they_change(tmp_path, caplog):
+    role, port = Role(), Port(TlsRefused("no ca"))
+    await listen(role, port, settings(tmp_path), waits_for_files=True)
+    await role.start()
+    await asyncio.sleep(5 * LOOK_SECONDS)
+    assert caplog.text.count("until --region-tls changes: no ca") == 1
+
+    port.error = None
+    for name in ("ca.crt", "tls.crt", "tls.key"):
+        (tmp_path / name).write_text("new")
+    await asyncio.sleep(2 * LOOK_SECONDS)
+    assert port.is_open
+
+    await role.stop()
+    assert not port.is_open
