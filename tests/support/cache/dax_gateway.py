@@ -17,10 +17,9 @@ from stator_node.engine.storage.records import Records
 from stator_node.engine.usage.deltas import Sources
 from stator_node.features.cache.attribute_lists import KIND, StoredLists
 from stator_node.features.cache.counters import Counters
-from stator_node.features.cache.dax.connection import DaxConnection
-from stator_node.features.cache.dax.context import DaxContext
 from stator_node.features.cache.dax.limits import DaxLimits
-from stator_node.features.cache.dax.server import DaxServer
+from stator_node.features.cache.dax.methods import DaxContext
+from stator_node.features.cache.dax.server import DaxConnection, DaxServer
 from stator_node.features.cache.freshness import OneProcess
 from stator_node.features.cache.stage import CacheStage
 from stator_node.memory import ManualClock

@@ -11,7 +11,7 @@ import logging
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from functools import partial
-from typing import Final, Protocol
+from typing import TYPE_CHECKING, Final
 
 import orjson
 
@@ -28,13 +28,16 @@ from stator_core.features.cache.clusters.members import Json
 from stator_core.features.cache.clusters.permissions import CACHE
 from stator_core.features.cache.clusters.records import Draft
 from stator_core.features.cache.clusters.site import Port, Site
-from stator_core.features.cache.rules import DAX_PORT, CacheRules
+from stator_core.features.cache.rules import DAX_PORT
 from stator_core.services import DAX
 from stator_node.engine.storage.records import Records
 from stator_node.interfaces import Caller, StorageFailed
 from stator_node.pending import wait_until_set
 from stator_node.roles.archived_records import ArchivedRecords, ByName
 from stator_node.roles.control import ControlRole
+
+if TYPE_CHECKING:
+    from stator_node.features.cache.node import GatewayCache
 
 logger = logging.getLogger(__name__)
 
@@ -47,24 +50,11 @@ NO_OPERATOR: Final = (
 _OPERATIONS: Final = cluster_operations.OPERATIONS | group_operations.OPERATIONS
 
 
-class LocalCache(Protocol):
-    """The cache of `stator local`, where that has a DAX port."""
-
-    @property
-    def rules(self) -> CacheRules:
-        """Those of the flags."""
-
-    def configure(self, rules: CacheRules) -> None: ...
-
-    def clear(self) -> None: ...
-
-    def endpoint(self) -> tuple[str, int, bool]:
-        """The host, the port, and whether it speaks TLS."""
-
-
 class Clusters:
-    def __init__(self, role: ControlRole, local: LocalCache | None, *, has_operator: bool) -> None:
-        """Raises StorageFailed."""
+    def __init__(
+        self, role: ControlRole, local: GatewayCache | None, *, has_operator: bool
+    ) -> None:
+        """`local` is the cache of `stator local`, if that has a DAX port. Raises StorageFailed."""
         self._records = Records(role.store, KIND, role.life.storage_failed)
         self._clock, self._local = role.clock, local
         self._rules = None if local is None else local.rules
@@ -152,7 +142,7 @@ class Clusters:
             self._local.configure(rules)
 
 
-def attach(role: ControlRole, local: LocalCache | None, *, has_operator: bool) -> Clusters:
+def attach(role: ControlRole, local: GatewayCache | None, *, has_operator: bool) -> Clusters:
     """`local` may be configured at once."""
     clusters = Clusters(role, local, has_operator=has_operator)
     role.operations |= {f"{DAX}:{name}": partial(clusters.answer, name) for name in _OPERATIONS}

@@ -137,10 +137,11 @@ class GatewayCache:
         self.contents.clear()
 
     def endpoint(self) -> tuple[str, int, bool]:
+        """The host, the port, and whether it speaks TLS."""
         return self._own.host or reachable(self._host), self._own.port, self._is_tls
 
     def _dax_server(self, keys: AccessKeys) -> DaxServer:
-        from stator_node.features.cache.dax.context import DaxContext
+        from stator_node.features.cache.dax.methods import DaxContext
         from stator_node.features.cache.dax.server import DaxServer
 
         assert self._authorizer is not None

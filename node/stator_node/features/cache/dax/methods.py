@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import logging
 import os
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 from typing import Any, Final, NamedTuple
@@ -25,15 +25,18 @@ from stator_core.features.cache.dax.requests import Call, Dialect, Shape
 from stator_core.features.cache.dax.results import SUCCESS
 from stator_core.features.cache.dax.stream import Method, Request
 from stator_core.features.cache.entries import Entry
+from stator_core.features.cache.rules import CacheNode
+from stator_node.api.access_keys import AccessKeys
 from stator_node.api.request_ids import RequestIds
 from stator_node.features.cache.attribute_lists import DEFINE, RememberedLists
+from stator_node.features.cache.counters import Counters
 from stator_node.features.cache.dax import batch_writes
 from stator_node.features.cache.dax.addresses import Addresses
-from stator_node.features.cache.dax.context import DaxContext
 from stator_node.features.cache.dax.limits import DaxLimits
 from stator_node.features.cache.dax.schemas import Schemas
 from stator_node.interfaces import Caller
 from stator_node.pending import Pending, Tasks, answer_to, begun, pass_on
+from stator_node.roles.gateway import GatewayRole
 
 logger = logging.getLogger(__name__)
 
@@ -47,6 +50,22 @@ _MEMOIZED: Final = frozenset((Method.GetItem, Method.Query, Method.Scan))
 _WRITES: Final = frozenset(
     ("PutItem", "UpdateItem", "DeleteItem", "BatchWriteItem", "TransactWriteItems")
 )
+
+
+@dataclass(frozen=True, slots=True)
+class DaxContext:
+    """What the server needs of its gateway.
+
+    Requests go to `role.front`, by a caller whose origin has `cache="dax"`.
+    """
+
+    role: GatewayRole
+    keys: AccessKeys
+    # For DAX's own methods. Raises AccessDeniedException where no `dax:` action is allowed.
+    admit: Callable[[Caller], None]
+    roster: Callable[[], Sequence[CacheNode]]  # this node first
+    keep_encoded: Callable[[Entry, bytes], None]
+    counters: Counters
 
 
 @dataclass(slots=True)
