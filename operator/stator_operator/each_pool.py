@@ -1,7 +1,7 @@
 """Runs the background loops of every pool, each in a task of its own.
 
 In: the pools of the API server, looked at every few seconds. Out: calls of what is to be done,
-again and again: `change_listener.py`, `tables/adoption.py`, `partitions/publishing.py`,
+again and again: `change_handler.py`, `tables/adoption.py`, `partitions/publishing.py`,
 `access_key_propagation.py`, `access/account_sync.py`, `leaders.py`, `triggers/reconcile.py`,
 `caches/cluster_sync.py`. Run by `operator_process.py`.
 Invariants: a pool that cannot be asked holds up no other; what fails for one is done again.

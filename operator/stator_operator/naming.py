@@ -32,7 +32,7 @@ ACCESS_KEYS_VERSION_ANNOTATION: Final = f"{GROUP_LABEL}/access-keys-version"
 NAME_LABEL: Final = "app.kubernetes.io/name"
 INSTANCE_LABEL: Final = "app.kubernetes.io/instance"
 COMPONENT_LABEL: Final = "app.kubernetes.io/component"
-MANAGED_BY_LABEL: Final = "app.kubernetes.io/managed-by"
+MANAGED_BY_US: Final = {"app.kubernetes.io/managed-by": "stator-operator"}
 STORAGE: Final = "storage"
 GATEWAY: Final = "gateway"
 SUPERVISOR: Final = "supervisor"
@@ -130,25 +130,26 @@ def is_asked(annotations: Mapping[str, str], annotation: str) -> bool:
     return annotations.get(annotation, "false") not in ("", "false")
 
 
-def partition_object_name(pool: str, partition_id: int) -> str:
-    """The Partition of a pool's partition."""
-    return f"{pool}-{partition_id}"
-
-
 def selector_text(labels: dict[str, str]) -> str:
     """As a request's labelSelector has them."""
     return ",".join(map("=".join, labels.items()))
 
 
+def storage_selector_text(pool: str) -> str:
+    """The selector of a pool's storage pods, as statuses have it."""
+    return selector_text(dict(sorted(selector(pool, STORAGE).items())))
+
+
+def pool_selector(pool: str) -> dict[str, str]:
+    """The labels that all objects of a pool have."""
+    return {NAME_LABEL: "stator", POOL_LABEL: pool}
+
+
 def selector(pool: str, component: str) -> dict[str, str]:
     """The labels that pods are found by. They never change: selectors of workloads cannot."""
-    return {NAME_LABEL: "stator", POOL_LABEL: pool, COMPONENT_LABEL: component}
+    return pool_selector(pool) | {COMPONENT_LABEL: component}
 
 
 def labels(pool: str, component: str) -> dict[str, str]:
     """The labels of an object of a pool."""
-    return {
-        **selector(pool, component),
-        INSTANCE_LABEL: pool,
-        MANAGED_BY_LABEL: "stator-operator",
-    }
+    return selector(pool, component) | {INSTANCE_LABEL: pool} | MANAGED_BY_US

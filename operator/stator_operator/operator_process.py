@@ -5,7 +5,7 @@ what is served; the Lease; then watches, resync and workers, until a signal come
 lost. Exit codes: 0 told to end; 1 it could not begin, or could not go on; 3 the Lease was lost:
 then it ends at once, whatever it was doing, since another may have begun.
 
-A reconcile of a further kind is a line in `_reconciles` and one for each watch in `_watches`.
+A reconcile of a further kind is a line in `reconciles` and one for each watch in `_watches`.
 """
 
 from __future__ import annotations
@@ -50,11 +50,9 @@ from stator_operator.pools.supervisor_client import SupervisorClient
 from stator_operator.resources.custom_resources import FEATURES
 from stator_operator.resync import Resync
 from stator_operator.tables.adoption import TableAdoption
-from stator_operator.tables.change_handler import ChangeHandler
-from stator_operator.tables.change_listener import ChangeListener
+from stator_operator.tables.change_handler import ChangeListener
 from stator_operator.tables.observing import TableObserver
 from stator_operator.tables.reconcile import TableReconcile
-from stator_operator.tables.writing import TableWriter
 from stator_operator.triggers.reconcile import TriggerReconcile
 
 logger = logging.getLogger(__name__)
@@ -100,16 +98,16 @@ class _Parts:
         )
         self.api = KubernetesApi(Connection(), self.lease.may_work, self.metrics.wrote)
         self.supervisor_client = SupervisorClient(self.lease.may_work)
-        self.supervisors = Leaders(self.supervisor_client, self._wake_pool)
-        self.observer = Observer(self.api, self.supervisors)
-        self.table_observer = TableObserver(self.api, self.supervisors, self.observer)
+        supervisors = Leaders(self.supervisor_client, self._wake_pool)
+        observer = Observer(self.api, supervisors)
+        tables = TableObserver(observer)
+        writer = Writer(self.api, Applied(), supervisors)
         poster = EventPoster(self.api, settings.identity, _wall)
         status_writer = StatusWriter(self.api, poster, self.metrics)
-        access = AccountSync(self.observer, status_writer, _wall)
-        self.triggers = TriggerReconcile(self.table_observer, status_writer, _wall)
-        self.writer = Writer(self.api, Applied(), self.supervisors)
+        access = AccountSync(observer, status_writer, _wall)
+        triggers = TriggerReconcile(tables, status_writer, _wall)
         self.pools = PoolReconcile(
-            self.observer, self.writer, status_writer, settings.pods, time.monotonic, _wall
+            observer, writer, status_writer, settings.pods, time.monotonic, _wall
         )
         self.features: list[Feature] = [
             import_module(f"stator_operator.{name}.feature").attach(self.pools) for name in FEATURES
@@ -118,22 +116,29 @@ class _Parts:
         kinds = [each.kind for each in self.watches]
         self.freshness = WatchFreshness(kinds, time.monotonic, self.metrics)
         self.health_server = HealthServer(self.freshness, self.metrics)
-        reconciles = self._reconciles(status_writer) | dict.fromkeys(ACCESS_KINDS, access.reconcile)
+        reconciles: dict[str, Reconcile] = {
+            "StoragePool": self.pools,
+            "Table": TableReconcile(tables, writer, status_writer, _wall),
+            "GlobalTable": GlobalTableReconcile(tables, status_writer, _wall),
+            "Trigger": triggers,
+            **{each.kind: each.reconcile for each in self.features},
+            **dict.fromkeys(BACKUP_KINDS, BackupReconcile(tables, status_writer, _wall)),
+            **dict.fromkeys(ACCESS_KINDS, access.reconcile),
+        }
         self.queue = WorkQueue(reconciles, settings.workers, self.metrics)
-        taker = ChangeHandler(self.api, self.supervisors, self.table_observer, self.queue.wake)
-        publisher = PartitionPublisher(self.api, self.supervisors, self.observer, _wall)
-        adoption = TableAdoption(self.api, self.supervisors, self.table_observer)
-        spreader = AccessKeyPropagator(self.api)
-        doings = (ChangeListener(taker).once, adoption.once, publisher.once, spreader.once)
-        further = (
+        doings = (
+            ChangeListener(tables, self.queue.wake).once,
+            TableAdoption(tables).once,
+            PartitionPublisher(self.api, observer, _wall).once,
+            AccessKeyPropagator(self.api).once,
             access.once,
-            self.supervisors.follow,
-            self.supervisors.follow_problems,
+            supervisors.follow,
+            supervisors.follow_problems,
             self._sample_load,
-            self.triggers.remove_orphans,
+            triggers.remove_orphans,
             *(each.for_each_pool for each in self.features),
         )
-        self.each_pool = EachPool(self.api, settings.namespaces, (*doings, *further))
+        self.each_pool = EachPool(self.api, settings.namespaces, doings)
         self.resync = Resync(
             self.api,
             tuple(reconciles),
@@ -152,24 +157,6 @@ class _Parts:
         if self.pools.sizes_itself(key):
             self.queue.look(key)
         return SAMPLE_SECONDS
-
-    def _reconciles(self, status_writer: StatusWriter) -> dict[str, Reconcile]:
-        """By kind. Each has its watches in `_watches`."""
-        return {
-            "StoragePool": self.pools,
-            "Table": TableReconcile(
-                self.table_observer,
-                TableWriter(self.writer, self.supervisors),
-                status_writer,
-                _wall,
-            ),
-            "GlobalTable": GlobalTableReconcile(self.table_observer, status_writer, _wall),
-            "Trigger": self.triggers,
-            **{each.kind: each.reconcile for each in self.features},
-            **dict.fromkeys(
-                BACKUP_KINDS, BackupReconcile(self.table_observer, status_writer, _wall)
-            ),
-        }
 
     async def close(self) -> None:
         await self.health_server.stop()

@@ -50,11 +50,9 @@ from stator_operator.pools.supervisor_client import (
     SupervisorAway,
     SupervisorRefused,
 )
-from stator_operator.tables.change_handler import ChangeHandler
-from stator_operator.tables.change_listener import ChangeListener
+from stator_operator.tables.change_handler import ChangeListener
 from stator_operator.tables.observing import TableObserver
 from stator_operator.tables.reconcile import TableReconcile
-from stator_operator.tables.writing import TableWriter
 from stator_operator.triggers.reconcile import TriggerReconcile
 from support import virtual_hosts
 from support.capacity.scaling import Scaling
@@ -166,20 +164,16 @@ class Kept:
         self.api = self.server.client()
         metrics = Metrics()
         poster = EventPoster(self.api, "operator", lambda: NOON)
-        observer = TableObserver(
-            self.api,
-            self.supervisor,
-            Observer(self.api, Leaders(self.supervisor)),
-            remembered_seconds=0.0,
-        )
-        writer = TableWriter(Writer(self.api, Applied(), self.supervisor), self.supervisor)
+        self.pools = Observer(self.api, Leaders(self.supervisor))
+        observer = self.observer = TableObserver(self.pools, remembered_seconds=0.0)
+        observer.supervisors = self.supervisor
+        writer = Writer(self.api, Applied(), self.supervisor)
         status_writer = StatusWriter(self.api, poster, metrics)
         self.reconcile = TableReconcile(observer, writer, status_writer, lambda: NOON)
         self.backups = BackupReconcile(observer, status_writer, lambda: self.now)
         self.global_tables = GlobalTableReconcile(observer, status_writer, lambda: self.now)
         self.triggers = TriggerReconcile(observer, status_writer, lambda: self.now)
-        self.taker = ChangeHandler(self.api, self.supervisor, observer, self.woken.append)
-        self.listener = ChangeListener(self.taker)
+        self.listener = ChangeListener(observer, self.woken.append)
 
     async def close(self) -> None:
         await self.api.close()

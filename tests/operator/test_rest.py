@@ -17,8 +17,7 @@ NAMES = [f"table-{number}" for number in range(WRITES_MAX + 2)]
 
 
 def publisher_of(kept: Kept) -> PartitionPublisher:
-    observer = kept.taker.observer.observer
-    return PartitionPublisher(kept.api, kept.supervisor, observer, lambda: NOON)
+    return PartitionPublisher(kept.api, kept.pools, lambda: NOON)
 
 
 async def writes_of_a_round(kept: Kept, publisher: PartitionPublisher) -> int:
@@ -27,7 +26,7 @@ async def writes_of_a_round(kept: Kept, publisher: PartitionPublisher) -> int:
     for name in NAMES:
         await kept.reconcile(Key("Table", NAMESPACE, name))
     await publisher.once(NAMESPACE, POOL)
-    adoption = TableAdoption(kept.api, kept.supervisor, kept.taker.observer)
+    adoption = TableAdoption(kept.observer)
     await adoption.once(NAMESPACE, POOL)
     await asyncio.sleep(2)
     return len(kept.server.writes)

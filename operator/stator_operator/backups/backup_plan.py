@@ -5,13 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from stator_core.times import time_text
-from stator_operator.backups.outcome import (
-    HELD_SECONDS,
-    UNDER_WAY_SECONDS,
-    Blocked,
-    Outcome,
-    succeeded,
-)
+from stator_operator.backups.outcome import UNDER_WAY_SECONDS, Blocked, Outcome, succeeded
 from stator_operator.kubernetes.conditions import Condition, condition_of
 from stator_operator.kubernetes.kinds import Object
 from stator_operator.resources.custom_resource import GROUP
@@ -53,7 +47,7 @@ def blocked(body: Object, held: Blocked) -> Outcome:
         return Outcome()
     if held.error == "ValidationException":
         return Outcome((Condition("Succeeded", False, "Failed", held.message),))
-    return Outcome((held.condition("Accepted"),), again=HELD_SECONDS)
+    return held.outcome()
 
 
 def outcome(pool: str, answer: Object) -> Outcome:

@@ -45,18 +45,11 @@ class ReconcileContext:
     async def get(self, kind: str, name: str) -> Object | None:
         return await self._api.get(kind, self.namespace, name)
 
-    async def backups(self, labels: str) -> list[Object]:
-        return await self._api.items("Backup", self.namespace, labels)
+    async def items(self, kind: str, labels: str = "") -> list[Object]:
+        return await self._api.items(kind, self.namespace, labels)
 
     async def tables(self, table_name: str) -> list[Object]:
         return await self.observer.objects(self.namespace, table_name)
-
-    async def all_tables(self) -> list[Object]:
-        return await self._api.items("Table", self.namespace)
-
-    async def namesakes(self, body: Object) -> list[Object]:
-        """The other objects of its kind and tableName."""
-        return await self.observer.sole.namesakes(body)
 
     async def pool_of(self, table_name: str) -> str:
         """The name of the pool that a table lies in."""
@@ -69,6 +62,15 @@ class ReconcileContext:
                 return table.pool
         text = with_cause(f"table {table_name} is not made yet", found[0])
         raise Blocked("Postponed", text, passes=True)
+
+    async def last_pool_of(self, body: Object) -> str:
+        """The pool of an object's table. A retained table outlives its Table, and stays there."""
+        try:
+            return await self.pool_of(body["spec"]["tableName"])
+        except Blocked:
+            if "pool" not in body.get("status", {}):
+                raise
+            return str(body["status"]["pool"])
 
     async def any_pool(self, name: str) -> Object:
         body = await self.get("StoragePool", name)
@@ -91,8 +93,7 @@ class ReconcileContext:
     async def adopt(self, pool: str, table_name: str) -> list[Object]:
         """Give a table its object, unless it has one. The objects of that table name."""
         entry = await self.ask(pool, "GET", path_of("tables", table_name), None)
-        adoption = TableAdoption(self._api, self.observer.supervisors, self.observer)
-        await adoption.adopt(self.namespace, pool, entry)
+        await TableAdoption(self.observer).adopt(self.namespace, pool, entry)
         return await self.tables(table_name)
 
     async def ask(self, pool: str, method: str, path: str, body: Object | None) -> Object:

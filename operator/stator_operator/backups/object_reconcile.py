@@ -51,5 +51,5 @@ class ObjectReconcile(ABC):
     async def step(self, context: ReconcileContext, body: Object) -> Outcome | None:
         """None: the object was let go. Raises Blocked."""
 
-    @abstractmethod
-    def blocked(self, held: Blocked) -> Outcome: ...
+    def blocked(self, held: Blocked) -> Outcome:
+        return held.outcome()

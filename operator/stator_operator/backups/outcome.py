@@ -30,6 +30,10 @@ class Blocked(Exception):
     def condition(self, type_: str) -> Condition:
         return Condition(type_, None if self.passes else False, self.reason, self.message)
 
+    def outcome(self, type_: str = "Accepted") -> Outcome:
+        """Say it in this condition, and look again soon."""
+        return Outcome((self.condition(type_),), again=HELD_SECONDS)
+
 
 @dataclass(frozen=True, slots=True)
 class Outcome:

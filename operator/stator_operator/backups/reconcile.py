@@ -7,7 +7,6 @@ reconcile may be broken off anywhere and begin again in another process.
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import replace
 from datetime import datetime
 
 from stator_operator.backups import (
@@ -45,14 +44,6 @@ class BackupReconcile(ObjectReconcile):
             await _let_go(context, body)
             return None
         return await _STEPS[body["kind"]](context, body, self.wall())
-
-    def blocked(self, held: Blocked) -> Outcome:
-        return _waiting(held, Outcome())
-
-
-def _waiting(held: Blocked, outcome: Outcome) -> Outcome:
-    conditions = (*outcome.conditions, held.condition("Accepted"))
-    return replace(outcome, conditions=conditions, again=HELD_SECONDS)
 
 
 async def _backup(context: ReconcileContext, body: Object, _: datetime) -> Outcome:
@@ -95,8 +86,8 @@ async def _delete_from_store(context: ReconcileContext, backup: Object) -> None:
 
 
 async def _scheduled_backup(context: ReconcileContext, body: Object, now: datetime) -> Outcome:
-    labelled = await context.backups(f"{scheduled_plan.SCHEDULE_LABEL}={body['metadata']['name']}")
-    plan = scheduled_plan.plan(body, labelled, now)
+    label = f"{scheduled_plan.SCHEDULE_LABEL}={body['metadata']['name']}"
+    plan = scheduled_plan.plan(body, await context.items("Backup", label), now)
     # A mistake is told now, not at the first run.
     await context.pool(await context.pool_of(body["spec"]["tableName"]))
     if plan.make is not None:
@@ -105,7 +96,8 @@ async def _scheduled_backup(context: ReconcileContext, body: Object, now: dateti
         try:
             await _delete_from_store(context, backup)
         except Blocked as held:
-            return _waiting(held, plan.outcome)
+            conditions = (*plan.outcome.conditions, held.condition("Accepted"))
+            return Outcome(conditions, plan.outcome.fields, HELD_SECONDS)
         await context.delete(backup)
     return plan.outcome
 
@@ -127,7 +119,7 @@ async def _scheduled_export(context: ReconcileContext, body: Object, now: dateti
     if plan.start is not None:
         asked = {"request": plan.start, "object": f"ScheduledExport/{body['metadata']['name']}"}
         if (audit := its_pool["spec"].get("audit")) is not None:
-            asked["audit"] = audit_sink(audit.get("table"))
+            asked["audit"] = audit_sink(audit)
         await context.ask(pool, "POST", "/v1/exports", asked)
     return plan.outcome
 
@@ -174,7 +166,7 @@ async def _restore_all(context: ReconcileContext, body: Object) -> Outcome:
         request = restore_plan.request_of_all(body, await context.pool(pool))
         restore = (await context.run(pool, "StatorRestoreAll", request))["Restore"]
         if not is_feasible:
-            restore_plan.check_names_free(restore, await context.all_tables())
+            restore_plan.check_names_free(restore, await context.items("Table"))
     except Blocked as held:
         return restore_plan.blocked(body, held)
     if is_feasible and restore["Status"] != "IN_PROGRESS":

@@ -12,13 +12,7 @@ from stator_core.features.backups.requests.overrides import OVERRIDDEN
 from stator_core.features.operator_api.specs.table_objects import desired_body
 from stator_core.times import epoch_seconds, time_text
 from stator_operator.backups.backup_plan import arn_of
-from stator_operator.backups.outcome import (
-    HELD_SECONDS,
-    UNDER_WAY_SECONDS,
-    Blocked,
-    Outcome,
-    succeeded,
-)
+from stator_operator.backups.outcome import UNDER_WAY_SECONDS, Blocked, Outcome, succeeded
 from stator_operator.kubernetes.conditions import (
     Condition,
     is_true,
@@ -121,8 +115,8 @@ def _request(spec: Object, arn: str | None, table_id: str | None) -> Object:
 def blocked(body: Object, held: Blocked) -> Outcome:
     """A restore that may have begun stays feasible: a dry run would find its own table."""
     if is_feasible(body) and (held.reason != "Refused" or "percent" in body["status"]):
-        return Outcome((held.condition("Accepted"),), again=HELD_SECONDS)
-    return Outcome((held.condition("Feasible"),), again=HELD_SECONDS)
+        return held.outcome()
+    return held.outcome("Feasible")
 
 
 def outcome(restore: Object, tables: list[Object]) -> Outcome:

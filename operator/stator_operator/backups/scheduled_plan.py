@@ -22,8 +22,8 @@ from stator_operator.backups.schedule import (
     runs,
 )
 from stator_operator.kubernetes.conditions import Condition, condition_of
-from stator_operator.kubernetes.kinds import Object, is_ending
-from stator_operator.resources.custom_resource import API_VERSION, GROUP
+from stator_operator.kubernetes.kinds import Object, is_ending, new_object
+from stator_operator.resources.custom_resource import GROUP
 
 SCHEDULE_LABEL: Final = f"{GROUP}/scheduled-backup"
 FAILURES_KEPT = 3
@@ -80,16 +80,13 @@ def _said_by(backup: Object) -> str:
 
 def _backup(body: Object, due: str) -> Object:
     """Named after its run, so that no run is made twice and names sort by time."""
-    return {
-        "apiVersion": API_VERSION,
-        "kind": "Backup",
-        "metadata": {
-            "name": f"{_name(body)}-{re.sub('[^0-9]', '', due)}",
-            "namespace": body["metadata"]["namespace"],
-            "labels": {SCHEDULE_LABEL: _name(body)},
-        },
-        "spec": {"tableName": body["spec"]["tableName"], "deletionPolicy": "Retain"},
+    metadata = {
+        "name": f"{_name(body)}-{re.sub('[^0-9]', '', due)}",
+        "namespace": body["metadata"]["namespace"],
+        "labels": {SCHEDULE_LABEL: _name(body)},
     }
+    spec = {"tableName": body["spec"]["tableName"], "deletionPolicy": "Retain"}
+    return new_object("Backup", metadata, spec=spec)
 
 
 def _time(backup: Object) -> str:

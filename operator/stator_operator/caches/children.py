@@ -14,7 +14,7 @@ from stator_operator import naming
 from stator_operator.caches.object import Cache
 from stator_operator.kubernetes.kinds import Object
 from stator_operator.objects.gateway_deployment import serving_deployment
-from stator_operator.objects.network_policies import policy, tcp_port
+from stator_operator.objects.network_policies import METRICS_RULE, ingress_policy, tcp_port
 from stator_operator.objects.pod_disruption_budgets import gateway_budget
 from stator_operator.objects.services import clients_service
 from stator_operator.objects.stateful_set import FRAMES_PORT
@@ -57,8 +57,7 @@ def other_children(cache: Cache, pool: Pool) -> list[Object]:
     if not pool.has_network_policies:  # The pool's reconcile removes those that are there.
         return [_service(cache, pool), budget]
     clients = {"ports": [tcp_port(each) for each in _ports(cache).values()]}
-    of_clients = policy(pool, cache.service, naming.CACHE, clients) | {"metadata": own}
-    of_clients["spec"]["podSelector"] = nodes
+    of_clients = ingress_policy(own, nodes, clients, METRICS_RULE)
     return [_service(cache, pool), budget, of_clients, _pool_policy(cache)]
 
 
@@ -72,21 +71,14 @@ def _service(cache: Cache, pool: Pool) -> Object:
 def _pool_policy(cache: Cache) -> Object:
     components = [naming.STORAGE, naming.SUPERVISOR]
     heard = [{"podSelector": {"matchLabels": cache.selector}}]
-    return {
-        "apiVersion": "networking.k8s.io/v1",
-        "kind": "NetworkPolicy",
-        "metadata": _metadata(cache, f"{cache.service}-to-pool"),
-        "spec": {
-            "podSelector": {
-                "matchLabels": {naming.NAME_LABEL: "stator", naming.POOL_LABEL: cache.pool},
-                "matchExpressions": [
-                    {"key": naming.COMPONENT_LABEL, "operator": "In", "values": components}
-                ],
-            },
-            "policyTypes": ["Ingress"],
-            "ingress": [{"from": heard, "ports": [tcp_port(FRAMES_PORT)]}],
-        },
+    pods = {
+        "matchLabels": naming.pool_selector(cache.pool),
+        "matchExpressions": [
+            {"key": naming.COMPONENT_LABEL, "operator": "In", "values": components}
+        ],
     }
+    own = _metadata(cache, f"{cache.service}-to-pool")
+    return ingress_policy(own, pods, {"from": heard, "ports": [tcp_port(FRAMES_PORT)]})
 
 
 def _ports(cache: Cache) -> dict[str, int]:

@@ -17,7 +17,7 @@ from stator_operator.caches.object import cache_of
 from stator_operator.kubernetes.conditions import condition_of, conditions_of
 from stator_operator.kubernetes.event_reasons import EVENTS
 from stator_operator.kubernetes.kinds import Object, is_ending
-from stator_operator.resources.custom_resource import API_VERSION
+from stator_operator.resources.custom_resource import API_VERSION, owner_reference
 from stator_operator.resources.quantity import bytes_text
 
 MARK_ANNOTATION: Final = f"{naming.GROUP_LABEL}/dax-change"  # the last one that the object has
@@ -40,12 +40,11 @@ def report(pool: str, caches: Iterable[Object], refusals: Mapping[str, str]) -> 
 def new_object(change: Change, pool: Object) -> Object:
     """It goes with its pool, as the record of its cluster does."""
     of_pool = pool["metadata"]
-    owner = {"apiVersion": API_VERSION, "kind": "StoragePool"}
     metadata = {
         "name": change.name,
         "namespace": of_pool["namespace"],
         "annotations": {MARK_ANNOTATION: change.mark},
-        "ownerReferences": [owner | {"name": of_pool["name"], "uid": of_pool["uid"]}],
+        "ownerReferences": [owner_reference("StoragePool", of_pool["name"], of_pool["uid"])],
     }
     spec = {"pool": of_pool["name"], "staleness": "Fresh", **_spec(change)}
     return {"apiVersion": API_VERSION, "kind": "Cache", "metadata": metadata, "spec": spec}

@@ -15,13 +15,8 @@ from stator_operator.backups.outcome import HELD_SECONDS, Blocked, Outcome
 from stator_operator.caches.object import Cache
 from stator_operator.caches.resource import PODS_SHOWN_MAX
 from stator_operator.certificates.x509 import Unreadable, names_of
-from stator_operator.kubernetes.conditions import (
-    Condition,
-    condition_of,
-    is_true,
-    with_cause,
-)
-from stator_operator.kubernetes.kinds import Object, is_ending
+from stator_operator.kubernetes.conditions import Condition, condition_of, is_true, with_cause
+from stator_operator.kubernetes.kinds import Object, is_ending, is_live, kind_and_name
 from stator_operator.pools.observe import Children
 from stator_operator.pools.planning.ownership import is_foreign
 from stator_operator.pools.pod_reading import obstacle_of, refusal_of
@@ -57,7 +52,7 @@ def usable_pool(cache: Cache, body: Object | None, settings: PodSettings) -> Poo
 def check_names(children: list[Object], present: Children) -> None:
     """Raises Blocked."""
     for each in children:
-        kind, name = each["kind"], each["metadata"]["name"]
+        kind, name = kind_and_name(each)
         if (kind, name) in present and is_foreign(each, present[kind, name]):
             raise Blocked(
                 "NameTaken",
@@ -98,7 +93,7 @@ def outcome(
     held: Blocked | None,
 ) -> Outcome:
     """`held`: why its children are not as the spec says. Nodes that run go on meanwhile."""
-    pods = sorted(filter(_stays, pods), key=lambda each: each["metadata"]["name"])
+    pods = sorted(filter(is_live, pods), key=lambda each: each["metadata"]["name"])
     zone_key = ZONE_KEY_DEFAULT if pool is None else pool["spec"]["zoneKey"]
     secure = "s" * cache.spec.is_tls
     fields = {
@@ -163,11 +158,6 @@ def _shown(pod: Object, zone_key: str) -> Object:
         "ready": _serves(pod),
         "creationTime": metadata["creationTimestamp"],
     }
-
-
-def _stays(pod: Object) -> bool:
-    has_ended = pod.get("status", {}).get("phase") in ("Succeeded", "Failed")
-    return not has_ended and not is_ending(pod)
 
 
 def _serves(pod: Object) -> bool:

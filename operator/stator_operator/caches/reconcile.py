@@ -15,8 +15,7 @@ from stator_operator.caches import plan
 from stator_operator.caches.children import cache_deployment, other_children
 from stator_operator.caches.cluster_sync import ClusterSync
 from stator_operator.caches.object import CACHE_LABEL, Cache, cache_of
-from stator_operator.caches.observe import pods_of
-from stator_operator.kubernetes.kinds import Object, is_ending
+from stator_operator.kubernetes.kinds import Object, is_ending, kind_and_name
 from stator_operator.kubernetes.status_writing import StatusWriter
 from stator_operator.kubernetes.work_queue import Key
 from stator_operator.pools.apply import Writer
@@ -58,7 +57,7 @@ class CacheReconcile:
         except Blocked as blocked:
             held = blocked
         deployment = await self._get(key, "Deployment", cache.service)
-        pods = await pods_of(self.observer.api, cache)
+        pods = await self.observer.pods(cache.namespace, cache.selector)
         outcome = plan.outcome(cache, body, pool, deployment, pods, held)
         await self.status_writer.write(body, status_of(body, outcome, self.wall(), ends=False))
         await self._report(key.namespace, cache.pool)
@@ -67,7 +66,7 @@ class CacheReconcile:
     async def _make_children(self, key: Key, cache: Cache, pool: Pool) -> None:
         """The Service comes before the certificate, which gets its name. Raises Blocked."""
         others, deployment = other_children(cache, pool), cache_deployment(cache, pool)
-        names = [(each["kind"], each["metadata"]["name"]) for each in (*others, deployment)]
+        names = [kind_and_name(each) for each in (*others, deployment)]
         present = await self.observer.named(key.namespace, names, {})
         plan.check_names([*others, deployment], present)
         await self._apply(key, others, present)

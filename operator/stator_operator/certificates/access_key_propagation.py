@@ -16,24 +16,18 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass, field
-from typing import Final
 
 from stator_operator import naming
 from stator_operator.kubernetes.api import KubernetesApi
-from stator_operator.kubernetes.errors import ApiError, Conflict, NotFound
-from stator_operator.kubernetes.kinds import Object, PoolName, is_ending
+from stator_operator.kubernetes.errors import ApiError
+from stator_operator.kubernetes.kinds import Object, PoolName, is_live
 
 ROUND_SECONDS = 3.0
-_ENDED: Final = ("Succeeded", "Failed")
 
 
 def pods_behind(version: str, pods: Iterable[Object]) -> tuple[Object, ...]:
     """The pods that still run and have not been told of this version of the access keys."""
-    return tuple(each for each in pods if _runs(each) and _told_of(each) != version)
-
-
-def _runs(pod: Object) -> bool:
-    return not is_ending(pod) and pod.get("status", {}).get("phase") not in _ENDED
+    return tuple(each for each in pods if is_live(each) and _told_of(each) != version)
 
 
 def _told_of(pod: Object) -> str | None:
@@ -67,23 +61,15 @@ class AccessKeyPropagator:
         for component in (naming.GATEWAY, naming.CACHE):
             labels = naming.selector_text(naming.selector(pool, component))
             pods += await self.api.items("Pod", namespace, labels)
+        annotations = {naming.ACCESS_KEYS_VERSION_ANNOTATION: version}
         refused: ApiError | None = None
         for pod in pods_behind(version, pods):
+            name, uid = pod["metadata"]["name"], pod["metadata"]["uid"]
             try:
-                await self._tell(pod, version)
+                await self.api.annotate("Pod", namespace, name, uid, annotations)
             except ApiError as error:
                 refused = error
         if refused is not None:
             raise refused
         self._told[namespace, pool] = version
         return ROUND_SECONDS
-
-    async def _tell(self, pod: Object, version: str) -> None:
-        """Write the version onto this very pod, unless it is gone by now. Raises ApiError."""
-        metadata = pod["metadata"]
-        annotations = {naming.ACCESS_KEYS_VERSION_ANNOTATION: version}
-        patch = {"metadata": {"uid": metadata["uid"], "annotations": annotations}}
-        try:
-            await self.api.merge("Pod", metadata["namespace"], metadata["name"], patch)
-        except (NotFound, Conflict):
-            return

@@ -11,8 +11,8 @@ import base64
 import binascii
 import ssl
 import tempfile
-from collections import OrderedDict
 from dataclasses import dataclass, field
+from functools import lru_cache
 from pathlib import Path
 
 from stator_operator.kubernetes.kinds import Object
@@ -54,23 +54,9 @@ def identity_of(secret: Object) -> Identity:
     return Identity(*parts)
 
 
-class Contexts:
-    """TLS contexts by identity: made once, since each costs milliseconds."""
-
-    def __init__(self) -> None:
-        self._made: OrderedDict[Identity, ssl.SSLContext] = OrderedDict()
-
-    def of(self, identity: Identity) -> ssl.SSLContext:
-        """The context. Raises IdentityRefused."""
-        if identity not in self._made:
-            self._made[identity] = _context(identity)
-            if len(self._made) > CONTEXTS_MAX:
-                self._made.popitem(last=False)
-        self._made.move_to_end(identity)
-        return self._made[identity]
-
-
-def _context(identity: Identity) -> ssl.SSLContext:
+@lru_cache(maxsize=CONTEXTS_MAX)  # Making one costs milliseconds.
+def context_of(identity: Identity) -> ssl.SSLContext:
+    """Raises IdentityRefused."""
     try:
         context = ssl.create_default_context(cadata=identity.authority.decode("ascii"))
         context.minimum_version = ssl.TLSVersion.TLSv1_3

@@ -37,7 +37,7 @@ async def _want(context: ReconcileContext, body: Object) -> Outcome | None:
     """None: the object may go. Raises Blocked."""
     if is_ending(body) and plan.FINALIZER not in body["metadata"].get("finalizers", ()):
         return None
-    speaker = plan.speaker(body, await context.namesakes(body))
+    speaker = plan.speaker(body, await context.observer.sole.namesakes(body))
     if speaker != body["metadata"]["name"]:
         raise Blocked("NameInUse", f"GlobalTable {speaker} has this tableName: delete one of them")
     pool = await _pool_of(context, body)
@@ -53,19 +53,17 @@ async def _want(context: ReconcileContext, body: Object) -> Outcome | None:
 
 
 async def _pool_of(context: ReconcileContext, body: Object) -> str:
-    """A witness has no Table object. A retained table outlives its own, and is still a replica."""
+    """A witness has no Table object, so the spec names its pool."""
     if witness := body["spec"].get("witness"):
         pool = await context.get("StoragePool", witness["pool"])
         if pool and pool["spec"].get("region", {}).get("name") == witness["region"]:
             return str(witness["pool"])
     try:
-        return await context.pool_of(body["spec"]["tableName"])
+        return await context.last_pool_of(body)
     except Blocked as held:
-        if "pool" not in body.get("status", {}):
-            if witness and not held.passes:
-                held.message += (
-                    f". If this is the witness, it needs a StoragePool {witness['pool']}"
-                    f" whose spec.region.name is {witness['region']}"
-                )
-            raise
-        return str(body["status"]["pool"])
+        if witness and not held.passes:
+            held.message += (
+                f". If this is the witness, it needs a StoragePool {witness['pool']}"
+                f" whose spec.region.name is {witness['region']}"
+            )
+        raise

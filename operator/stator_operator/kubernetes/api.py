@@ -13,7 +13,8 @@ Kubernetes: "Kubernetes API Concepts", "Server-Side Apply", "API-initiated Evict
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator, Callable, Mapping
+from contextlib import suppress
 from typing import Final
 
 import aiohttp
@@ -108,10 +109,8 @@ class KubernetesApi:
         selectors = {"labelSelector": labels, "fieldSelector": fields}
         query = {name: value for name, value in selectors.items() if value}
         for _ in range(LISTS_BEGUN_MAX - 1):
-            try:
+            with suppress(Gone):
                 return [kept(each) async for each in self._pages(KINDS[kind], namespace, query)]
-            except Gone:
-                continue
         return [kept(each) async for each in self._pages(KINDS[kind], namespace, query)]
 
     async def _pages(
@@ -162,6 +161,14 @@ class KubernetesApi:
         guarded = {**patch, "metadata": metadata}
         return await self.merge(body["kind"], own["namespace"], own["name"], guarded)
 
+    async def annotate(
+        self, kind: str, namespace: str, name: str, uid: str, annotations: Mapping[str, str | None]
+    ) -> None:
+        """Annotate this very object, unless it is gone. None removes one. Raises ApiError."""
+        patch = {"metadata": {"uid": uid, "annotations": annotations}}
+        with suppress(NotFound, Conflict):
+            await self.merge(kind, namespace, name, patch)
+
     async def create(self, body: Object) -> Object:
         """Make the object. Raises Conflict where there is one of that name, and ApiError."""
         metadata = body["metadata"]
@@ -200,10 +207,8 @@ class KubernetesApi:
         if at_once:
             options["gracePeriodSeconds"] = 0
         self._count_write(kind)
-        try:
+        with suppress(NotFound, Conflict):
             await self._ask("DELETE", KINDS[kind].path(namespace, name), {}, options)
-        except (NotFound, Conflict):
-            return
 
     async def evict(self, namespace: str, name: str, uid: str) -> None:
         """Have this very pod go, as far as budgets allow it. None of that uid: it has gone.
@@ -217,10 +222,8 @@ class KubernetesApi:
             "deleteOptions": {"preconditions": {"uid": uid}},
         }
         self._count_write("Pod")
-        try:
+        with suppress(NotFound, Conflict):
             await self._ask("POST", f"{KINDS['Pod'].path(namespace, name)}/eviction", {}, body)
-        except (NotFound, Conflict):
-            return
 
     async def knows(self, kind: str) -> bool:
         """Whether the API server has this kind, so its definition too. Raises ApiError."""

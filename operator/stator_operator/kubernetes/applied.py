@@ -12,7 +12,7 @@ from __future__ import annotations
 import hashlib
 import json
 
-from stator_operator.kubernetes.kinds import Object
+from stator_operator.kubernetes.kinds import Object, kind_and_name
 from stator_operator.kubernetes.work_queue import Key
 
 _NOT_COMPARED = ("managedFields", "resourceVersion", "generation")
@@ -28,12 +28,12 @@ class Applied:
         """Whether applying this would change nothing."""
         if present is None:
             return False
-        known = self._known.get(key, {}).get(_name(wanted))
+        known = self._known.get(key, {}).get(kind_and_name(wanted))
         return known == (digest(wanted), essence(present))
 
     def remember(self, key: Key, wanted: Object, answer: Object) -> None:
         """This was applied, and the object is that now."""
-        self._known.setdefault(key, {})[_name(wanted)] = (digest(wanted), essence(answer))
+        self._known.setdefault(key, {})[kind_and_name(wanted)] = (digest(wanted), essence(answer))
 
     def forget(self, key: Key) -> None:
         """The object is gone."""
@@ -52,7 +52,3 @@ def essence(body: Object) -> bytes:
 def digest(body: Object) -> bytes:
     """The same for the same JSON, in whatever order its members stand."""
     return hashlib.sha256(json.dumps(body, sort_keys=True).encode()).digest()
-
-
-def _name(body: Object) -> tuple[str, str]:
-    return body["kind"], body["metadata"]["name"]

@@ -1,4 +1,4 @@
-"""Which kinds of objects the operator knows, and under which paths the API has them.
+"""The kinds of objects that the operator knows, their paths in the API, and what all share.
 
 Read by `api.py` and by `watches.py`. A built-in kind that a further reconcile needs is a line in
 `KINDS`, and a rule in `access_rules.py`.
@@ -6,6 +6,7 @@ Read by `api.py` and by `watches.py`. A built-in kind that a further reconcile n
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Any, Final
 from urllib.parse import quote
@@ -82,6 +83,31 @@ def kind_of(body: Object) -> Kind:
     return kind
 
 
+def new_object(kind: str, metadata: Object, **members: object) -> Object:
+    """An object of this kind. `members` are its `spec`, or what the kind has in place of one."""
+    return {"apiVersion": KINDS[kind].api_version, "kind": kind, "metadata": metadata, **members}
+
+
 def is_ending(body: Object) -> bool:
     """Whether the object was deleted, and only waits for its finalizers or its containers."""
     return "deletionTimestamp" in body["metadata"]
+
+
+def is_live(pod: Object) -> bool:
+    """Whether the pod has neither been deleted nor ended."""
+    return not is_ending(pod) and pod.get("status", {}).get("phase") not in ("Succeeded", "Failed")
+
+
+def has_labels(body: Object, labels: dict[str, str]) -> bool:
+    found: dict[str, str] = body["metadata"].get("labels") or {}
+    return labels.items() <= found.items()
+
+
+def controller(body: Object) -> Object | None:
+    """The reference to the object whose child this is."""
+    owners: Iterable[Object] = body["metadata"].get("ownerReferences", ())
+    return next((each for each in owners if each.get("controller")), None)
+
+
+def kind_and_name(body: Object) -> tuple[str, str]:
+    return body["kind"], body["metadata"]["name"]

@@ -1,7 +1,7 @@
 """Leader election by a Lease: the holder works, the others wait, and one that loses it exits.
 
 In: the Lease object, as it is read every few seconds, and a clock that no one sets. Out: whether to
-take it, renew it, wait, or end (`next_step`, pure); `LeaseHolder` asks the API accordingly. Used by
+take it, renew it, wait, or end (`awaited_holder`); `LeaseHolder` asks the API accordingly. Used by
 `operator_process.py`.
 
 Invariant: an operator has ended before another may begin. A holder that could not renew for
@@ -27,7 +27,7 @@ from stator_core.times import time_text
 from stator_operator.clock import elapsed
 from stator_operator.kubernetes.api import KubernetesApi
 from stator_operator.kubernetes.errors import ApiError, Conflict
-from stator_operator.kubernetes.kinds import Object
+from stator_operator.kubernetes.kinds import Object, new_object
 
 logger = logging.getLogger(__name__)
 
@@ -49,33 +49,16 @@ class Seen:
     since: float
 
 
-@dataclass(frozen=True, slots=True)
-class Take:
-    """Write oneself into it: it is free, or its holder is silent."""
+def awaited_holder(lease: Object | None, identity: str, seen: Seen | None, now: float) -> str:
+    """Who holds the Lease and must be waited for. Empty: it is free, or its holder is silent.
 
-
-@dataclass(frozen=True, slots=True)
-class Wait:
-    """Somebody else holds it."""
-
-    holder: str
-
-
-Step = Take | Wait
-
-
-def next_step(lease: Object | None, identity: str, seen: Seen | None, now: float) -> Step:
-    """What to do about a Lease. `seen`: what was known before of this very version of it."""
-    if lease is None:
-        return Take()
-    spec = lease.get("spec", {})
-    holder = spec.get("holderIdentity") or ""
-    if holder in ("", identity):
-        return Take()
+    `seen`: what was known before of this very version of it.
+    """
+    spec = (lease or {}).get("spec", {})
+    holder: str = spec.get("holderIdentity") or ""
     seconds = spec.get("leaseDurationSeconds") or LEASE_SECONDS
-    if seen is not None and now - seen.since >= seconds:
-        return Take()
-    return Wait(holder)
+    is_silent = seen is not None and now - seen.since >= seconds
+    return "" if holder == identity or is_silent else holder
 
 
 def seen_now(lease: Object | None, before: Seen | None, now: float) -> Seen | None:
@@ -88,7 +71,7 @@ def seen_now(lease: Object | None, before: Seen | None, now: float) -> Seen | No
 
 def taken(lease: Object | None, namespace: str, name: str, identity: str, time: str) -> Object:
     """The Lease with oneself as its holder. `time` in RFC 3339 with microseconds."""
-    body: Object = copy.deepcopy(lease) if lease is not None else new_lease(namespace, name)
+    body = copy.deepcopy(lease) or new_object("Lease", {"name": name, "namespace": namespace})
     spec = body.setdefault("spec", {})
     if spec.get("holderIdentity") != identity:
         spec["holderIdentity"] = identity
@@ -97,15 +80,6 @@ def taken(lease: Object | None, namespace: str, name: str, identity: str, time: 
     spec["leaseDurationSeconds"] = LEASE_SECONDS
     spec["renewTime"] = time
     return body
-
-
-def new_lease(namespace: str, name: str) -> Object:
-    """A Lease that is not there yet."""
-    return {
-        "apiVersion": "coordination.k8s.io/v1",
-        "kind": "Lease",
-        "metadata": {"name": name, "namespace": namespace},
-    }
 
 
 class LeaseHolder:
@@ -145,11 +119,11 @@ class LeaseHolder:
             try:
                 lease = await self._api.get("Lease", self._namespace, self._name)
                 seen = seen_now(lease, seen, self._now())
-                step = next_step(lease, self._identity, seen, self._now())
-                if isinstance(step, Take):
+                holder = awaited_holder(lease, self._identity, seen, self._now())
+                if not holder:
                     await self._write(lease)
                     continue
-                doing = f"operator {step.holder} is at work: waiting"
+                doing = f"operator {holder} is at work: waiting"
             except Conflict:
                 continue  # Another was quicker: look again.
             except ApiError as error:

@@ -10,15 +10,11 @@ from dataclasses import dataclass
 
 from stator_core.times import time_text
 from stator_operator.kubernetes.api import KubernetesApi
-from stator_operator.kubernetes.conditions import (
-    Condition,
-    conditions_of,
-    merged,
-)
+from stator_operator.kubernetes.conditions import Condition, conditions_of, merged
 from stator_operator.kubernetes.errors import Conflict, NotFound
 from stator_operator.kubernetes.event_reasons import changes
 from stator_operator.kubernetes.events import EventPoster
-from stator_operator.kubernetes.kinds import Object
+from stator_operator.kubernetes.kinds import Object, new_object
 from stator_operator.metrics import Metrics
 from stator_operator.resources.name_checks import invalid_names
 
@@ -44,9 +40,8 @@ class StatusWriter:
         said = changes(before.get("conditions", ()), status["conditions"])
         await self.poster.post(body, said)
         metadata = {name: body["metadata"][name] for name in ("name", "namespace", "uid")}
-        head = {"apiVersion": body["apiVersion"], "kind": body["kind"]}
         try:
-            await self.api.apply_status({**head, "metadata": metadata, "status": status})
+            await self.api.apply_status(new_object(body["kind"], metadata, status=status))
         except (NotFound, Conflict):
             return  # It has gone; another of its name has a reconcile of its own.
 

@@ -15,6 +15,7 @@ import heapq
 import itertools
 import logging
 from collections.abc import Awaitable, Callable
+from contextlib import suppress
 from dataclasses import dataclass
 
 from stator_operator.kubernetes.errors import ApiError
@@ -157,12 +158,9 @@ class WorkQueue:
     async def _wait(self) -> None:
         """Until something is due, or has been added."""
         self._woken.clear()
-        due = self._backlog.next_due()
-        try:
-            async with asyncio.timeout_at(due):
+        with suppress(TimeoutError):
+            async with asyncio.timeout_at(self._backlog.next_due()):
                 await self._woken.wait()
-        except TimeoutError:
-            return
 
     async def _work_on(self, key: Key) -> None:
         begun = self._now()

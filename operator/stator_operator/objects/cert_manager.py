@@ -10,11 +10,9 @@ cert-manager: "Certificate resource", cert-manager.io/v1.
 from __future__ import annotations
 
 from stator_operator import naming
-from stator_operator.objects.metadata import Object, metadata
+from stator_operator.kubernetes.kinds import Object, new_object
 from stator_operator.objects.secrets import SECURITY
 from stator_operator.resources.storage_pool import Pool
-
-CERTIFICATE_VERSION = "cert-manager.io/v1"
 
 
 def cert_manager_certificate(pool: Pool) -> Object:
@@ -22,18 +20,14 @@ def cert_manager_certificate(pool: Pool) -> Object:
     assert pool.tls.issuer is not None
     name = naming.tls_secret_name(pool.name)
     hours = round(pool.tls.lifetime_seconds / 3_600)
-    return {
-        "apiVersion": CERTIFICATE_VERSION,
-        "kind": "Certificate",
-        "metadata": metadata(pool, name, SECURITY),
-        "spec": {
-            "secretName": name,
-            "secretTemplate": {"labels": naming.labels(pool.name, SECURITY)},
-            "dnsNames": list(pool.certificate_names),
-            "duration": f"{hours}h0m0s",
-            "renewBefore": f"{hours // 3}h0m0s",
-            "usages": ["digital signature", "server auth", "client auth"],
-            "privateKey": {"algorithm": "ECDSA", "size": 256, "rotationPolicy": "Always"},
-            "issuerRef": dict(pool.tls.issuer),
-        },
+    spec = {
+        "secretName": name,
+        "secretTemplate": {"labels": naming.labels(pool.name, SECURITY)},
+        "dnsNames": list(pool.certificate_names),
+        "duration": f"{hours}h0m0s",
+        "renewBefore": f"{hours // 3}h0m0s",
+        "usages": ["digital signature", "server auth", "client auth"],
+        "privateKey": {"algorithm": "ECDSA", "size": 256, "rotationPolicy": "Always"},
+        "issuerRef": dict(pool.tls.issuer),
     }
+    return new_object("Certificate", pool.metadata(name, SECURITY), spec=spec)

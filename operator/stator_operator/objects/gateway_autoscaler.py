@@ -7,7 +7,7 @@ pool keeps it.
 from __future__ import annotations
 
 from stator_operator import naming
-from stator_operator.objects.metadata import Object, metadata
+from stator_operator.kubernetes.kinds import Object, new_object
 from stator_operator.resources.storage_pool import GatewayScaling, Pool
 
 AUTOSCALER = "HorizontalPodAutoscaler"
@@ -24,15 +24,11 @@ def gateway_autoscaler(pool: Pool, scaling: GatewayScaling) -> Object:
     millicores = max(1, round(1_000 * scaling.target_cores))
     target = {"type": "AverageValue", "averageValue": f"{millicores}m"}
     cpu = {"name": "cpu", "container": "gateway", "target": target}
-    return {
-        "apiVersion": "autoscaling/v2",
-        "kind": AUTOSCALER,
-        "metadata": metadata(pool, name, naming.GATEWAY),
-        "spec": {
-            "scaleTargetRef": {"apiVersion": "apps/v1", "kind": "Deployment", "name": name},
-            "minReplicas": pool.gateways,
-            "maxReplicas": scaling.replicas_max,
-            "metrics": [{"type": "ContainerResource", "containerResource": cpu}],
-            "behavior": {"scaleDown": SCALE_DOWN},
-        },
+    spec = {
+        "scaleTargetRef": {"apiVersion": "apps/v1", "kind": "Deployment", "name": name},
+        "minReplicas": pool.gateways,
+        "maxReplicas": scaling.replicas_max,
+        "metrics": [{"type": "ContainerResource", "containerResource": cpu}],
+        "behavior": {"scaleDown": SCALE_DOWN},
     }
+    return new_object(AUTOSCALER, pool.metadata(name, naming.GATEWAY), spec=spec)

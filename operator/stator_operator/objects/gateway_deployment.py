@@ -7,7 +7,7 @@ is ready as soon as it has reached them, so it needs neither the operator nor th
 from __future__ import annotations
 
 from stator_operator import naming
-from stator_operator.objects.metadata import Object, metadata
+from stator_operator.kubernetes.kinds import Object
 from stator_operator.objects.pod import (
     HEALTH_PORT,
     HOSTNAME,
@@ -18,14 +18,14 @@ from stator_operator.objects.pod import (
     secret_volume,
     spread_over,
 )
-from stator_operator.objects.pool_key import with_pool_key
-from stator_operator.objects.region import REGION_PORT, with_region
+from stator_operator.objects.pod_features import with_pool_key, with_region
 from stator_operator.objects.secrets import ACCESS_KEYS_KEY
 from stator_operator.objects.stateful_set import FRAMES_PORT, seeds
 from stator_operator.resources.storage_pool import Audit, Pool, audit_sink
 
 HTTP_PORT = 8_000
 GRPC_PORT = 8_001
+REGION_PORT = 8_002
 GRACE_SECONDS = 30
 # The nodes send new connections to a pod that ends until they have learnt of it.
 PAUSE_SECONDS = 2
@@ -35,7 +35,7 @@ ACCESS_KEYS_PATH = "/etc/stator/access-keys"
 
 def gateway_deployment(pool: Pool) -> Object:
     """The Deployment of the gateways."""
-    own = metadata(pool, naming.gateway_name(pool.name), naming.GATEWAY)
+    own = pool.metadata(naming.gateway_name(pool.name), naming.GATEWAY)
     flags, ports = [], {"http": HTTP_PORT, "grpc": GRPC_PORT}
     if pool.region is not None:
         flags.append(f"--region-port={REGION_PORT}")
@@ -89,8 +89,9 @@ def serving_deployment(
 def _audit_flags(audit: Audit | None) -> list[str]:
     if audit is None:
         return []
-    flags = {"audit": audit_sink(audit.table)}
-    if audit.data:
-        flags["audit-data"], flags["audit-tables"] = ",".join(audit.data), ",".join(audit.tables)
-        flags["audit-values"] = audit.values or ""
+    flags = {"audit": audit_sink(audit)}
+    if audit.get("data"):
+        flags["audit-data"] = ",".join(sorted(audit["data"]))
+        flags["audit-tables"] = ",".join(sorted(audit.get("dataTables", ())))
+        flags["audit-values"] = audit.get("values", "")
     return [f"--{name}={value}" for name, value in flags.items() if value]

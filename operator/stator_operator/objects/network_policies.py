@@ -6,15 +6,16 @@ The kubelet's probes come from the node itself, which policies let in.
 from __future__ import annotations
 
 from stator_operator import naming
-from stator_operator.objects.gateway_deployment import GRPC_PORT, HTTP_PORT
-from stator_operator.objects.metadata import Object, metadata
+from stator_operator.kubernetes.kinds import Object, new_object
+from stator_operator.objects.gateway_deployment import GRPC_PORT, HTTP_PORT, REGION_PORT
 from stator_operator.objects.pod import HEALTH_PORT
-from stator_operator.objects.region import REGION_PORT
 from stator_operator.objects.stateful_set import FRAMES_PORT
 from stator_operator.resources.storage_pool import Pool
 
 OPERATOR_LABELS = {naming.NAME_LABEL: "stator", naming.COMPONENT_LABEL: "operator"}
 NAMESPACE_LABEL = "kubernetes.io/metadata.name"
+# Everybody may ask for metrics. What changes anything on that port is answered to the pod alone.
+METRICS_RULE = {"ports": [{"protocol": "TCP", "port": HEALTH_PORT}]}
 
 
 def storage_policy(pool: Pool) -> Object:
@@ -53,17 +54,12 @@ def tcp_port(port: int) -> Object:
 
 
 def policy(pool: Pool, name: str, component: str, *ingress: Object) -> Object:
-    """Pods of a component accept what these rules let in, and everybody who asks for their metrics.
+    """Pods of a component accept what these rules let in, and everybody who asks for metrics."""
+    pods = {"matchLabels": naming.selector(pool.name, component)}
+    return ingress_policy(pool.metadata(name, component), pods, *ingress, METRICS_RULE)
 
-    What changes anything on that port is answered to the pod itself alone.
-    """
-    return {
-        "apiVersion": "networking.k8s.io/v1",
-        "kind": "NetworkPolicy",
-        "metadata": metadata(pool, name, component),
-        "spec": {
-            "podSelector": {"matchLabels": naming.selector(pool.name, component)},
-            "policyTypes": ["Ingress"],
-            "ingress": [*ingress, {"ports": [tcp_port(HEALTH_PORT)]}],
-        },
-    }
+
+def ingress_policy(own: Object, pods: Object, *ingress: Object) -> Object:
+    """A NetworkPolicy with the metadata `own`, for the pods of this selector."""
+    spec = {"podSelector": pods, "policyTypes": ["Ingress"], "ingress": list(ingress)}
+    return new_object("NetworkPolicy", own, spec=spec)

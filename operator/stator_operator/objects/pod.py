@@ -10,7 +10,7 @@ Kubernetes: "Pod Security Standards", "Configure Liveness, Readiness and Startup
 from __future__ import annotations
 
 from stator_operator import naming
-from stator_operator.objects.metadata import Object
+from stator_operator.kubernetes.kinds import Object, new_object
 from stator_operator.resources.storage_pool import CaBundle, Pool
 
 HEALTH_PORT = 8_003
@@ -107,22 +107,16 @@ def pod_template(pool: Pool, labels: dict[str, str], spec: Object) -> Object:
     return {"metadata": metadata, "spec": spec}
 
 
-def deployment(
-    pool: Pool, own: Object, selector: dict[str, str], spec: Object, pods: int
-) -> Object:
+def deployment(pool: Pool, own: Object, selector: dict[str, str], pod: Object, pods: int) -> Object:
     """A Deployment with the metadata `own`. It stops no pod before another is ready."""
-    return {
-        "apiVersion": "apps/v1",
-        "kind": "Deployment",
-        "metadata": own,
-        "spec": {
-            "replicas": 0 if pool.is_suspended else pods,
-            "revisionHistoryLimit": 3,
-            "strategy": {"rollingUpdate": {"maxUnavailable": 0, "maxSurge": 1}},
-            "selector": {"matchLabels": selector},
-            "template": pod_template(pool, own["labels"], spec),
-        },
+    spec = {
+        "replicas": 0 if pool.is_suspended else pods,
+        "revisionHistoryLimit": 3,
+        "strategy": {"rollingUpdate": {"maxUnavailable": 0, "maxSurge": 1}},
+        "selector": {"matchLabels": selector},
+        "template": pod_template(pool, own["labels"], pod),
     }
+    return new_object("Deployment", own, spec=spec)
 
 
 def host_flag(pool: Pool) -> str:
@@ -162,10 +156,10 @@ def _tls_arguments(pool: Pool) -> list[str]:
 
 def _ca_bundle_volume(bundle: CaBundle) -> Object:
     """Optional, as the archive's Secrets are: a pod serves without it."""
-    source = {"items": [{"key": bundle.key, "path": "ca.crt"}], "optional": True}
-    if bundle.secret is None:
-        return {"name": CA_BUNDLE, "configMap": {"name": bundle.config_map, **source}}
-    volume = secret_volume(CA_BUNDLE, bundle.secret)
+    source = {"items": [{"key": bundle["key"], "path": "ca.crt"}], "optional": True}
+    if "secretName" not in bundle:
+        return {"name": CA_BUNDLE, "configMap": {"name": bundle["configMapName"], **source}}
+    volume = secret_volume(CA_BUNDLE, bundle["secretName"])
     volume["secret"] |= source
     return volume
 
@@ -188,8 +182,8 @@ def _telemetry_variables(pool: Pool) -> list[Object]:
         return []
     whose = f"k8s.namespace.name={pool.namespace},k8s.pod.name=$(POD_NAME),stator.pool={pool.name}"
     values = {
-        "OTEL_EXPORTER_OTLP_ENDPOINT": pool.telemetry.endpoint,
-        "OTEL_TRACES_SAMPLER_ARG": pool.telemetry.trace_sample_ratio,
+        "OTEL_EXPORTER_OTLP_ENDPOINT": pool.telemetry["otlpEndpoint"],
+        "OTEL_TRACES_SAMPLER_ARG": pool.telemetry.get("traceSampleRatio"),
         "OTEL_RESOURCE_ATTRIBUTES": whose,
     }
     return [

@@ -8,7 +8,7 @@ with an empty volume too: so the operator itself says when no storage pod may go
 from __future__ import annotations
 
 from stator_operator import naming
-from stator_operator.objects.metadata import Object, metadata
+from stator_operator.kubernetes.kinds import Object, new_object
 from stator_operator.resources.storage_pool import Pool
 
 
@@ -33,13 +33,9 @@ def supervisor_budget(pool: Pool) -> Object:
 
 
 def _budget(pool: Pool, name: str, component: str, bound: Object) -> Object:
-    return {
-        "apiVersion": "policy/v1",
-        "kind": "PodDisruptionBudget",
-        "metadata": metadata(pool, name, component),
-        "spec": {
-            **bound,
-            "unhealthyPodEvictionPolicy": "AlwaysAllow",
-            "selector": {"matchLabels": naming.selector(pool.name, component)},
-        },
+    spec = {
+        **bound,
+        "unhealthyPodEvictionPolicy": "AlwaysAllow",
+        "selector": {"matchLabels": naming.selector(pool.name, component)},
     }
+    return new_object("PodDisruptionBudget", pool.metadata(name, component), spec=spec)

@@ -9,7 +9,8 @@ from __future__ import annotations
 import base64
 
 from stator_operator import naming
-from stator_operator.objects.metadata import Object, metadata
+from stator_operator.kubernetes.kinds import Object, new_object
+from stator_operator.resources.custom_resource import owner_reference
 from stator_operator.resources.storage_pool import Pool
 
 SECURITY = "security"
@@ -19,26 +20,26 @@ POOL_KEY_ENTRY = "keys"
 
 def authority_secret(pool: Pool, data: dict[str, bytes], annotations: dict[str, str]) -> Object:
     """The authorities' keys."""
-    own = metadata(pool, naming.authority_secret_name(pool.name), SECURITY)
+    own = pool.metadata(naming.authority_secret_name(pool.name), SECURITY)
     return _secret({**own, "annotations": annotations}, "Opaque", data)
 
 
 def tls_secret(pool: Pool, data: dict[str, bytes], annotations: dict[str, str]) -> Object:
     """What pods mount."""
-    own = metadata(pool, naming.tls_secret_name(pool.name), SECURITY)
+    own = pool.metadata(naming.tls_secret_name(pool.name), SECURITY)
     return _secret({**own, "annotations": annotations}, "kubernetes.io/tls", data)
 
 
 def access_keys_secret(pool: Pool, text: str) -> Object:
     """Who may sign requests."""
-    own = metadata(pool, naming.access_keys_secret_name(pool.name), SECURITY)
+    own = pool.metadata(naming.access_keys_secret_name(pool.name), SECURITY)
     del own["ownerReferences"]
     return _secret(own, "Opaque", {ACCESS_KEYS_KEY: text.encode()})
 
 
 def pool_key_secret(pool: Pool, text: bytes) -> Object:
     """What seals the account."""
-    own = metadata(pool, naming.pool_key_secret_name(pool.name), SECURITY)
+    own = pool.metadata(naming.pool_key_secret_name(pool.name), SECURITY)
     del own["ownerReferences"]
     return _secret(own, "Opaque", {POOL_KEY_ENTRY: text})
 
@@ -46,21 +47,15 @@ def pool_key_secret(pool: Pool, text: bytes) -> Object:
 def key_secret(key: Object, name: str, entries: dict[str, str]) -> Object:
     """A new key of an AccessKey. It goes with that object."""
     own = key["metadata"]
-    owner = {"apiVersion": key["apiVersion"], "kind": key["kind"]}
     made = {
         "name": name,
         "namespace": own["namespace"],
-        "labels": {naming.MANAGED_BY_LABEL: "stator-operator"},
-        "ownerReferences": [owner | {"name": own["name"], "uid": own["uid"]}],
+        "labels": dict(naming.MANAGED_BY_US),
+        "ownerReferences": [owner_reference(key["kind"], own["name"], own["uid"])],
     }
     return _secret(made, "Opaque", {entry: text.encode() for entry, text in entries.items()})
 
 
-def _secret(own: Object, kind: str, data: dict[str, bytes]) -> Object:
-    return {
-        "apiVersion": "v1",
-        "kind": "Secret",
-        "metadata": own,
-        "type": kind,
-        "data": {name: base64.b64encode(each).decode() for name, each in data.items()},
-    }
+def _secret(own: Object, type_: str, data: dict[str, bytes]) -> Object:
+    encoded = {name: base64.b64encode(each).decode() for name, each in data.items()}
+    return new_object("Secret", own, type=type_, data=encoded)

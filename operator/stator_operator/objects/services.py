@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 from stator_operator import naming
-from stator_operator.objects.gateway_deployment import GRPC_PORT, HTTP_PORT
-from stator_operator.objects.metadata import Object, metadata
-from stator_operator.objects.region import REGION_PORT
+from stator_operator.kubernetes.kinds import Object, new_object
+from stator_operator.objects.gateway_deployment import GRPC_PORT, HTTP_PORT, REGION_PORT
 from stator_operator.objects.stateful_set import FRAMES_PORT
 from stator_operator.resources.storage_pool import Pool, Region
 
@@ -17,21 +16,17 @@ def storage_service(pool: Pool) -> Object:
 
 def headless_service(pool: Pool, name: str, component: str) -> Object:
     """The name under which the pods of a component are found for frames."""
-    return {
-        "apiVersion": "v1",
-        "kind": "Service",
-        "metadata": metadata(pool, name, component),
-        "spec": {
-            "clusterIP": "None",
-            "publishNotReadyAddresses": True,
-            "selector": naming.selector(pool.name, component),
-            "ports": [_port("frames", FRAMES_PORT)],
-        },
+    spec = {
+        "clusterIP": "None",
+        "publishNotReadyAddresses": True,
+        "selector": naming.selector(pool.name, component),
+        "ports": [_port("frames", FRAMES_PORT)],
     }
+    return new_object("Service", pool.metadata(name, component), spec=spec)
 
 
 def gateway_service(pool: Pool) -> Object:
-    own = metadata(pool, naming.gateway_name(pool.name), naming.GATEWAY)
+    own = pool.metadata(naming.gateway_name(pool.name), naming.GATEWAY)
     selector = naming.selector(pool.name, naming.GATEWAY)
     return clients_service(pool, own, selector, {"http": HTTP_PORT, "grpc": GRPC_PORT})
 
@@ -40,24 +35,20 @@ def clients_service(
     pool: Pool, own: Object, selector: dict[str, str], ports: dict[str, int]
 ) -> Object:
     """Where clients connect: a pod of their own zone, if there is one."""
-    return {
-        "apiVersion": "v1",
-        "kind": "Service",
-        "metadata": own,
-        "spec": {
-            "type": "ClusterIP",
-            "trafficDistribution": "PreferClose",
-            "selector": selector,
-            "ports": [_port(*each) for each in ports.items()],
-            **_families(pool),
-        },
+    spec = {
+        "type": "ClusterIP",
+        "trafficDistribution": "PreferClose",
+        "selector": selector,
+        "ports": [_port(*each) for each in ports.items()],
+        **_families(pool),
     }
+    return new_object("Service", own, spec=spec)
 
 
 def region_service(pool: Pool, region: Region) -> Object:
     """Where other Regions connect. It is apart, so that the clients' ports stay inside."""
-    wanted = region.service
-    own = metadata(pool, naming.region_service_name(pool.name), naming.GATEWAY)
+    wanted = region["service"]
+    own = pool.metadata(naming.region_service_name(pool.name), naming.GATEWAY)
     port = _port("region", REGION_PORT)
     selector = naming.selector(pool.name, naming.GATEWAY)
     spec = {"type": wanted["type"], "selector": selector, "ports": [port], **_families(pool)}
@@ -68,7 +59,7 @@ def region_service(pool: Pool, region: Region) -> Object:
     ):
         if wanted.get(name):
             part[name] = wanted[name]
-    return {"apiVersion": "v1", "kind": "Service", "metadata": own, "spec": spec}
+    return new_object("Service", own, spec=spec)
 
 
 def _families(pool: Pool) -> Object:

@@ -8,9 +8,7 @@ says which pod goes next, when the data allows it.
 from __future__ import annotations
 
 from stator_operator import naming
-from stator_operator.objects.archive import with_archive
-from stator_operator.objects.encryption import with_encryption
-from stator_operator.objects.metadata import Object, metadata
+from stator_operator.kubernetes.kinds import Object, new_object
 from stator_operator.objects.pod import (
     HEALTH_PORT,
     HOSTNAME,
@@ -20,7 +18,7 @@ from stator_operator.objects.pod import (
     pod_template,
     spread_over,
 )
-from stator_operator.objects.region import with_region
+from stator_operator.objects.pod_features import with_archive, with_encryption, with_region
 from stator_operator.resources.quantity import amount, bytes_text
 from stator_operator.resources.storage_pool import Pool
 
@@ -29,6 +27,7 @@ DATA = "data"
 DATA_PATH = "/data"
 # Not the volume itself: some file systems begin with a folder of their own.
 FOLDER = f"{DATA_PATH}/stator"
+VOLUMES_STAY = {"whenDeleted": "Retain", "whenScaled": "Retain"}
 POD_INFO = "pod-info"
 POD_INFO_PATH = "/etc/stator/pod"
 FENCE_FILE = "fenced"
@@ -42,29 +41,22 @@ NODE_DEFAULT_BYTES = 1152 * 2**20  # what a node sizes its cache for if it is to
 def stateful_set(pool: Pool, zone: str, pods: int) -> Object:
     """The StatefulSet of a zone."""
     name = naming.stateful_set_name(pool.name, zone)
-    own = metadata(pool, name, naming.STORAGE)
+    own = pool.metadata(name, naming.STORAGE)
     own["labels"][naming.ZONE_LABEL] = zone
     own["annotations"] = {naming.CLUSTER_ANNOTATION: pool.cluster_id}
     selector = {**naming.selector(pool.name, naming.STORAGE), naming.ZONE_LABEL: zone}
-    return {
-        "apiVersion": "apps/v1",
-        "kind": "StatefulSet",
-        "metadata": own,
-        "spec": {
-            "replicas": pods,
-            "serviceName": naming.storage_service_name(pool.name),
-            "podManagementPolicy": "Parallel",
-            "updateStrategy": {"type": "OnDelete"},
-            "revisionHistoryLimit": 3,
-            "persistentVolumeClaimRetentionPolicy": {
-                "whenDeleted": "Retain",
-                "whenScaled": "Retain",
-            },
-            "selector": {"matchLabels": selector},
-            "template": pod_template(pool, own["labels"], _pod(pool, zone)),
-            "volumeClaimTemplates": [volume_claim(pool, pool.volume_size, selector)],
-        },
+    spec = {
+        "replicas": pods,
+        "serviceName": naming.storage_service_name(pool.name),
+        "podManagementPolicy": "Parallel",
+        "updateStrategy": {"type": "OnDelete"},
+        "revisionHistoryLimit": 3,
+        "persistentVolumeClaimRetentionPolicy": VOLUMES_STAY,
+        "selector": {"matchLabels": selector},
+        "template": pod_template(pool, own["labels"], _pod(pool, zone)),
+        "volumeClaimTemplates": [volume_claim(pool, pool.volume_size, selector)],
     }
+    return new_object("StatefulSet", own, spec=spec)
 
 
 def _pod(pool: Pool, zone: str) -> Object:
@@ -138,14 +130,7 @@ def volume_claim(pool: Pool, size: str, labels: dict[str, str]) -> Object:
     }
     if pool.storage_class is not None:
         spec["storageClassName"] = pool.storage_class
-    return {
-        "apiVersion": "v1",
-        "kind": "PersistentVolumeClaim",
-        "metadata": {
-            "name": DATA,
-            "labels": labels,
-            # A volume outlives pods and StatefulSets, so whose data it holds stands here, too.
-            "annotations": {naming.CLUSTER_ANNOTATION: pool.cluster_id},
-        },
-        "spec": spec,
-    }
+    # A volume outlives pods and StatefulSets, so whose data it holds stands here, too.
+    annotations = {naming.CLUSTER_ANNOTATION: pool.cluster_id}
+    metadata = {"name": DATA, "labels": labels, "annotations": annotations}
+    return new_object("PersistentVolumeClaim", metadata, spec=spec)

@@ -8,9 +8,7 @@ record that has not moved there yet (`planning/supervisors.py`).
 from __future__ import annotations
 
 from stator_operator import naming
-from stator_operator.objects.archive import with_archive
-from stator_operator.objects.encryption import with_encryption
-from stator_operator.objects.metadata import Object, metadata
+from stator_operator.kubernetes.kinds import Object, new_object
 from stator_operator.objects.network_policies import from_components, from_operator, policy
 from stator_operator.objects.pod import (
     HEALTH_PORT,
@@ -22,14 +20,19 @@ from stator_operator.objects.pod import (
     pod_template,
     spread_over,
 )
-from stator_operator.objects.pool_key import with_pool_key
-from stator_operator.objects.region import with_region
+from stator_operator.objects.pod_features import (
+    with_archive,
+    with_encryption,
+    with_pool_key,
+    with_region,
+)
 from stator_operator.objects.services import headless_service
 from stator_operator.objects.stateful_set import (
     DATA,
     DATA_PATH,
     FOLDER,
     FRAMES_PORT,
+    VOLUMES_STAY,
     seeds,
     volume_claim,
 )
@@ -47,7 +50,7 @@ KINESIS_PATH = "/etc/stator/kinesis-credentials"
 
 def supervisor_deployment(pool: Pool) -> Object:
     """The Deployment of the supervisors."""
-    own = metadata(pool, naming.supervisor_name(pool.name), naming.SUPERVISOR)
+    own = pool.metadata(naming.supervisor_name(pool.name), naming.SUPERVISOR)
     selector = naming.selector(pool.name, naming.SUPERVISOR)
     spec = _pod(pool)
     spec["volumes"].append({"name": DATA, "emptyDir": {}})
@@ -66,25 +69,18 @@ def supervisor_deployment(pool: Pool) -> Object:
 def supervisor_set(pool: Pool) -> Object:
     """The StatefulSet of one supervisor with a volume."""
     name = naming.supervisor_name(pool.name)
-    own = metadata(pool, name, naming.SUPERVISOR)
+    own = pool.metadata(name, naming.SUPERVISOR)
     selector = naming.selector(pool.name, naming.SUPERVISOR)
-    return {
-        "apiVersion": "apps/v1",
-        "kind": "StatefulSet",
-        "metadata": own,
-        "spec": {
-            "replicas": 0 if pool.is_suspended else 1,
-            "serviceName": name,
-            "revisionHistoryLimit": 3,
-            "persistentVolumeClaimRetentionPolicy": {
-                "whenDeleted": "Retain",
-                "whenScaled": "Retain",
-            },
-            "selector": {"matchLabels": selector},
-            "template": pod_template(pool, own["labels"], _pod(pool)),
-            "volumeClaimTemplates": [volume_claim(pool, VOLUME_SIZE, selector)],
-        },
+    spec = {
+        "replicas": 0 if pool.is_suspended else 1,
+        "serviceName": name,
+        "revisionHistoryLimit": 3,
+        "persistentVolumeClaimRetentionPolicy": VOLUMES_STAY,
+        "selector": {"matchLabels": selector},
+        "template": pod_template(pool, own["labels"], _pod(pool)),
+        "volumeClaimTemplates": [volume_claim(pool, VOLUME_SIZE, selector)],
     }
+    return new_object("StatefulSet", own, spec=spec)
 
 
 def _pod(pool: Pool) -> Object:
@@ -100,15 +96,16 @@ def _pod(pool: Pool) -> Object:
         f"--seeds={seeds(pool)}",
     ]
     if pool.region is not None:
-        arguments.append(f"--region={pool.region.name}")
+        arguments.append(f"--region={pool.region['name']}")
     if pool.moves_per_pod is not None:
         arguments.append(f"--moves-per-pod={pool.moves_per_pod}")
-    secrets = sorted({*pool.function_secrets.values()})
-    folders = {secret: f"{FUNCTIONS_PATH}-{at}" for at, secret in enumerate(secrets)}
-    for name, url in sorted(pool.functions.items()):
-        if (secret := pool.function_secrets.get(name)) is not None:
+    secrets = {name for each in pool.functions if (name := each.get("credentialsSecretName"))}
+    folders = {secret: f"{FUNCTIONS_PATH}-{at}" for at, secret in enumerate(sorted(secrets))}
+    for function in sorted(pool.functions, key=lambda each: each["name"]):
+        url = function["url"]
+        if (secret := function.get("credentialsSecretName")) is not None:
             url += f"{'&' if '?' in url else '?'}credentials={folders[secret]}"
-        arguments.append(f"--function={name}={url}")
+        arguments.append(f"--function={function['name']}={url}")
     ports = {"frames": FRAMES_PORT, "operator": OPERATOR_PORT}
     supervisor = container(pool, "supervisor", arguments, ports)
     supervisor["resources"] = RESOURCES
@@ -127,9 +124,9 @@ def _pod(pool: Pool) -> Object:
 def _add_kinesis(spec: Object, kinesis: Kinesis) -> None:
     """Storage pods get the key from the supervisor. One that lacks it ends, and says so."""
     (only,) = spec["containers"]
-    only["args"].append(f"--kinesis-endpoint={kinesis.endpoint}")
+    only["args"].append(f"--kinesis-endpoint={kinesis['endpoint']}")
     only["args"].append(f"--kinesis-credentials={KINESIS_PATH}")
-    mount_secret(spec, kinesis.credentials_secret, KINESIS_PATH, optional=True)
+    mount_secret(spec, kinesis["credentialsSecretName"], KINESIS_PATH, optional=True)
 
 
 def _mount_prices(spec: Object, config_map: str) -> None:

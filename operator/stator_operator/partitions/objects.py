@@ -16,9 +16,9 @@ from typing import Final
 from stator_core.model.tables.status import DELETED_MARK
 from stator_operator import naming
 from stator_operator.kubernetes.conditions import Condition, merged
-from stator_operator.kubernetes.kinds import Object
+from stator_operator.kubernetes.kinds import Object, new_object
 from stator_operator.partitions.statistics import shown_statistics
-from stator_operator.resources.custom_resource import API_VERSION
+from stator_operator.resources.custom_resource import owner_reference
 
 WRITES_MAX: Final = 20  # in one round
 LAG_MIN: Final = 1_000  # a replica that is closer to its leader keeps up
@@ -92,7 +92,7 @@ def plan_without_supervisor(present: Mapping[str, Object], now: str) -> list[Wri
         before, generation = found["status"], found["metadata"].get("generation", 1)
         conditions = merged(unknown, before.get("conditions", []), generation, now)
         if before and conditions != before.get("conditions"):
-            body = {"apiVersion": API_VERSION, "metadata": found["metadata"]}
+            body = new_object("Partition", found["metadata"])
             writes.append(WritePartition(body, before | {"conditions": conditions}, is_new=False))
     return writes[:WRITES_MAX]
 
@@ -113,28 +113,13 @@ def partition_body(pool: PoolView, line: Object) -> Object:
     }
     if index:
         spec["indexName"] = index
-    return {
-        "apiVersion": API_VERSION,
-        "kind": "Partition",
-        "metadata": {
-            "name": naming.partition_object_name(pool.name, line["partition_id"]),
-            "namespace": pool.namespace,
-            "labels": {
-                naming.NAME_LABEL: "stator",
-                naming.POOL_LABEL: pool.name,
-                naming.MANAGED_BY_LABEL: "stator-operator",
-            },
-            "ownerReferences": [
-                {
-                    "apiVersion": API_VERSION,
-                    "kind": "StoragePool",
-                    "name": pool.name,
-                    "uid": pool.uid,
-                }
-            ],
-        },
-        "spec": spec,
+    metadata = {
+        "name": f"{pool.name}-{line['partition_id']}",
+        "namespace": pool.namespace,
+        "labels": naming.pool_selector(pool.name) | naming.MANAGED_BY_US,
+        "ownerReferences": [owner_reference("StoragePool", pool.name, pool.uid)],
     }
+    return new_object("Partition", metadata, spec=spec)
 
 
 def partition_status(

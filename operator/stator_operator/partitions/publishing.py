@@ -16,18 +16,16 @@ from stator_core.times import time_text
 from stator_operator import naming
 from stator_operator.kubernetes.api import KubernetesApi
 from stator_operator.kubernetes.errors import Conflict, NotFound
-from stator_operator.kubernetes.kinds import Object, PoolName, is_ending
+from stator_operator.kubernetes.kinds import Object, PoolName, is_ending, new_object
 from stator_operator.partitions.objects import (
-    Action,
     PoolView,
-    RemovePartition,
     WritePartition,
     is_behind,
     plan,
     plan_without_supervisor,
 )
 from stator_operator.pools.observe import Observer
-from stator_operator.pools.supervisor_client import SupervisorAway, SupervisorRefused, Supervisors
+from stator_operator.pools.supervisor_client import SupervisorAway, SupervisorRefused
 
 ROUND_SECONDS = 10.0
 BEHIND_SECONDS = 2.0  # where partitions have no object yet: a pool may have thousands
@@ -49,7 +47,6 @@ class PartitionPublisher:
     """`wall`: the time of day, as statuses have it."""
 
     api: KubernetesApi
-    supervisors: Supervisors
     observer: Observer
     wall: Callable[[], datetime]
     _known: dict[PoolName, _Known] = field(default_factory=dict)
@@ -68,7 +65,7 @@ class PartitionPublisher:
             await self._without_supervisor(unheard)
             return ROUND_SECONDS
         try:
-            said = await self.supervisors.ask(supervisor, "GET", "/v1/partitions")
+            said = await self.observer.supervisors.ask(supervisor, "GET", "/v1/partitions")
         except (SupervisorAway, SupervisorRefused):
             await self._without_supervisor(unheard)
             raise
@@ -78,7 +75,11 @@ class PartitionPublisher:
         known = await self._objects(view)
         actions = plan(view, said["partitions"], known.objects, time_text(self.wall()))
         for action in actions:
-            await self._carry_out(view, known, action)
+            if isinstance(action, WritePartition):
+                await self._write(known, action)
+            else:
+                await self.api.delete("Partition", namespace, action.name, action.uid)
+                known.objects.pop(action.name, None)
         return BEHIND_SECONDS if is_behind(actions) else ROUND_SECONDS
 
     async def _without_supervisor(self, view: PoolView) -> None:
@@ -92,9 +93,7 @@ class PartitionPublisher:
 
     async def _pods(self, namespace: str, pool: str, nodes: list[Object]) -> dict[str, str]:
         """The names of pods by the ids of the nodes that run in them."""
-        labels = naming.selector(pool, naming.STORAGE)
-        selector = naming.selector_text(labels)
-        found = await self.api.items("Pod", namespace, selector)
+        found = await self.observer.pods(namespace, naming.selector(pool, naming.STORAGE))
         names = {
             address: each["metadata"]["name"] for each in found for address in _addresses(each)
         }
@@ -108,19 +107,11 @@ class PartitionPublisher:
         fresh = known is not None and now - known.read_at < READ_AGAIN_SECONDS
         if known is not None and fresh and known.pool_uid == view.uid:
             return known
-        labels = f"{naming.NAME_LABEL}=stator,{naming.POOL_LABEL}={view.name}"
+        labels = naming.selector_text(naming.pool_selector(view.name))
         found = await self.api.items("Partition", view.namespace, labels, kept=_needed)
         read = _Known(view.uid, {each["metadata"]["name"]: each for each in found}, now)
         self._known[view.namespace, view.name] = read
         return read
-
-    async def _carry_out(self, view: PoolView, known: _Known, action: Action) -> None:
-        match action:
-            case RemovePartition(name, uid):
-                await self.api.delete("Partition", view.namespace, name, uid)
-                known.objects.pop(name, None)
-            case WritePartition():
-                await self._write(known, action)
 
     async def _write(self, known: _Known, action: WritePartition) -> None:
         name = action.body["metadata"]["name"]
@@ -128,10 +119,9 @@ class PartitionPublisher:
             known.objects[name] = _needed(await self.api.apply(action.body))
         metadata = known.objects[name]["metadata"]
         own = {key: metadata[key] for key in ("name", "namespace", "uid")}
-        head = {"apiVersion": action.body["apiVersion"], "kind": "Partition", "metadata": own}
+        body = new_object("Partition", own, status=action.status)
         try:
-            written = await self.api.apply_status({**head, "status": action.status})
-            known.objects[name] = _needed(written)
+            known.objects[name] = _needed(await self.api.apply_status(body))
         except (NotFound, Conflict):
             known.objects.pop(name, None)  # Somebody has deleted it: it is made again.
 

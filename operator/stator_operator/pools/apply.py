@@ -11,6 +11,7 @@ from __future__ import annotations
 import contextlib
 from collections.abc import Iterable
 from dataclasses import dataclass, field
+from typing import assert_never
 
 from stator_operator import naming
 from stator_operator.kubernetes.api import KubernetesApi
@@ -24,25 +25,21 @@ from stator_operator.kubernetes.errors import (
     TooManyRequests,
     WebhookFails,
 )
-from stator_operator.kubernetes.kinds import Object
+from stator_operator.kubernetes.kinds import Object, kind_and_name
 from stator_operator.kubernetes.work_queue import Key
-from stator_operator.objects.cert_manager import CERTIFICATE_VERSION
-from stator_operator.objects.gateway_autoscaler import AUTOSCALER
+from stator_operator.pools.leaders import Leaders
 from stator_operator.pools.node_writing import request_node_change
 from stator_operator.pools.observe import Children
 from stator_operator.pools.planning.actions import (
     Action,
     Apply,
-    DeleteAutoscaler,
+    Create,
+    Delete,
     DeleteClaim,
-    DeletePolicy,
-    DeleteSet,
-    DrainNode,
-    GiveUpNode,
     GrowClaim,
-    KeepNode,
     LowerClaim,
     MarkClaim,
+    NodeAction,
     NotePoolKey,
     ObjectAction,
     OrphanSet,
@@ -50,14 +47,9 @@ from stator_operator.pools.planning.actions import (
     RestartPod,
     Waiting,
 )
-from stator_operator.pools.secrets import Create
-from stator_operator.pools.supervisor_client import SupervisorAddress, Supervisors
+from stator_operator.pools.supervisor_client import SupervisorAddress
 
-_DELETED_KINDS: dict[type, str] = {
-    DeleteClaim: "PersistentVolumeClaim",
-    DeleteAutoscaler: AUTOSCALER,
-    DeletePolicy: "NetworkPolicy",
-}
+CLAIM = "PersistentVolumeClaim"
 
 
 @dataclass(slots=True)
@@ -67,7 +59,7 @@ class Outcome:
     `retemplated`: kinds and names of what now makes other pods than it did.
     """
 
-    done: list[Action | Create] = field(default_factory=list)
+    done: list[Action] = field(default_factory=list)
     waiting: list[Waiting] = field(default_factory=list)
     retemplated: set[tuple[str, str]] = field(default_factory=set)
 
@@ -78,25 +70,25 @@ class Writer:
 
     api: KubernetesApi
     applied: Applied
-    supervisors: Supervisors
+    supervisors: Leaders
 
     async def carry_out(
         self,
         key: Key,
-        actions: Iterable[Action | Create],
+        actions: Iterable[Action],
         present: Children,
         supervisor: SupervisorAddress | None,
     ) -> Outcome:
         """Do all of it, but for what is refused. Raises ApiError."""
         outcome = Outcome()
         for action in actions:
-            if isinstance(action, DrainNode | KeepNode | GiveUpNode):
+            if isinstance(action, NodeAction):
                 refused = await request_node_change(self.supervisors, supervisor, action)
             else:
                 try:
                     refused = await self._carry_out(key, action, present, outcome.retemplated)
                 except RoleLacksRule as lacking:
-                    refused = role_lacks_rule(lacking)
+                    refused = write_refused(lacking)
                 except (Refused, WebhookFails) as error:
                     outcome.waiting.append(write_refused(error))
                     break  # What follows in a plan may count on this.
@@ -111,42 +103,43 @@ class Writer:
         await self.api.merge_if_unchanged(pool, {"spec": {"zones": zones}})
 
     async def _carry_out(
-        self,
-        key: Key,
-        action: ObjectAction | Create,
-        present: Children,
-        retemplated: set[tuple[str, str]],
+        self, key: Key, action: ObjectAction, present: Children, retemplated: set[tuple[str, str]]
     ) -> Waiting | None:
         match action:
-            case Create(body):
-                return await self._create(body)
             case Apply():
                 return await self._apply(key, action, present, retemplated)
             case GrowClaim():
                 return await self._grow(key, action, present)
+            case RestartPod():
+                return await self._restart(key, action)
+            case Create(body):
+                with contextlib.suppress(Conflict):  # There is one by now: it stays as it is.
+                    await self.api.create(body)
             case LowerClaim():
                 # Kubernetes allows it from 1.32 on. A claim that keeps its request serves on.
                 with contextlib.suppress(NotFound, Refused):
                     await self._request_size(key, action)
-                return None
-            case OrphanSet(name, uid) | DeleteSet(name, uid):
-                orphan = isinstance(action, OrphanSet)
-                await self.api.delete("StatefulSet", key.namespace, name, uid, orphan=orphan)
-                return None
-            case RestartPod():
-                return await self._restart(key, action)
-            case MarkClaim() | NotePoolKey():
-                return await self._mark(key, action)
-            case DeleteClaim(name, uid) | DeleteAutoscaler(name, uid) | DeletePolicy(name, uid):
-                kind = _DELETED_KINDS[type(action)]
+            case MarkClaim(name, uid, departure):
+                mark = {naming.DEPARTURE_ANNOTATION: departure.value or None}
+                await self.api.annotate(CLAIM, key.namespace, name, uid, mark)
+            case NotePoolKey(name, uid, secret):
+                note = {naming.POOL_KEY_ANNOTATION: secret}
+                await self.api.annotate(CLAIM, key.namespace, name, uid, note)
+            case OrphanSet(name, uid):
+                await self.api.delete("StatefulSet", key.namespace, name, uid, orphan=True)
+            case DeleteClaim(name, uid):
+                await self.api.delete(CLAIM, key.namespace, name, uid)
+            case Delete(kind, name, uid):
                 await self.api.delete(kind, key.namespace, name, uid)
-                return None
+            case _:
+                assert_never(action)
+        return None
 
     async def _apply(
         self, key: Key, action: Apply, present: Children, retemplated: set[tuple[str, str]]
     ) -> Waiting | None:
         body = action.body
-        kind, name = body["kind"], body["metadata"]["name"]
+        kind, name = kind_and_name(body)
         before = present.get((kind, name))
         if self.applied.still_holds(key, body, before):
             return None
@@ -157,11 +150,11 @@ class Writer:
                 return None  # Its change has the pool looked at again.
             raise
         except NotFound:
-            if body["apiVersion"] != CERTIFICATE_VERSION:
+            if kind != "Certificate":
                 raise
             return Waiting(
                 Reason.CERT_MANAGER_MISSING,
-                f"the cluster knows no {kind} of {CERTIFICATE_VERSION}: install cert-manager, or"
+                f"the cluster knows no {kind} of {body['apiVersion']}: install cert-manager, or"
                 " make this pool anew with another spec.tls.issuedBy",
             )
         except RoleLacksRule:
@@ -175,14 +168,9 @@ class Writer:
             retemplated.add((kind, name))
         return None
 
-    async def _create(self, body: Object) -> Waiting | None:
-        with contextlib.suppress(Conflict):  # There is one by now: it stays as it is.
-            await self.api.create(body)
-        return None
-
     async def _request_size(self, key: Key, action: GrowClaim | LowerClaim) -> None:
         patch = {"spec": {"resources": {"requests": {"storage": action.size}}}}
-        await self.api.merge("PersistentVolumeClaim", key.namespace, action.name, patch)
+        await self.api.merge(CLAIM, key.namespace, action.name, patch)
 
     async def _grow(self, key: Key, action: GrowClaim, present: Children) -> Waiting | None:
         try:
@@ -192,20 +180,8 @@ class Writer:
         except RoleLacksRule:
             raise
         except Refused as refused:
-            claim = present.get(("PersistentVolumeClaim", action.name), {})
+            claim = present.get((CLAIM, action.name), {})
             return _cannot_grow(action, claim, refused)
-        return None
-
-    async def _mark(self, key: Key, action: MarkClaim | NotePoolKey) -> Waiting | None:
-        annotations = (
-            {naming.DEPARTURE_ANNOTATION: action.departure.value or None}
-            if isinstance(action, MarkClaim)
-            else {naming.POOL_KEY_ANNOTATION: action.secret}
-        )
-        patch = {"metadata": {"uid": action.uid, "annotations": annotations}}
-        # Of that name and another uid: it is not the one that was meant.
-        with contextlib.suppress(NotFound, Conflict):
-            await self.api.merge("PersistentVolumeClaim", key.namespace, action.name, patch)
         return None
 
     async def _restart(self, key: Key, action: RestartPod) -> Waiting | None:
@@ -233,17 +209,12 @@ class Writer:
 def write_refused(error: Refused | WebhookFails) -> Waiting:
     """A write that a role, a policy, a quota or a webhook is in the way of. The API says which."""
     if isinstance(error, RoleLacksRule):
-        return role_lacks_rule(error)
+        return Waiting(
+            Reason.ROLE_LACKS_RULE,
+            f"the operator's role lacks a rule: {error.message}: upgrade the chart, or apply its"
+            " access/served.yaml where you make roles yourself",
+        )
     return Waiting("ObjectRefused", f"the API server refuses a write: {error.message}")
-
-
-def role_lacks_rule(refused: RoleLacksRule) -> Waiting:
-    """What the operator may not do that it must, and how it comes to be allowed."""
-    return Waiting(
-        Reason.ROLE_LACKS_RULE,
-        f"the operator's role lacks a rule: {refused.message}: upgrade the chart, or apply its"
-        " access/served.yaml where you make roles yourself",
-    )
 
 
 def _cannot_grow(action: GrowClaim, claim: Object, refused: Refused) -> Waiting:

@@ -19,8 +19,8 @@ from stator_operator.pools.supervisor_client import (
     Members,
     SupervisorAddress,
     SupervisorAway,
+    SupervisorClient,
     SupervisorRefused,
-    Supervisors,
 )
 
 logger = logging.getLogger(__name__)
@@ -57,7 +57,7 @@ class Leaders:
     """
 
     def __init__(
-        self, client: Supervisors, on_change: Callable[[str, str], None] = lambda *_: None
+        self, client: SupervisorClient, on_change: Callable[[str, str], None] = lambda *_: None
     ) -> None:
         self._client = client
         self._on_change = on_change

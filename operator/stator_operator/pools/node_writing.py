@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from http import HTTPStatus
 
+from stator_operator.pools.leaders import Leaders
 from stator_operator.pools.planning.actions import (
     DrainNode,
     GiveUpNode,
@@ -22,18 +23,17 @@ from stator_operator.pools.supervisor_client import (
     SupervisorAddress,
     SupervisorAway,
     SupervisorRefused,
-    Supervisors,
     path_of,
 )
 
 
 async def request_node_change(
-    supervisors: Supervisors, address: SupervisorAddress | None, action: NodeAction
+    supervisors: Leaders, address: SupervisorAddress | None, action: NodeAction
 ) -> Waiting | None:
     """Ask for it. The reason why it is not done, if it is not."""
+    method, members, text = _request(action)
     if address is None:
-        return Waiting(Reason.SUPERVISOR_AWAY, f"nobody can be asked: {_text(action)}")
-    method, members = _request(action)
+        return Waiting(Reason.SUPERVISOR_AWAY, f"nobody can be asked: {text}")
     try:
         await supervisors.ask(address, method, path_of("nodes", action.node_id), members)
     except SupervisorAway as error:
@@ -41,25 +41,16 @@ async def request_node_change(
     except SupervisorRefused as refused:
         if refused.status == HTTPStatus.NOT_FOUND:
             return None
-        return Waiting(Reason.SUPERVISOR_REFUSES, f"{_text(action)}: {refused.message}")
+        return Waiting(Reason.SUPERVISOR_REFUSES, f"{text}: {refused.message}")
     return None
 
 
-def _request(action: NodeAction) -> tuple[str, Members | None]:
-    match action:
-        case DrainNode():
-            return "PUT", {"drain": True}
-        case KeepNode():
-            return "PUT", {"drain": False}
-        case GiveUpNode():
-            return "DELETE", None
-
-
-def _text(action: NodeAction) -> str:
+def _request(action: NodeAction) -> tuple[str, Members | None, str]:
+    """The method, the members, and what it means for people."""
     match action:
         case DrainNode(node_id):
-            return f"node {node_id} is to be drained"
+            return "PUT", {"drain": True}, f"node {node_id} is to be drained"
         case KeepNode(node_id):
-            return f"node {node_id} is to be drained no longer"
+            return "PUT", {"drain": False}, f"node {node_id} is to be drained no longer"
         case GiveUpNode(node_id):
-            return f"node {node_id} is to be given up"
+            return "DELETE", None, f"node {node_id} is to be given up"

@@ -19,7 +19,7 @@ from stator_operator.certificates.supervisor_tls import (
 )
 from stator_operator.kubernetes.api import KubernetesApi
 from stator_operator.kubernetes.errors import Refused
-from stator_operator.kubernetes.kinds import Object
+from stator_operator.kubernetes.kinds import Object, has_labels, kind_and_name
 from stator_operator.kubernetes.work_queue import Key
 from stator_operator.objects.gateway_autoscaler import AUTOSCALER
 from stator_operator.pools.leaders import Leaders
@@ -76,30 +76,22 @@ class Observer:
         if body is None:
             self.supervisors.forget((key.namespace, key.name))
             return None
-        labels = f"{naming.NAME_LABEL}=stator,{naming.POOL_LABEL}={key.name}"
+        labels = naming.selector_text(naming.pool_selector(key.name))
         lists = await asyncio.gather(
             *(self.api.items(kind, key.namespace, labels) for kind in CHILD_KINDS)
         )
-        children = {
-            (each["kind"], each["metadata"]["name"]): each for listed in lists for each in listed
-        }
+        children = {kind_and_name(each): each for listed in lists for each in listed}
         zones = body["spec"].get("zones", ())
         sets = [("StatefulSet", naming.stateful_set_name(key.name, zone)) for zone in zones]
         children |= await self.named(key.namespace, sets, children)
         children |= await self._autoscaler(key, body)
-        names = [("Secret", name) for name in secret_names(body)]
-        found = await self.named(key.namespace, names, {})
-        secrets = {name: each for (_, name), each in found.items()}
+        secrets = await self._secrets(key.namespace, secret_names(body))
         account = body["spec"].get("serviceAccountName")
         is_missing = bool(account) and not await self.api.get(
             "ServiceAccount", key.namespace, account
         )
-        wanted = naming.selector(key.name, naming.SUPERVISOR).items()
-        pods = [
-            each
-            for (kind, _), each in children.items()
-            if kind == "Pod" and wanted <= each["metadata"]["labels"].items()
-        ]
+        wanted = naming.selector(key.name, naming.SUPERVISOR)
+        pods = [it for it in children.values() if it["kind"] == "Pod" and has_labels(it, wanted)]
         supervisor = await self._leader(key.namespace, key.name, pods, secrets)
         facts = await self._facts(supervisor)
         if supervisor is not None and not self.supervisors.leads(supervisor):  # not any more
@@ -141,18 +133,23 @@ class Observer:
 
     async def supervisor(self, namespace: str, pool: str) -> SupervisorAddress | None:
         """Where a pool's leading supervisor answers; None: none does. Raises ApiError."""
-        labels = naming.selector_text(naming.selector(pool, naming.SUPERVISOR))
-        return await self._leader(
-            namespace, pool, await self.api.items("Pod", namespace, labels), {}
-        )
+        pods = await self.pods(namespace, naming.selector(pool, naming.SUPERVISOR))
+        return await self._leader(namespace, pool, pods, {})
+
+    async def pods(self, namespace: str, labels: dict[str, str]) -> list[Object]:
+        """Raises ApiError."""
+        return await self.api.items("Pod", namespace, naming.selector_text(labels))
+
+    async def _secrets(self, namespace: str, names: Iterable[str]) -> dict[str, Object]:
+        found = await self.named(namespace, [("Secret", name) for name in names], {})
+        return {name: each for (_, name), each in found.items()}
 
     async def _leader(
         self, namespace: str, pool: str, pods: list[Object], secrets: dict[str, Object]
     ) -> SupervisorAddress | None:
         """Which of these pods to ask, and what is to be shown to it. Raises ApiError."""
         names = {name for each in pods if (name := identity_secret_name(each))} - set(secrets)
-        read = await self.named(namespace, [("Secret", name) for name in names], {})
-        secrets = secrets | {name: each for (_, name), each in read.items()}
+        secrets = secrets | await self._secrets(namespace, names)
         addresses = [address for each in pods if (address := _address(each, secrets))]
         return await self.supervisors.find((namespace, pool), addresses)
 

@@ -16,7 +16,13 @@ from typing import Any
 from stator_core.problems import PartProblem
 from stator_operator import naming
 from stator_operator.kubernetes.conditions import conditions_of, is_true
-from stator_operator.kubernetes.kinds import Object, is_ending
+from stator_operator.kubernetes.kinds import (
+    Object,
+    controller,
+    has_labels,
+    is_ending,
+    kind_and_name,
+)
 from stator_operator.objects.gateway_autoscaler import AUTOSCALER
 from stator_operator.objects.stateful_set import DATA
 from stator_operator.pools.observation import (
@@ -43,20 +49,23 @@ REVISION_LABEL = "controller-revision-hash"  # Kubernetes' own, on a StatefulSet
 
 def observed_pool(
     pool: Pool,
-    workloads: Collection[Object],
-    pods: Collection[Object],
-    claims: Collection[Object],
+    objects: Collection[Object],
     facts: dict[str, Any] | None,
     whole_seconds: float,
     now: datetime,
     leader: str | None = None,
 ) -> ObservedPool:
-    """What is there. `workloads`: with the StatefulSets under its zones' names, whosever they are.
+    """What is there. `objects`: with the StatefulSets under its zones' names, whosever they are.
 
     `now`: the time of day, as the API's times are. `leader`: the pod that was asked for `facts`.
     """
-    sets = [each for each in workloads if each["kind"] == "StatefulSet"]
-    own_facts = facts if facts is not None and facts.get("cluster_id") == pool.cluster_id else None
+    sets, pods, claims = (
+        [each for each in objects if each["kind"] == kind]
+        for kind in ("StatefulSet", "Pod", "PersistentVolumeClaim")
+    )
+    own_facts = _own_facts(pool, facts)
+    gateway = naming.selector(pool.name, naming.GATEWAY)
+    gateways = [each for each in pods if has_labels(each, gateway)]
     by_zone = {
         zone: found
         for zone in pool.zones
@@ -65,8 +74,8 @@ def observed_pool(
     }
     of_gateways = {
         each["kind"]: each
-        for each in workloads
-        if each["metadata"]["name"] == naming.gateway_name(pool.name) and _is_gateway(pool, each)
+        for each in objects
+        if each["metadata"]["name"] == naming.gateway_name(pool.name) and has_labels(each, gateway)
     }
     unsettled = any(not is_current(found) for found in by_zone.values())
     return ObservedPool(
@@ -79,29 +88,29 @@ def observed_pool(
         claims=tuple(_observed_claim(each) for each in claims if _is_storage(pool, each)),
         lacking=None if unsettled else lacking_of(pool, facts),
         whole_seconds=whole_seconds,
-        nodes=_nodes(pool, facts),
+        nodes=None if own_facts is None else tuple(map(_node, own_facts["nodes"])),
         supervisors=replace(
-            _supervisors(pool, (*workloads, *pods, *claims), now),
+            _supervisors(pool, objects, now),
             leader=None if own_facts is None else leader,
             epoch=(own_facts or {}).get("control", {}).get("epoch"),
         ),
-        gateways=sum(
-            _observed_pod(each, None, now).serves for each in pods if _is_gateway(pool, each)
-        ),
-        gateway_obstacle=min(
-            filter(None, (_gateway_obstacle(each) for each in pods if _is_gateway(pool, each))),
-            default="",
-        ),
+        gateways=sum(_observed_pod(each, None, now).serves for each in gateways),
+        gateway_obstacle=min(filter(None, map(_gateway_obstacle, gateways)), default=""),
         linked_gateways=None if facts is None else facts.get("gateways"),
         archive=_archive(facts["archive"]) if facts and "archive" in facts else None,
         keys=_keys(facts["encryption"]) if facts and "encryption" in facts else None,
         gateway_replicas=of_gateways.get("Deployment", {}).get("spec", {}).get("replicas", 0),
         autoscaler=_autoscaler(pool, of_gateways.get(AUTOSCALER)),
         moving=0 if own_facts is None else own_facts.get("moving", 0),
-        policies=tuple(_policies(pool, workloads)),
+        policies=tuple(_policies(pool, objects)),
         leaderless=None if own_facts is None else own_facts["partitions"].get("leaderless"),
         problems=_problems(own_facts or {}),
     )
+
+
+def _own_facts(pool: Pool, facts: dict[str, Any] | None) -> dict[str, Any] | None:
+    """The facts, unless they come from a supervisor of another cluster."""
+    return facts if facts is not None and facts.get("cluster_id") == pool.cluster_id else None
 
 
 def _problems(facts: dict[str, Any]) -> tuple[PartProblem, ...] | None:
@@ -144,29 +153,23 @@ def _keys(said: dict[str, list[str]]) -> ObservedKeys:
     return ObservedKeys(tuple(said["away"]), tuple(said["left"]), tuple(said["versions"]))
 
 
-def _nodes(pool: Pool, facts: dict[str, Any] | None) -> tuple[ObservedNode, ...] | None:
-    """The storage nodes; None where no supervisor of this cluster says."""
-    if facts is None or facts.get("cluster_id") != pool.cluster_id:
-        return None
-    return tuple(
-        ObservedNode(
-            node_id=each["node_id"],
-            pod=each["pod"],
-            zone=each["zone"],
-            is_heard=each["state"] in REPORTING_STATES,
-            is_draining=each["draining"],
-            is_given_up=each["given_up"],
-            replicas=max(each["replicas"], each["named"]),
-            needed=each["needed"],
-            used_bytes=each["size_bytes"],
-            free_bytes=each["free_bytes"],
-            disk_bytes=each.get("disk_bytes", 0),
-            cores=each.get("cores"),
-            operations_per_second=each.get("operations_per_second", 0.0),
-            folder_bytes=each.get("folder_bytes", 0),
-            disk_id=each.get("disk_id", ""),
-        )
-        for each in facts["nodes"]
+def _node(said: dict[str, Any]) -> ObservedNode:
+    return ObservedNode(
+        node_id=said["node_id"],
+        pod=said["pod"],
+        zone=said["zone"],
+        is_heard=said["state"] in REPORTING_STATES,
+        is_draining=said["draining"],
+        is_given_up=said["given_up"],
+        replicas=max(said["replicas"], said["named"]),
+        needed=said["needed"],
+        used_bytes=said["size_bytes"],
+        free_bytes=said["free_bytes"],
+        disk_bytes=said.get("disk_bytes", 0),
+        cores=said.get("cores"),
+        operations_per_second=said.get("operations_per_second", 0.0),
+        folder_bytes=said.get("folder_bytes", 0),
+        disk_id=said.get("disk_id", ""),
     )
 
 
@@ -187,10 +190,8 @@ def with_new_templates(
 
 def lacking_of(pool: Pool, facts: dict[str, Any] | None) -> int | None:
     """How many partitions lack a replica; None where no supervisor of this cluster says."""
-    if facts is None or facts.get("cluster_id") != pool.cluster_id:
-        return None
-    lacking: int = facts["partitions"]["lacking"]
-    return lacking
+    own_facts = _own_facts(pool, facts)
+    return None if own_facts is None else int(own_facts["partitions"]["lacking"])
 
 
 def found_cluster_id(pool_name: str, objects: Iterable[Object]) -> str | None:
@@ -202,18 +203,6 @@ def found_cluster_id(pool_name: str, objects: Iterable[Object]) -> str | None:
         and naming.CLUSTER_ANNOTATION in each["metadata"].get("annotations", {})
     }
     return min(ids, default=None)
-
-
-def owner_uid(body: Object) -> str | None:
-    """The uid of the object whose child this is."""
-    owner = controller(body)
-    return None if owner is None else owner["uid"]
-
-
-def controller(body: Object) -> Object | None:
-    """The reference to the object whose child this is."""
-    owners: Iterable[Object] = body["metadata"].get("ownerReferences", ())
-    return next((each for each in owners if each.get("controller")), None)
 
 
 def is_same_owner(first: Object, second: Object) -> bool:
@@ -238,25 +227,18 @@ def _zone(body: Object) -> str:
 
 def _is_storage(pool: Pool, body: Object) -> bool:
     """Whether it is a pod of ours, or a pod's claim, by labels and name."""
-    labels = body["metadata"].get("labels", {})
-    wanted = naming.selector(pool.name, naming.STORAGE)
-    if any(labels.get(name) != value for name, value in wanted.items()):
+    if not has_labels(body, naming.selector(pool.name, naming.STORAGE)):
         return False
     full: str = body["metadata"]["name"]
     name, _, ordinal = full.removeprefix(f"{DATA}-").rpartition("-")
     return ordinal.isdecimal() and name == naming.stateful_set_name(pool.name, _zone(body))
 
 
-def _is_gateway(pool: Pool, pod: Object) -> bool:
-    labels: dict[str, str] = pod["metadata"].get("labels", {})
-    return naming.selector(pool.name, naming.GATEWAY).items() <= labels.items()
-
-
 def _observed_set(pool: Pool, zone: str, found: Object) -> ObservedSet:
-    labels = found["metadata"].get("labels", {})
     ours = {**naming.selector(pool.name, naming.STORAGE), naming.ZONE_LABEL: zone}
     owner = controller(found)
-    is_own = owner is not None and is_same_owner(owner, pool.owner())
+    if owner is not None and is_same_owner(owner, pool.owner()):
+        owner = pool.owner()  # It may have been an earlier pool of this name.
     templates = found["spec"].get("volumeClaimTemplates", ())
     sizes = [
         each["spec"]["resources"]["requests"]["storage"]
@@ -266,8 +248,8 @@ def _observed_set(pool: Pool, zone: str, found: Object) -> ObservedSet:
     return ObservedSet(
         zone=zone,
         uid=found["metadata"]["uid"],
-        owner_uid=pool.uid if is_own else owner_uid(found),
-        is_ours=all(labels.get(name) == value for name, value in ours.items()) and bool(sizes),
+        owner_uid=None if owner is None else owner["uid"],
+        is_ours=has_labels(found, ours) and bool(sizes),
         pods=found["spec"].get("replicas", 1),
         volume_size=sizes[0] if sizes else "0",
         is_ending=is_ending(found),
@@ -299,12 +281,8 @@ def _observed_pod(pod: Object, found: Object | None, now: datetime) -> ObservedP
 
 def _supervisors(pool: Pool, objects: Iterable[Object], now: datetime) -> ObservedSupervisors:
     """By labels and names. A supervisor has no data to keep anybody from: it is never fenced."""
-    wanted = naming.selector(pool.name, naming.SUPERVISOR).items()
-    own = {
-        (each["kind"], each["metadata"]["name"]): each
-        for each in objects
-        if wanted <= each["metadata"].get("labels", {}).items()
-    }
+    wanted = naming.selector(pool.name, naming.SUPERVISOR)
+    own = {kind_and_name(it): it for it in objects if has_labels(it, wanted)}
     pods = {
         name: replace(_observed_pod(each, None, now), is_fenced=False)
         for (kind, name), each in own.items()

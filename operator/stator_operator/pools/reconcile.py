@@ -15,15 +15,14 @@ from stator_core.times import time_text
 from stator_operator import naming
 from stator_operator.kubernetes.conditions import Condition, merged
 from stator_operator.kubernetes.errors import RoleLacksRule
-from stator_operator.kubernetes.kinds import Object, is_ending
+from stator_operator.kubernetes.kinds import Object, is_ending, kind_and_name
 from stator_operator.kubernetes.status_writing import StatusWriter
 from stator_operator.kubernetes.work_queue import Key
-from stator_operator.objects.gateway_autoscaler import AUTOSCALER
-from stator_operator.pools.apply import Writer, role_lacks_rule
+from stator_operator.pools.apply import Writer, write_refused
 from stator_operator.pools.health import HEALTHY
 from stator_operator.pools.observation import ObservedPod, ObservedPool
 from stator_operator.pools.observe import Observer, PoolObservation
-from stator_operator.pools.planning.actions import Apply, Draft, Plan, Reason, Waiting
+from stator_operator.pools.planning.actions import Apply, Create, Plan, Reason, Waiting
 from stator_operator.pools.planning.auto_scaling import Memory, Scaled, scale
 from stator_operator.pools.planning.ownership import separate
 from stator_operator.pools.planning.plan import plan
@@ -35,7 +34,7 @@ from stator_operator.pools.reading import (
     observed_pool,
     with_new_templates,
 )
-from stator_operator.pools.secrets import Create, SecretsPlan, certificate_end, plan_secrets
+from stator_operator.pools.secrets import certificate_end, plan_secrets
 from stator_operator.pools.status import pool_status
 from stator_operator.resources.storage_pool import PodSettings, Pool, pool_of
 
@@ -72,13 +71,15 @@ class PoolReconcile:
         try:
             found = await self.observer.pool(key)
         except RoleLacksRule as refused:
-            await self._say_role_lacks_rule(key, refused)
+            if (body := await self.observer.pool_itself(key)) is not None:
+                await self._say_not_accepted(body, write_refused(refused))
             raise
         if found is None:
             self.writer.applied.forget(key)
             self._memories.pop(key, None)
             self._lost_since.pop(key, None)
-            self._forget_metrics(key)
+            self.status_writer.metrics.said(key.kind, key.namespace, key.name, [])
+            self.status_writer.metrics.certificate_ends(key.namespace, key.name, None)
             return None
         if is_ending(found.body):
             return None  # Kubernetes deletes its children; nothing of ours has to be done before.
@@ -87,14 +88,7 @@ class PoolReconcile:
         pool = self._pool(found)
         observed = observed_pool(
             pool,
-            [
-                *found.of_kind("StatefulSet"),
-                *found.of_kind("Deployment"),
-                *found.of_kind(AUTOSCALER),
-                *found.of_kind("NetworkPolicy"),
-            ],
-            found.of_kind("Pod"),
-            found.of_kind("PersistentVolumeClaim"),
+            found.children.values(),
             found.facts,
             self._whole_seconds(pool, found),
             self.wall(),
@@ -137,12 +131,6 @@ class PoolReconcile:
         announced = replace(record.last, is_announced=True)
         return replace(scaled, record=replace(scaled.record, last=announced))
 
-    async def _say_role_lacks_rule(self, key: Key, refused: RoleLacksRule) -> None:
-        """What the operator may not see, as far as it may say so: nothing else can be said now."""
-        body = await self.observer.pool_itself(key)
-        if body is not None:
-            await self._say_not_accepted(body, role_lacks_rule(refused))
-
     async def _choose_zones(self, found: PoolObservation) -> float:
         """Write them into the spec, where they then stay whatever becomes of the nodes."""
         labels = (each["metadata"]["labels"] for each in found.of_kind("PersistentVolumeClaim"))
@@ -165,11 +153,6 @@ class PoolReconcile:
         said = merged((accepted,), conditions, body["metadata"]["generation"], now)
         others = [each for each in conditions if each["type"] != accepted.type]
         await self.status_writer.write(body, {**before, "conditions": [*said, *others]})
-
-    def _forget_metrics(self, key: Key) -> None:
-        metrics = self.status_writer.metrics
-        metrics.said(key.kind, key.namespace, key.name, [])
-        metrics.certificate_ends(key.namespace, key.name, None)
 
     def _pool(self, found: PoolObservation) -> Pool:
         carriers = (*found.of_kind("StatefulSet"), *found.of_kind("PersistentVolumeClaim"))
@@ -207,7 +190,7 @@ class PoolReconcile:
         return replace(observed, pods=tuple(map(as_seen, observed.pods)), supervisors=supervisors)
 
     async def _carry_out(
-        self, key: Key, wanted: Plan, secrets: SecretsPlan, found: PoolObservation
+        self, key: Key, wanted: Plan, secrets: Plan, found: PoolObservation
     ) -> tuple[Plan, set[tuple[str, str]]]:
         """Do it, Secrets first: pods wait for them.
 
@@ -215,28 +198,22 @@ class PoolReconcile:
         """
         actions = (*secrets.actions, *wanted.actions)
         known = found.children | {("Secret", name): each for name, each in found.secrets.items()}
-        names = [
-            (each.body["kind"], each.body["metadata"]["name"])
-            for each in actions
-            if isinstance(each, Apply)
-        ]
+        names = [kind_and_name(each.body) for each in actions if isinstance(each, Apply)]
         present = known | await self.observer.named(key.namespace, names, known)
-        allowed, taken = separate(actions, present)
-        outcome = await self.writer.carry_out(key, allowed, present, found.supervisor)
+        allowed = separate(actions, present)
+        outcome = await self.writer.carry_out(key, allowed.actions, present, found.supervisor)
         done = tuple(each for each in outcome.done if not isinstance(each, Create))
-        waiting = (*secrets.waiting, *wanted.waiting, *taken, *outcome.waiting)
-        return replace(wanted, actions=done, waiting=waiting), outcome.retemplated
+        waiting = (*secrets.waiting, *wanted.waiting, *allowed.waiting, *outcome.waiting)
+        return Plan(done, waiting), outcome.retemplated
 
 
 def _without_account(pool: Pool) -> Plan:
     """Nothing is changed: a pod that was stopped would not come back."""
-    draft = Draft()
-    draft.wait(
-        Reason.SERVICE_ACCOUNT_MISSING,
+    text = (
         f"namespace {pool.namespace} has no ServiceAccount {pool.service_account}: make it, or"
-        " change spec.serviceAccountName",
+        " change spec.serviceAccountName"
     )
-    return draft.plan()
+    return Plan(waiting=(Waiting(Reason.SERVICE_ACCOUNT_MISSING, text),))
 
 
 def _is_under_way(done: Plan, status: dict[str, object]) -> bool:

@@ -18,14 +18,14 @@ from __future__ import annotations
 import base64
 import binascii
 import secrets
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
 
 from stator_operator import naming
 from stator_operator.certificates import x509 as certificates
 from stator_operator.certificates.x509 import KeyPair, Unreadable
-from stator_operator.kubernetes.kinds import Object
+from stator_operator.kubernetes.kinds import Object, has_labels
 from stator_operator.objects.cert_manager import cert_manager_certificate
 from stator_operator.objects.secrets import (
     ACCESS_KEYS_KEY,
@@ -36,7 +36,15 @@ from stator_operator.objects.secrets import (
     tls_secret,
 )
 from stator_operator.pools.observation import ObservedClaim
-from stator_operator.pools.planning.actions import Apply, NotePoolKey, Reason, Waiting
+from stator_operator.pools.planning.actions import (
+    Apply,
+    Create,
+    NotePoolKey,
+    Plan,
+    Reason,
+    Waiting,
+    taken_text,
+)
 from stator_operator.resources.certificate_plan import (
     AddAuthority,
     ForgetAuthorities,
@@ -60,40 +68,24 @@ _SECRET_BYTES = 30  # 40 characters, as AWS' have
 _POOL_KEY_BYTES = 32
 
 
-@dataclass(frozen=True, slots=True)
-class Create:
-    """Make an object, unless there is one of that name by now: that is then left as it is."""
-
-    body: Object
-
-
-@dataclass(frozen=True, slots=True)
-class SecretsPlan:
-    """What to do now, and why not more."""
-
-    actions: tuple[Apply | Create | NotePoolKey, ...] = ()
-    waiting: tuple[Waiting, ...] = ()
-
-
 def plan_secrets(
     pool: Pool, found: dict[str, Object], now: float, claims: Sequence[ObservedClaim] = ()
-) -> SecretsPlan:
+) -> Plan:
     """What the pool's Secrets need. `found`: those that there are, by name; `now`: epoch s."""
-    actions: list[Apply | Create] = []
-    waiting: list[Waiting] = []
-    _plan_access_keys(pool, found, actions, waiting)
-    waiting.extend(_missing_at_gateways(pool, found))
-    if pool.tls.issued_by == "CertManager":
-        actions.append(Apply(cert_manager_certificate(pool)))
-        waiting.extend(_awaited(pool, found.get(naming.tls_secret_name(pool.name))))
-    elif pool.tls.issued_by == "Operator":
-        taken = _taken(pool, found)
-        if taken is None:
-            _plan_certificates(pool, found, now, actions)
-        else:
-            waiting.append(taken)
     key = _plan_pool_key(pool, found.get(naming.pool_key_secret_name(pool.name)), claims)
-    return SecretsPlan((*actions, *key.actions), (*key.waiting, *waiting))
+    plan = Plan(waiting=key.waiting)
+    _plan_access_keys(pool, found, plan)
+    _check_gateway_certificate(pool, found, plan)
+    if pool.tls.issued_by == "CertManager":
+        plan.do(Apply(cert_manager_certificate(pool)))
+        _await_cert_manager(pool, found, plan)
+    elif pool.tls.issued_by == "Operator":
+        if (taken := _taken_name(pool, found)) is None:
+            _plan_certificates(pool, found, now, plan)
+        else:
+            plan.wait(Reason.SECRET_TAKEN, taken_text("Secret", taken))
+    plan.do(*key.actions)
+    return plan
 
 
 def own_secret_names(pool: str) -> tuple[str, ...]:
@@ -115,9 +107,9 @@ def secret_names(body: Object) -> tuple[str, ...]:
 
 def certificate_end(pool: str, found: dict[str, Object]) -> float | None:
     """When the certificate that pods have ends (epoch seconds); None: none can be read."""
-    secret = found.get(naming.tls_secret_name(pool))
+    data = _data(found.get(naming.tls_secret_name(pool)))
     try:
-        return None if secret is None else certificates.end_of(_data(secret).get("tls.crt", b""))
+        return certificates.end_of(data.get("tls.crt", b""))
     except Unreadable:
         return None
 
@@ -136,109 +128,99 @@ def _has_lines(text: bytes) -> bool:
     return any(line.strip()[:1] not in (b"", b"#") for line in text.splitlines())
 
 
-def _plan_access_keys(
-    pool: Pool,
-    found: dict[str, Object],
-    actions: list[Apply | Create],
-    waiting: list[Waiting],
-) -> None:
+def _plan_access_keys(pool: Pool, found: dict[str, Object], plan: Plan) -> None:
     name = naming.access_keys_secret_name(pool.name)
     present = found.get(name)
     if present is None:
         text = f"# The first administrator's key of pool {pool.name}.\n{new_access_key()}"
-        actions.append(Create(access_keys_secret(pool, text)))
+        plan.do(Create(access_keys_secret(pool, text)))
     elif not _has_lines(_data(present).get(ACCESS_KEYS_KEY, b"")):
-        waiting.append(
-            Waiting(
-                Reason.ACCESS_KEYS_MISSING,
-                f"Secret {name} has no key in `{ACCESS_KEYS_KEY}`, so gateways cannot start: put"
-                " lines of `access_key_id secret_access_key` there, or delete it to get a new key",
-            )
+        plan.wait(
+            Reason.ACCESS_KEYS_MISSING,
+            f"Secret {name} has no key in `{ACCESS_KEYS_KEY}`, so gateways cannot start: put"
+            " lines of `access_key_id secret_access_key` there, or delete it to get a new key",
         )
 
 
 # ----------------------------------------------------------------------------------- the pool key
 
 
-def _plan_pool_key(
-    pool: Pool, secret: Object | None, claims: Sequence[ObservedClaim]
-) -> SecretsPlan:
+def _plan_pool_key(pool: Pool, secret: Object | None, claims: Sequence[ObservedClaim]) -> Plan:
     """That a pool had one is noted on its claims, which last as long as what it has sealed."""
     name = naming.pool_key_secret_name(pool.name)
     if secret is None and not any(each.notes_pool_key for each in claims):
         key = base64.b64encode(secrets.token_bytes(_POOL_KEY_BYTES))
-        return SecretsPlan((Create(pool_key_secret(pool, key + b"\n")),))
-    if secret is None or not _has_lines(_data(secret).get(POOL_KEY_ENTRY, b"")):
+        return Plan((Create(pool_key_secret(pool, key + b"\n")),))
+    if not _has_lines(_data(secret).get(POOL_KEY_ENTRY, b"")):
         text = (
             f"Secret {name} is not there or has no key in `{POOL_KEY_ENTRY}`, so no gateway or"
             " supervisor can start, and no other key is made: put it back from your copy. If it is"
             " gone for good, put a new one there (`openssl rand -base64 32`), and the supervisors'"
             " log says how to give up the users, roles, keys and policies that the old one sealed"
         )
-        return SecretsPlan(waiting=(Waiting(Reason.POOL_KEY_MISSING, text),))
+        return Plan(waiting=(Waiting(Reason.POOL_KEY_MISSING, text),))
     unnoted = [each for each in claims if not each.notes_pool_key]
-    return SecretsPlan(tuple(NotePoolKey(each.name, each.uid, name) for each in unnoted))
+    return Plan(tuple(NotePoolKey(each.name, each.uid, name) for each in unnoted))
 
 
 # ----------------------------------------------------------------------------------- certificates
 
 
-def _missing_at_gateways(pool: Pool, found: dict[str, Object]) -> Iterator[Waiting]:
+def _check_gateway_certificate(pool: Pool, found: dict[str, Object], plan: Plan) -> None:
     """The certificate that clients are to be shown, where a person has to bring it."""
     name = pool.gateway_tls_secret
     if name is None or name == naming.tls_secret_name(pool.name):
         return
-    secret = found.get(name)
-    data = {} if secret is None else _data(secret)
+    data = _data(found.get(name))
     if not (data.get("tls.crt") and data.get("tls.key")):
-        yield Waiting(
+        plan.wait(
             Reason.GATEWAY_CERTIFICATE_MISSING,
             f"Secret {name}, which spec.gateway.tlsSecretName names, is not there or has no tls.crt"
             " and tls.key: gateways that run go on as they were, others cannot start",
         )
 
 
-def _awaited(pool: Pool, secret: Object | None) -> Iterator[Waiting]:
+def _await_cert_manager(pool: Pool, found: dict[str, Object], plan: Plan) -> None:
     """What is still to come from cert-manager, or never will."""
     name = naming.tls_secret_name(pool.name)
-    if secret is None or not _data(secret).get("tls.crt"):
-        yield Waiting(
+    data = _data(found.get(name))
+    if not data.get("tls.crt"):
+        plan.wait(
             Reason.CERTIFICATE_AWAITED,
             f"pods wait for Secret {name}, which cert-manager has not written yet:"
             f" `kubectl describe certificate {name}` says why",
         )
-    elif not _data(secret).get("ca.crt"):
-        yield Waiting(
+    elif not data.get("ca.crt"):
+        plan.wait(
             Reason.ISSUER_UNUSABLE,
             f"Secret {name} has no ca.crt, so pods do not know whom to trust: name an issuer in"
             " spec.tls.issuer that gives one, such as a CA issuer",
         )
 
 
-def _taken(pool: Pool, found: dict[str, Object]) -> Waiting | None:
-    """Why the Secrets of certificates cannot be written: somebody has one of their names."""
-    for name in own_secret_names(pool.name)[:2]:
-        labels = found.get(name, {}).get("metadata", {}).get("labels") or {}
-        if name in found and labels.get(naming.POOL_LABEL) != pool.name:
-            return Waiting(
-                Reason.SECRET_TAKEN,
-                f"Secret {name} belongs to somebody else and is left alone: rename this pool, or"
-                " delete the Secret",
-            )
-    return None
+def _taken_name(pool: Pool, found: dict[str, Object]) -> str | None:
+    """The name of a Secret for certificates that somebody else has, so that none is written."""
+    ours = {naming.POOL_LABEL: pool.name}
+    names = own_secret_names(pool.name)[:2]
+    return next((it for it in names if it in found and not has_labels(found[it], ours)), None)
 
 
-def _plan_certificates(
-    pool: Pool, found: dict[str, Object], now: float, actions: list[Apply | Create]
-) -> None:
+def _plan_certificates(pool: Pool, found: dict[str, Object], now: float, plan: Plan) -> None:
     """Take every step that is due now."""
     kept = _kept(found.get(naming.authority_secret_name(pool.name)))
     given = _given(found.get(naming.tls_secret_name(pool.name)))
-    wanted = wanted_certificates(pool)
+    wanted = Wanted(
+        lifetime_seconds=pool.tls.lifetime_seconds,
+        spread_seconds=pool.settings.secret_spread_seconds,
+        names=pool.certificate_names,
+        rotation=pool.annotations.get(ROTATE_ANNOTATION, ""),
+    )
     made: dict[str, Object] = {}
     # A step leads to the next one at most this often before pods must have seen something.
     for _ in range(4):
-        observed = _observed(kept, given)
+        authorities = tuple(map(certificates.read_authority, kept.pairs.values()))
+        certificate = None if given is None else given.observed()
+        observed = ObservedCertificates(authorities, certificate, kept.rotation)
         step = next_step(wanted, observed, now)
         if step is None:
             break
@@ -250,17 +232,7 @@ def _plan_certificates(
             body = tls_secret(pool, given.data(), {CHANGED_ANNOTATION: _text(given.changed_at)})
         made[body["metadata"]["name"]] = body
     # The keys of authorities first: whoever stops in between must not lose one that has signed.
-    actions.extend(Apply(made[name]) for name in own_secret_names(pool.name) if name in made)
-
-
-def wanted_certificates(pool: Pool) -> Wanted:
-    """What the pool's spec and annotations want of certificates."""
-    return Wanted(
-        lifetime_seconds=pool.tls.lifetime_seconds,
-        spread_seconds=pool.settings.secret_spread_seconds,
-        names=pool.certificate_names,
-        rotation=pool.annotations.get(ROTATE_ANNOTATION, ""),
-    )
+    plan.do(*(Apply(made[name]) for name in own_secret_names(pool.name) if name in made))
 
 
 @dataclass(frozen=True, slots=True)
@@ -292,14 +264,6 @@ class _Given:
     def observed(self) -> ObservedCertificate:
         bundle = b"".join(self.trusted.values())
         return certificates.read_certificate(self.pair, bundle, self.changed_at)
-
-
-def _observed(kept: _Kept, given: _Given | None) -> ObservedCertificates:
-    return ObservedCertificates(
-        tuple(certificates.read_authority(pair) for pair in kept.pairs.values()),
-        None if given is None else given.observed(),
-        kept.rotation,
-    )
 
 
 def _carried_out(
@@ -365,9 +329,9 @@ def _given(secret: Object | None) -> _Given | None:
     return given
 
 
-def _data(secret: Object) -> dict[str, bytes]:
+def _data(secret: Object | None) -> dict[str, bytes]:
     result = {}
-    for name, text in (secret.get("data") or {}).items():
+    for name, text in ((secret or {}).get("data") or {}).items():
         try:
             result[name] = base64.b64decode(text, validate=True)
         except (binascii.Error, ValueError):

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from stator_operator import naming
-from stator_operator.kubernetes.conditions import Condition, merged
+from stator_operator.kubernetes.conditions import Condition, is_true, merged
 from stator_operator.kubernetes.kinds import Object
 from stator_operator.pools.encryption import encryption_conditions
 from stator_operator.pools.health import health_conditions
@@ -23,8 +23,8 @@ from stator_operator.pools.observation import (
 from stator_operator.pools.planning.actions import (
     ASKED_FOR,
     PASSING,
+    Delete,
     DeleteClaim,
-    DeleteSet,
     GrowClaim,
     MarkClaim,
     OrphanSet,
@@ -66,12 +66,11 @@ def pool_status(
         *health_conditions(pool, observed, before),
     )
     zones = [_zone(pool, observed, zone) for zone in pool.zones]
-    selector = naming.selector(pool.name, naming.STORAGE)
     status: Object = {
         "observedGeneration": pool.generation,
         "clusterId": pool.cluster_id,
         "podsPerZone": min(zone["pods"] for zone in zones),
-        "selector": ",".join(f"{name}={value}" for name, value in sorted(selector.items())),
+        "selector": naming.storage_selector_text(pool.name),
         "pods": len(observed.pods),
         "readyPods": sum(each["readyPods"] for each in zones),
         "zones": zones,
@@ -94,7 +93,7 @@ def _zone(pool: Pool, observed: ObservedPool, zone: str) -> Object:
         "name": zone,
         "statefulSet": naming.stateful_set_name(pool.name, zone),
         "pods": len(pods),
-        "readyPods": sum(each.is_ready and not each.is_ending for each in pods),
+        "readyPods": sum(each.serves for each in pods),
         "updatedPods": sum(each.is_updated for each in pods),
     }
 
@@ -147,7 +146,7 @@ def _doing(
     """What is done at this moment, the most telling of it. `emptied`: claims that hold nothing."""
     for action in plan.actions:
         match action:
-            case DeleteSet(name):
+            case Delete("StatefulSet", name):
                 return Reason.RECORD_MOVES, f"StatefulSet {name} is needed no more"
             case DeleteClaim(name, uid) if (
                 supervisors.epoch and supervisors.claim and uid == supervisors.claim.uid
@@ -180,7 +179,7 @@ def _archiving(archive: Archive, observed: ObservedArchive | None) -> Condition:
     if observed.trouble is not None:
         reason, message = observed.trouble
         where = {
-            "KeyMissing": f"the entry `keys` of Secret {archive.keys_secret}",
+            "KeyMissing": f"the entry `keys` of Secret {archive['keysSecretName']}",
             "AccessRefused": "the Secret of spec.archive.credentialsSecretName",
         }.get(reason, "spec.archive")
         return Condition("Archiving", False, reason, f"{message} (see {where})")
@@ -220,9 +219,7 @@ def _ready(pool: Pool, observed: ObservedPool, before: Object) -> Condition:
             pods = [each for each in observed.pods if each.zone == zone]
             why = _why_not_started(pods) or _problem_of(pods, observed)
             return Condition("Ready", False, "PodsNotReady", text + why)
-    was_ready = any(
-        (each["type"], each["status"]) == ("Ready", "True") for each in before.get("conditions", ())
-    )
+    was_ready = is_true({"status": before}, "Ready")
     if observed.gateways < (1 if was_ready else pool.gateways):
         text = f"{observed.gateways} of {pool.gateways} gateways serve"
         cause = observed.gateway_obstacle and f"; {observed.gateway_obstacle}"

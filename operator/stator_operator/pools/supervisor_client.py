@@ -12,13 +12,13 @@ from __future__ import annotations
 import json
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Any, Protocol
+from typing import Any
 from urllib.parse import quote
 
 import aiohttp
 
 from stator_operator import naming
-from stator_operator.certificates.supervisor_tls import Contexts, Identity, IdentityRefused
+from stator_operator.certificates.supervisor_tls import Identity, IdentityRefused, context_of
 from stator_operator.kubernetes.kinds import Object, is_ending
 from stator_operator.objects.supervisor import OPERATOR_PORT
 
@@ -76,22 +76,6 @@ def path_of(collection: str, name: str) -> str:
     return f"/v1/{collection}/{quote(name, safe='')}"
 
 
-class Supervisors(Protocol):
-    """Whoever can ask a supervisor. Tests have one of their own."""
-
-    async def ask(
-        self,
-        address: SupervisorAddress,
-        method: str,
-        path: str,
-        members: Members | None = None,
-        *,
-        seconds: float = ANSWER_SECONDS_MAX,
-    ) -> Members:
-        """The answer. Raises SupervisorRefused and SupervisorAway."""
-        ...
-
-
 class SupervisorClient:
     """Asks by HTTP. Made and closed by `operator_process.py`.
 
@@ -101,7 +85,6 @@ class SupervisorClient:
     def __init__(self, may_write: Callable[[], bool] = lambda: True) -> None:
         self._may_write = may_write
         self._session = aiohttp.ClientSession(connector=aiohttp.TCPConnector(force_close=True))
-        self._contexts = Contexts()
 
     async def close(self) -> None:
         await self._session.close()
@@ -124,7 +107,7 @@ class SupervisorClient:
             raise SupervisorAway(f"{asked}: nothing was asked, another operator may be at work")
         scheme = "http" if address.identity is None else "https"
         try:
-            tls = True if address.identity is None else self._contexts.of(address.identity)
+            tls = True if address.identity is None else context_of(address.identity)
             async with self._session.request(
                 method,
                 f"{scheme}://{host}:{address.port}{path}",

@@ -6,15 +6,14 @@ from dataclasses import replace
 
 from stator_core.features.backups.requests.restore_all import OWNER_PATTERN
 from stator_core.features.backups.transfers.export_table import PREFIX_BYTES_MAX
-from stator_core.limits import TABLE_NAME_CHARACTERS_MAX, TABLE_NAME_CHARACTERS_MIN
 from stator_operator.naming import POOL_NAME_CHARACTERS_MAX
 from stator_operator.resources.custom_resource import Column, Resource, condition
 from stator_operator.resources.index_schema import (
-    GLOBAL_INDEXES,
     LOCAL_INDEXES,
-    NAME_PATTERN,
     PROVISIONED_THROUGHPUT,
     VECTOR_INDEXES,
+    global_indexes,
+    table_name,
 )
 from stator_operator.resources.schema import (
     Boolean,
@@ -34,12 +33,6 @@ HISTORY_MAX = 1_000
 ARN_CHARACTERS_MAX = 1_024
 
 
-def _table_name(description: str, *rules: Rule) -> Text:
-    return Text(
-        description, TABLE_NAME_CHARACTERS_MAX, TABLE_NAME_CHARACTERS_MIN, NAME_PATTERN, rules=rules
-    )
-
-
 def _time(description: str) -> Text:
     return Text(description, format="date-time")
 
@@ -48,7 +41,7 @@ def _status(fields: dict[str, Field]) -> Structure:
     return status_schema("How far it is.", fields)
 
 
-TABLE_NAME = _table_name("The tableName of a Table of this namespace.", unchangeable("tableName"))
+TABLE_NAME = table_name("The tableName of a Table of this namespace.", unchangeable("tableName"))
 _SCHEDULE: dict[str, Field] = {
     "tableName": TABLE_NAME,
     "schedule": Text("When, in cron's five fields: `0 3 * * *` is every day at three.", 256, 1),
@@ -201,7 +194,7 @@ _SOURCE = Structure(
     {
         "backup": object_name("A Backup of this namespace."),
         "backupArn": Text("A backup in the pool's store, of any cluster.", ARN_CHARACTERS_MAX, 1),
-        "tableName": _table_name("A table with point-in-time recovery, of any cluster."),
+        "tableName": table_name("A table with point-in-time recovery, of any cluster."),
         "time": _time("The moment of that table. Without it, the latest."),
         "tableId": Text("Its TableId, where the store has several tables of that name.", 64, 1),
     },
@@ -228,7 +221,7 @@ _OVERRIDES = Structure(
             LOCAL_INDEXES, description=_KEPT.format("local"), items_min=0
         ),
         "globalSecondaryIndexes": replace(
-            GLOBAL_INDEXES, description=_KEPT.format("global"), items_min=0
+            global_indexes({}), description=_KEPT.format("global"), items_min=0
         ),
         "vectorIndexes": replace(VECTOR_INDEXES, description=_KEPT.format("vector"), items_min=0),
     },
@@ -262,7 +255,7 @@ RESTORE = Resource(
                 "With `all`: which pool, of several in the store.", 32, 32, OWNER_PATTERN
             ),
             "source": _SOURCE,
-            "tableName": _table_name("The name of the new table."),
+            "tableName": table_name("The name of the new table."),
             "pool": pool_name("The StoragePool of the new tables. Its archive has the source."),
             "overrides": _OVERRIDES,
             "cancel": Boolean("Whether to give it up, and remove its unfinished table."),

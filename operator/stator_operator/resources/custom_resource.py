@@ -124,7 +124,11 @@ def condition(about: str, member: str) -> str:
     return f'.status.conditions[?(@.type=="{about}")].{member}'
 
 
+def owner_reference(kind: str, name: str, uid: str) -> dict[str, Any]:
+    """The entry of ownerReferences by which an object is deleted together with this one."""
+    return {"apiVersion": API_VERSION, "kind": kind, "name": name, "uid": uid}
+
+
 def controller_reference(kind: str, name: str, uid: str) -> dict[str, Any]:
     """The entry of ownerReferences that makes an object a child of this one."""
-    owner = {"apiVersion": API_VERSION, "kind": kind, "name": name, "uid": uid}
-    return owner | {"controller": True, "blockOwnerDeletion": True}
+    return owner_reference(kind, name, uid) | {"controller": True, "blockOwnerDeletion": True}

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import get_args
 
 from stator_core.limits import (
@@ -14,12 +15,15 @@ from stator_core.limits import (
     LOCAL_INDEXES_MAX,
     PROJECTED_ATTRIBUTES_PER_INDEX_MAX,
     TABLE_KEY_ATTRIBUTES_MAX,
+    TABLE_NAME_CHARACTERS_MAX,
+    TABLE_NAME_CHARACTERS_MIN,
     THROUGHPUT_UNITS_VALUE_MAX,
     VECTOR_DIMENSIONS_MAX,
     VECTOR_INDEXES_MAX,
 )
 from stator_core.model.tables.table import DistanceFunction
 from stator_operator.resources.schema import (
+    Field,
     Integer,
     ListOf,
     Rule,
@@ -67,6 +71,12 @@ _GLOBAL_KEY_RULES = (
 )
 
 
+def table_name(description: str, *rules: Rule) -> Text:
+    return Text(
+        description, TABLE_NAME_CHARACTERS_MAX, TABLE_NAME_CHARACTERS_MIN, NAME_PATTERN, rules=rules
+    )
+
+
 def key_schema(attributes_max: int, rules: tuple[Rule, ...], what: str) -> ListOf:
     """A key: its attributes in order. It cannot be changed."""
     return ListOf(
@@ -85,13 +95,9 @@ def key_schema(attributes_max: int, rules: tuple[Rule, ...], what: str) -> ListO
     )
 
 
-def _index_name() -> Text:
-    return Text(
-        "The name of the index.",
-        INDEX_NAME_CHARACTERS_MAX,
-        INDEX_NAME_CHARACTERS_MIN,
-        NAME_PATTERN,
-    )
+_INDEX_NAME = Text(
+    "The name of the index.", INDEX_NAME_CHARACTERS_MAX, INDEX_NAME_CHARACTERS_MIN, NAME_PATTERN
+)
 
 
 PROJECTION = Structure(
@@ -136,7 +142,7 @@ LOCAL_INDEXES = ListOf(
     Structure(
         "A local secondary index.",
         {
-            "indexName": _index_name(),
+            "indexName": _INDEX_NAME,
             "keySchema": key_schema(
                 TABLE_KEY_ATTRIBUTES_MAX,
                 (
@@ -155,24 +161,29 @@ LOCAL_INDEXES = ListOf(
     rules=(unchangeable("a local secondary index"),),
 )
 
-GLOBAL_INDEXES = ListOf(
-    "Global secondary indexes. They can be added and given up.",
-    Structure(
-        "A global secondary index.",
-        {
-            "indexName": _index_name(),
-            "keySchema": key_schema(
-                INDEX_KEY_ATTRIBUTES_MAX, _GLOBAL_KEY_RULES, "the key of an index"
-            ),
-            "projection": PROJECTION,
-            "provisionedThroughput": PROVISIONED_THROUGHPUT,
-        },
-        required=("indexName", "keySchema", "projection"),
-    ),
-    items_min=1,
-    items_max=GLOBAL_INDEXES_MAX,
-    keys=("indexName",),
-)
+
+def global_indexes(more: Mapping[str, Field]) -> ListOf:
+    """`more`: the fields that only a Table's indexes have, and not those of a Restore."""
+    return ListOf(
+        "Global secondary indexes. They can be added and given up.",
+        Structure(
+            "A global secondary index.",
+            {
+                "indexName": _INDEX_NAME,
+                "keySchema": key_schema(
+                    INDEX_KEY_ATTRIBUTES_MAX, _GLOBAL_KEY_RULES, "the key of an index"
+                ),
+                "projection": PROJECTION,
+                "provisionedThroughput": PROVISIONED_THROUGHPUT,
+                **more,
+            },
+            required=("indexName", "keySchema", "projection"),
+        ),
+        items_min=1,
+        items_max=GLOBAL_INDEXES_MAX,
+        keys=("indexName",),
+    )
+
 
 _SEARCH_SCHEMA = ListOf(
     "The attributes that a search may compare.",
@@ -215,7 +226,7 @@ VECTOR_INDEXES = ListOf(
     Structure(
         "A vector index.",
         {
-            "indexName": _index_name(),
+            "indexName": _INDEX_NAME,
             "vectorAttribute": Structure(
                 "The attribute with an item's vector, a list of numbers.",
                 {"attributeName": Text("Its name.", ATTRIBUTE_NAME_MAX, 1)},

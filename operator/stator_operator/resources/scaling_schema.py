@@ -5,8 +5,6 @@ A schedule's text and its time zone are validated by the supervisor, and shown i
 
 from __future__ import annotations
 
-from dataclasses import replace
-
 from stator_core.limits import (
     SCALING_TARGET_PERCENT_MAX,
     SCALING_TARGET_PERCENT_MIN,
@@ -86,12 +84,6 @@ AUTO_SCALING = Structure(
     " provisionedThroughput says, which then only shows them. With both named it may be left out.",
     {"read": _direction("read"), "write": _direction("write")},
 )
-
-
-def with_auto_scaling(indexes: ListOf) -> ListOf:
-    assert isinstance(indexes.items, Structure)
-    fields = {**indexes.items.fields, "autoScaling": AUTO_SCALING}
-    return replace(indexes, items=replace(indexes.items, fields=fields))
 
 
 def has_fitting_units(part: str) -> str:

@@ -1,13 +1,14 @@
 """Parses a StoragePool object into the typed `Pool` that planners take.
 
 In: the object as the API server gives it, which its schema has checked, and the operator's own
-settings. Out: `Pool`. Read by the builders in `objects/` and by `planning/plan.py`.
+settings. Out: `Pool`. Read by the builders in `objects/` and by `planning/plan.py`. Parts of the
+spec that are used as they stand keep their members' names, which the schema explains.
 """
 
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, NotRequired, TypedDict
 
 from stator_operator import naming
 from stator_operator.resources.certificate_plan import DAY_SECONDS
@@ -56,68 +57,69 @@ class Tls:
         return self.issued_by != "None"
 
 
-@dataclass(frozen=True, slots=True)
-class Archive:
+class Archive(TypedDict):
     """Where backups go, and the names of the Secrets for it."""
 
     url: str
-    keys_secret: str
-    credentials_secret: str | None
-    endpoint: str | None
-    region: str | None
+    keysSecretName: str
+    credentialsSecretName: NotRequired[str]
+    endpoint: NotRequired[str]
+    region: NotRequired[str]
 
 
-@dataclass(frozen=True, slots=True)
-class CaBundle:
+class CaBundle(TypedDict):
     """Where further authorities are: in this entry of either a ConfigMap or a Secret."""
 
-    config_map: str | None
-    secret: str | None
+    configMapName: NotRequired[str]
+    secretName: NotRequired[str]
     key: str
 
 
-@dataclass(frozen=True, slots=True)
-class Encryption:
+class Encryption(TypedDict, total=False):
     """Who wraps the volumes' data keys. At least one is named; with both, the KMS."""
 
-    keys_secret: str | None
-    kms_socket: str | None
-    old_kms_socket: str | None = None
+    keysSecretName: str
+    kmsSocketName: str
+    oldKmsSocketName: str
 
 
-@dataclass(frozen=True, slots=True)
-class Region:
-    """What the pool is to global tables. `service` is as the spec has it."""
+class Region(TypedDict):
+    """What the pool is to global tables."""
 
     name: str
-    tls_secret: str
+    tlsSecretName: str
     service: dict[str, Any]
 
 
-@dataclass(frozen=True, slots=True)
-class Telemetry:
-    """Where the pods push, and the share of requests that they trace. None: their own default."""
+class Telemetry(TypedDict):
+    """Where the pods push, and the share of requests that they trace."""
 
-    endpoint: str
-    trace_sample_ratio: float | None
+    otlpEndpoint: str
+    traceSampleRatio: NotRequired[float]
 
 
-@dataclass(frozen=True, slots=True)
-class Audit:
+class Audit(TypedDict, total=False):
     """What the gateways put on record. Without a `table`, on their standard output."""
 
-    table: str | None
-    data: tuple[str, ...]
-    tables: tuple[str, ...]
-    values: str | None
+    table: str
+    data: list[str]
+    dataTables: list[str]
+    values: str
 
 
-@dataclass(frozen=True, slots=True)
-class Kinesis:
+class Kinesis(TypedDict):
     """Where tables' destinations send."""
 
     endpoint: str
-    credentials_secret: str
+    credentialsSecretName: str
+
+
+class Function(TypedDict):
+    """What mappings and alarms may call. A queue or a topic has credentials."""
+
+    name: str
+    url: str
+    credentialsSecretName: NotRequired[str]
 
 
 @dataclass(frozen=True, slots=True)
@@ -184,8 +186,7 @@ class Pool:
     region: Region | None = None
     telemetry: Telemetry | None = None
     audit: Audit | None = None
-    functions: dict[str, str] = field(default_factory=dict)  # URLs by name
-    function_secrets: dict[str, str] = field(default_factory=dict)  # of queues and topics
+    functions: tuple[Function, ...] = ()
     kinesis: Kinesis | None = None
     prices_config_map: str | None = None
     service_account: str | None = None
@@ -217,6 +218,15 @@ class Pool:
     def owner(self) -> dict[str, Any]:
         """The reference by which its children are its own."""
         return controller_reference("StoragePool", self.name, self.uid)
+
+    def metadata(self, name: str, component: str) -> dict[str, Any]:
+        """The metadata of one of its children."""
+        return {
+            "name": name,
+            "namespace": self.namespace,
+            "labels": naming.labels(self.name, component),
+            "ownerReferences": [self.owner()],
+        }
 
 
 def pool_of(body: dict[str, Any], settings: PodSettings, found_cluster_id: str | None) -> Pool:
@@ -259,24 +269,19 @@ def pool_of(body: dict[str, Any], settings: PodSettings, found_cluster_id: str |
         ),
         enforces_capacity=spec.get("enforceCapacity", False),
         has_network_policies=spec.get("networkPolicy", {}).get("enabled", True),
-        archive=_archive(spec["archive"]) if "archive" in spec else None,
-        encryption=_encryption(spec["encryption"]) if "encryption" in spec else None,
-        telemetry=_telemetry(spec["telemetry"]) if "telemetry" in spec else None,
-        audit=_audit(spec["audit"]) if "audit" in spec else None,
-        region=_region(spec["region"]) if "region" in spec else None,
-        functions={each["name"]: each["url"] for each in spec.get("functions", ())},
-        function_secrets={
-            each["name"]: each["credentialsSecretName"]
-            for each in spec.get("functions", ())
-            if "credentialsSecretName" in each
-        },
-        kinesis=_kinesis(spec["kinesis"]) if "kinesis" in spec else None,
+        archive=spec.get("archive"),
+        encryption=spec.get("encryption"),
+        telemetry=spec.get("telemetry"),
+        audit=spec.get("audit"),
+        region=spec.get("region"),
+        functions=tuple(spec.get("functions", ())),
+        kinesis=spec.get("kinesis"),
         prices_config_map=spec.get("pricesConfigMapName"),
         service_account=spec.get("serviceAccountName"),
         pod_labels=spec.get("podLabels", {}),
         pod_annotations=spec.get("podAnnotations", {}),
         variables=tuple(spec.get("env", ())),
-        ca_bundle=_ca_bundle(spec["caBundle"]) if "caBundle" in spec else None,
+        ca_bundle=spec.get("caBundle"),
         ip_family_policy=spec.get("ipFamilyPolicy"),
         auto_scaling=_auto_scaling(spec) if "autoScaling" in spec else None,
         gateway_scaling=_gateway_scaling(gateway) if "autoScaling" in gateway else None,
@@ -309,46 +314,9 @@ def _target_cores(part: dict[str, Any]) -> float:
     return float(cores * part["autoScaling"]["targetCpuPercent"] / 100)
 
 
-def _archive(spec: dict[str, str]) -> Archive:
-    return Archive(
-        url=spec["url"],
-        keys_secret=spec["keysSecretName"],
-        credentials_secret=spec.get("credentialsSecretName"),
-        endpoint=spec.get("endpoint"),
-        region=spec.get("region"),
-    )
-
-
-def _ca_bundle(spec: dict[str, str]) -> CaBundle:
-    return CaBundle(spec.get("configMapName"), spec.get("secretName"), spec["key"])
-
-
-def _encryption(spec: dict[str, str]) -> Encryption:
-    return Encryption(
-        spec.get("keysSecretName"), spec.get("kmsSocketName"), spec.get("oldKmsSocketName")
-    )
-
-
-def _kinesis(spec: dict[str, str]) -> Kinesis:
-    return Kinesis(spec["endpoint"], spec["credentialsSecretName"])
-
-
-def _region(spec: dict[str, Any]) -> Region:
-    return Region(spec["name"], spec["tlsSecretName"], spec["service"])
-
-
-def audit_sink(table: str | None) -> str:
+def audit_sink(audit: Audit) -> str:
     """Where a pool's audit goes, as `--audit` says it."""
-    return "-" if table is None else f"table:{table}"
-
-
-def _audit(spec: dict[str, Any]) -> Audit:
-    data, tables = (tuple(sorted(spec.get(member, ()))) for member in ("data", "dataTables"))
-    return Audit(spec.get("table"), data, tables, spec.get("values"))
-
-
-def _telemetry(spec: dict[str, Any]) -> Telemetry:
-    return Telemetry(spec["otlpEndpoint"], spec.get("traceSampleRatio"))
+    return f"table:{audit['table']}" if "table" in audit else "-"
 
 
 def _tls(spec: dict[str, Any]) -> Tls:

@@ -16,8 +16,6 @@ from stator_core.limits import (
     INDEX_NAME_CHARACTERS_MAX,
     PROJECTED_ATTRIBUTES_PER_TABLE_MAX,
     TABLE_KEY_ATTRIBUTES_MAX,
-    TABLE_NAME_CHARACTERS_MAX,
-    TABLE_NAME_CHARACTERS_MIN,
     TAG_KEY_CHARACTERS_MAX,
     TAG_VALUE_CHARACTERS_MAX,
     TAGS_PER_RESOURCE_MAX,
@@ -30,21 +28,17 @@ from stator_operator.resources.custom_resource import Column, Resource, Scale, c
 from stator_operator.resources.index_schema import (
     ATTRIBUTE_NAME_MAX,
     DEFINITIONS_MAX,
-    GLOBAL_INDEXES,
     LOCAL_INDEXES,
-    NAME_PATTERN,
     PROVISIONED_THROUGHPUT,
     SIMPLE_KEY_RULES,
     VECTOR_INDEXES,
+    global_indexes,
     key_schema,
     named_count,
+    table_name,
     vector_count,
 )
-from stator_operator.resources.scaling_schema import (
-    AUTO_SCALING,
-    has_fitting_units,
-    with_auto_scaling,
-)
+from stator_operator.resources.scaling_schema import AUTO_SCALING, has_fitting_units
 from stator_operator.resources.schema import (
     Boolean,
     Integer,
@@ -57,7 +51,7 @@ from stator_operator.resources.schema import (
     stays_or_stays_away,
     unchangeable,
 )
-from stator_operator.resources.table_settings_schema import CAPS_RULES, SETTINGS, with_capacity
+from stator_operator.resources.table_settings_schema import CAPACITY, CAPS_RULES, SETTINGS
 
 STREAM = Structure(
     "The stream of changes.",
@@ -247,13 +241,7 @@ _PLACE_RULES = (
 SPEC = Structure(
     "The table that is wanted.",
     {
-        "tableName": Text(
-            "The table's name in DynamoDB's API.",
-            TABLE_NAME_CHARACTERS_MAX,
-            TABLE_NAME_CHARACTERS_MIN,
-            NAME_PATTERN,
-            rules=(unchangeable("tableName"),),
-        ),
+        "tableName": table_name("The table's name in DynamoDB's API.", unchangeable("tableName")),
         "pool": pool_name(
             "The StoragePool that the table lies in, of the same namespace.", unchangeable("pool")
         ),
@@ -278,7 +266,7 @@ SPEC = Structure(
         ),
         "keySchema": key_schema(TABLE_KEY_ATTRIBUTES_MAX, SIMPLE_KEY_RULES, "a table's key"),
         "localSecondaryIndexes": LOCAL_INDEXES,
-        "globalSecondaryIndexes": with_capacity(with_auto_scaling(GLOBAL_INDEXES)),
+        "globalSecondaryIndexes": global_indexes({"autoScaling": AUTO_SCALING, **CAPACITY}),
         "vectorIndexes": VECTOR_INDEXES,
         "billingMode": Text(
             "How capacity is counted.",

@@ -6,16 +6,14 @@ leaves it as clients have set it.
 
 from __future__ import annotations
 
-from dataclasses import replace
-
 from stator_core.requests.members.constraints import TABLE_CLASS
 from stator_operator.resources.index_schema import units_per_second
-from stator_operator.resources.schema import Boolean, Document, Field, ListOf, Rule, Structure, Text
+from stator_operator.resources.schema import Boolean, Document, Field, Rule, Structure, Text
 
 _STAYS = "Without it, what is set stays."
 
 
-_CAPACITY: dict[str, Field] = {
+CAPACITY: dict[str, Field] = {
     "onDemandThroughput": Structure(
         f"Caps, with the billing mode PAY_PER_REQUEST. An empty object removes them. {_STAYS}",
         {
@@ -33,7 +31,7 @@ _CAPACITY: dict[str, Field] = {
 }
 
 SETTINGS: dict[str, Field] = {
-    **_CAPACITY,
+    **CAPACITY,
     "tableClass": Text(f"The class, which decides its prices. {_STAYS}", values=tuple(TABLE_CLASS)),
     "sseSpecification": Structure(
         f"The key that encrypts it. {_STAYS}",
@@ -55,12 +53,6 @@ SETTINGS: dict[str, Field] = {
         f"The table's own policy, as YAML or as JSON text. An empty one removes it. {_STAYS}"
     ),
 }
-
-
-def with_capacity(indexes: ListOf) -> ListOf:
-    assert isinstance(indexes.items, Structure)
-    fields = {**indexes.items.fields, **_CAPACITY}
-    return replace(indexes, items=replace(indexes.items, fields=fields))
 
 
 def _has_no_caps(part: str) -> str:

@@ -9,13 +9,13 @@ changes the table. Invariant: a table name that any object of the namespace has 
 from __future__ import annotations
 
 import logging
+from contextlib import suppress
 from dataclasses import dataclass
 
-from stator_core.features.operator_api.specs.table_objects import spec_of_body, table_object_names
-from stator_operator.kubernetes.api import KubernetesApi
 from stator_operator.kubernetes.errors import Conflict
-from stator_operator.pools.supervisor_client import Members, Supervisors
-from stator_operator.tables.change_plan import table_body
+from stator_operator.pools.supervisor_client import Members
+from stator_operator.tables.change_handler import create_first
+from stator_operator.tables.change_plan import table_bodies
 from stator_operator.tables.object import owning_table
 from stator_operator.tables.observing import TableObserver
 
@@ -29,17 +29,15 @@ SCRATCH_PREFIX = "stator-rehearsal-"
 class TableAdoption:
     """What tables are adopted with."""
 
-    api: KubernetesApi
-    supervisors: Supervisors
     observer: TableObserver
 
     async def once(self, namespace: str, pool: str) -> float:
         """One round for a pool. Raises ApiError, SupervisorAway and SupervisorRefused."""
-        body = await self.api.get("StoragePool", namespace, pool)
+        body = await self.observer.api.get("StoragePool", namespace, pool)
         is_shared = body is not None and owning_table(body) is None
-        supervisor = await self.observer.observer.supervisor(namespace, pool)
+        supervisor = await self.observer.pools.supervisor(namespace, pool)
         if is_shared and supervisor is not None:
-            said = await self.supervisors.ask(supervisor, "GET", "/v1/tables?owner=nobody")
+            said = await self.observer.supervisors.ask(supervisor, "GET", "/v1/tables?owner=nobody")
             for entry in said["tables"]:
                 await self.adopt(namespace, pool, entry)
         return ROUND_SECONDS
@@ -53,11 +51,6 @@ class TableAdoption:
             return
         if await self.observer.objects(namespace, entry["name"]):
             return  # Its own reconcile looks after it.
-        spec = {**spec_of_body(entry["table"]), "pool": pool}
-        for name in dict.fromkeys(table_object_names(entry["name"])):
-            try:
-                await self.api.create(table_body(name, namespace, spec))
-            except Conflict:
-                continue
+        with suppress(Conflict):
+            await create_first(self.observer.api, table_bodies(entry["table"], namespace, pool))
             logger.info("table %s of pool %s/%s has an object", entry["name"], namespace, pool)
-            return

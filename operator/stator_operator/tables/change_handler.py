@@ -1,28 +1,25 @@
-"""Handles a client's change request: writes it into an object, then tells the supervisor.
+"""Long-polls a supervisor for its clients' changes of tables, and writes each into an object.
 
-In: change requests, from `change_listener.py`. Out: a Table made, changed or deleted, and the
-supervisor's permission that the client's own request may be carried out; or the error that the
-client gets. May be broken off anywhere and be called again for the same request. Objects are made
-and changed by their version and not by server-side apply: that cannot take away what somebody
-else's field manager has set, as an index that kubectl applied.
+In: change requests. Out: a Table made, changed or deleted, and the supervisor's permission that
+the client's own request may be carried out; or the error that the client gets. A request is
+received again until it was taken up or its client has given up, so this may be broken off anywhere.
+Objects are made and changed by their version and not by server-side apply: that cannot take away
+what somebody else's field manager has set, as an index that kubectl applied.
 """
 
 from __future__ import annotations
 
 import logging
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass
 
 from stator_operator.kubernetes.api import KubernetesApi
 from stator_operator.kubernetes.errors import Conflict, NotFound, Refused
 from stator_operator.kubernetes.kinds import Object
 from stator_operator.kubernetes.work_queue import Key
-from stator_operator.pools.supervisor_client import (
-    SupervisorAddress,
-    SupervisorRefused,
-    Supervisors,
-    path_of,
-)
+from stator_operator.pools.leaders import LeaderChanged
+from stator_operator.pools.supervisor_client import SupervisorAddress, SupervisorRefused, path_of
 from stator_operator.tables.change_plan import (
     ChangeRequest,
     DeleteBare,
@@ -38,94 +35,98 @@ from stator_operator.tables.observing import TableObserver
 
 logger = logging.getLogger(__name__)
 
+WAIT_SECONDS = 20
+ANSWER_SECONDS_MAX = WAIT_SECONDS + 10.0
+AWAY_SECONDS = 1.0
 CONFLICTS_MAX = 5
 
 
 @dataclass(frozen=True, slots=True)
-class RequestingPool:
-    """The pool whose client sent a change request."""
+class ChangeListener:
+    """Run by `each_pool.py`. `wake`: have a Table looked at."""
 
-    namespace: str
-    pool: str
-    supervisor: SupervisorAddress
-
-
-@dataclass(frozen=True, slots=True)
-class ChangeHandler:
-    """What asks are taken up with. `wake`: have a Table looked at."""
-
-    api: KubernetesApi
-    supervisors: Supervisors
     observer: TableObserver
     wake: Callable[[Key], None]
 
-    async def take_up(self, asker: RequestingPool, ask: ChangeRequest) -> None:
+    async def once(self, namespace: str, pool: str) -> float:
+        """Wait for requests and take them up in turn. The seconds until it is to be done again.
+
+        Raises ApiError, SupervisorAway and SupervisorRefused.
+        """
+        supervisor = await self.observer.pools.supervisor(namespace, pool)
+        if supervisor is None:
+            return AWAY_SECONDS
+        supervisors, path = self.observer.supervisors, f"/v1/asks?wait={WAIT_SECONDS}"
+        try:
+            said = await supervisors.ask(supervisor, "GET", path, seconds=ANSWER_SECONDS_MAX)
+        except LeaderChanged:
+            return 0.0
+        for ask in said["asks"]:
+            await _Change(self, supervisor, ask).take_up()
+        return 0.0
+
+
+class _Change:
+    """One request, of a client of this supervisor's pool."""
+
+    def __init__(
+        self, listener: ChangeListener, supervisor: SupervisorAddress, ask: ChangeRequest
+    ) -> None:
+        self._observer, self._api = listener.observer, listener.observer.api
+        self._wake, self._supervisor, self._ask = listener.wake, supervisor, ask
+        self._namespace, self._pool = supervisor.pool
+
+    async def take_up(self) -> None:
         """Raises ApiError and SupervisorAway: then it is to be taken up again."""
         try:
-            await self._take_up(asker, ask)
+            await self._take_up()
         except (Refused, SupervisorRefused) as refused:
             # No object can say it, or nobody may: a policy of the cluster, a quota, a schema.
-            await self._refuse(asker, ask, RefuseChange("ValidationException", refused.message))
+            await self._refuse("ValidationException", refused.message)
 
-    async def _take_up(self, asker: RequestingPool, ask: ChangeRequest) -> None:
+    async def _take_up(self) -> None:
+        operation, name = self._ask["operation"], self._ask["name"]
         for _ in range(CONFLICTS_MAX):
-            found = await self.observer.objects(asker.namespace, ask.table_name)
-            entry = await self.observer.entry(asker.supervisor, ask.table_name)
+            found = await self._observer.objects(self._namespace, name)
+            entry = await self._observer.entry(self._supervisor, name)
             owner = None if entry is None else entry.object_uid
-            decision = decide(ask, found, owner, asker.namespace, asker.pool)
-            logger.info(
-                "%s of table %s: %s", ask.operation, ask.table_name, type(decision).__name__
-            )
+            decision = decide(self._ask, found, owner, self._namespace, self._pool)
+            logger.info("%s of table %s: %s", operation, name, type(decision).__name__)
             try:
                 match decision:
-                    case RefuseChange():
-                        await self._refuse(asker, ask, decision)
+                    case RefuseChange(error, message):
+                        await self._refuse(error, message)
                     case DeleteBare(object_uid):
-                        await self._tell(asker, ask, "DELETE", {"uid": object_uid})
+                        await self._tell("DELETE", {"uid": object_uid})
                     case DeleteObject(body):
-                        await self._delete(asker, ask, body)
+                        await self._delete(body)
                     case ReleaseObject(body, patch):
-                        await self.api.merge_if_unchanged(body, patch)
+                        await self._api.merge_if_unchanged(body, patch)
                         continue
                     case MakeObject(bodies):
-                        bodies = await self._placed(asker, ask, bodies)
-                        await self._accept(asker, ask, await self._make(bodies), owner)
+                        made = await create_first(self._api, await self._placed(bodies))
+                        await self._accept(made, owner)
                     case PatchObject(body, patch):
-                        changed = (
-                            await self.api.merge_if_unchanged(body, {"spec": patch})
-                            if patch
-                            else body
-                        )
-                        await self._accept(asker, ask, changed, owner)
+                        if patch:
+                            body = await self._api.merge_if_unchanged(body, {"spec": patch})
+                        await self._accept(body, owner)
             except (Conflict, NotFound):
                 continue  # Somebody else was faster: look again.
             return
-        message = f"Table {ask.table_name} changes too fast at this moment"
-        await self._refuse(asker, ask, RefuseChange("ServiceUnavailable", message))
+        await self._refuse("ServiceUnavailable", f"Table {name} changes too fast at this moment")
 
-    async def _placed(
-        self, asker: RequestingPool, ask: ChangeRequest, bodies: tuple[Object, ...]
-    ) -> tuple[Object, ...]:
+    async def _placed(self, bodies: tuple[Object, ...]) -> tuple[Object, ...]:
         """In a table's own pool they go with that table. Raises SupervisorRefused for others."""
-        pool = await self.api.get("StoragePool", asker.namespace, asker.pool)
+        pool = await self._api.get("StoragePool", self._namespace, self._pool)
         if pool is None or owning_table(pool) is None:
             return bodies
-        if not await self.observer.takes(pool, ask.table_name):
-            message = f"Pool {asker.pool} is a table's own and takes no other table"
+        if not await self._observer.takes(pool, self._ask["name"]):
+            message = f"Pool {self._pool} is a table's own and takes no other table"
             raise SupervisorRefused(409, "PoolIsOwn", message)
         owners = {"ownerReferences": pool["metadata"]["ownerReferences"]}
         return tuple(each | {"metadata": each["metadata"] | owners} for each in bodies)
 
-    async def _make(self, bodies: tuple[Object, ...]) -> Object:
-        """The first whose name is free. Raises Conflict where none is."""
-        for body in bodies[:-1]:
-            try:
-                return await self.api.create(body)
-            except Conflict:
-                continue
-        return await self.api.create(bodies[-1])
-
-    async def _delete(self, asker: RequestingPool, ask: ChangeRequest, body: Object) -> None:
+    async def _delete(self, body: Object) -> None:
         """DeleteTable takes the items along, whatever the object's policy says of kubectl."""
         table, policy = table_object(body), body["spec"].get("deletionPolicy")
         if not table.is_ending:
@@ -133,41 +134,41 @@ class ChangeHandler:
                 "metadata": {"finalizers": [*table.other_finalizers, FINALIZER]},
                 "spec": {"deletionPolicy": "Delete"},
             }
-            changed = await self.api.merge_if_unchanged(body, patch)
+            changed = await self._api.merge_if_unchanged(body, patch)
             try:
-                await self.api.delete("Table", table.namespace, table.name, table.uid)
+                await self._api.delete("Table", table.namespace, table.name, table.uid)
             except Refused:
                 # Somebody does not let it go: it is to be as it was.
                 back = {
                     "metadata": {"finalizers": list(table.finalizers)},
                     "spec": {"deletionPolicy": policy},
                 }
-                await self.api.merge_if_unchanged(changed, back)
+                await self._api.merge_if_unchanged(changed, back)
                 raise
-        await self._tell(asker, ask, "DELETE", desired_state(table))
+        await self._tell("DELETE", desired_state(table))
 
-    async def _accept(
-        self, asker: RequestingPool, ask: ChangeRequest, body: Object, owner: str | None
-    ) -> None:
+    async def _accept(self, body: Object, owner: str | None) -> None:
         """The object says it: so does the supervisor now."""
         table = table_object(body)
         members = desired_state(table)
         if owner not in (None, table.uid):
             members["replaces"] = owner
-        await self._tell(asker, ask, "PUT", members)
-        self.wake(Key("Table", table.namespace, table.name))
+        await self._tell("PUT", members)
+        self._wake(Key("Table", table.namespace, table.name))
 
-    async def _tell(
-        self, asker: RequestingPool, ask: ChangeRequest, method: str, members: Object
-    ) -> None:
-        path = path_of("tables", ask.table_name)
-        given = {**members, "ask": ask.change_request_id}
-        await self.supervisors.ask(asker.supervisor, method, path, given)
+    async def _tell(self, method: str, members: Object) -> None:
+        path, given = path_of("tables", self._ask["name"]), {**members, "ask": self._ask["id"]}
+        await self._observer.supervisors.ask(self._supervisor, method, path, given)
 
-    async def _refuse(
-        self, asker: RequestingPool, ask: ChangeRequest, refusal: RefuseChange
-    ) -> None:
-        logger.info("%s of table %s: %s", ask.operation, ask.table_name, refusal.message)
-        members = {"error": refusal.error, "message": refusal.message}
-        path = path_of("asks", ask.change_request_id)
-        await self.supervisors.ask(asker.supervisor, "DELETE", path, members)
+    async def _refuse(self, error: str, message: str) -> None:
+        logger.info("%s of table %s: %s", self._ask["operation"], self._ask["name"], message)
+        path, members = path_of("asks", self._ask["id"]), {"error": error, "message": message}
+        await self._observer.supervisors.ask(self._supervisor, "DELETE", path, members)
+
+
+async def create_first(api: KubernetesApi, bodies: tuple[Object, ...]) -> Object:
+    """Make the first object whose name is free. Raises Conflict where none is."""
+    for body in bodies[:-1]:
+        with suppress(Conflict):
+            return await api.create(body)
+    return await api.create(bodies[-1])

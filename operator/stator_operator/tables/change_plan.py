@@ -10,23 +10,22 @@ change.
 from __future__ import annotations
 
 from dataclasses import dataclass
+from typing import TypedDict
 
 from stator_core.features.operator_api.specs.table_objects import spec_of_body, table_object_names
 from stator_core.model.tables.status import IN_USE
 from stator_operator import naming
-from stator_operator.kubernetes.kinds import Object
-from stator_operator.resources.custom_resource import API_VERSION
+from stator_operator.kubernetes.kinds import Object, new_object
 from stator_operator.tables.object import CHANGE_REQUEST_ANNOTATION, creation_order, table_object
 from stator_operator.tables.spec_merging import spec_patch
 
 
-@dataclass(frozen=True, slots=True)
-class ChangeRequest:
+class ChangeRequest(TypedDict):
     """A client's request. `before` None: there is no table; `after` None: it is to go."""
 
-    change_request_id: str
+    id: str
     operation: str
-    table_name: str
+    name: str  # of the table
     before: Object | None
     after: Object | None
 
@@ -79,76 +78,57 @@ class RefuseChange:
 Decision = MakeObject | PatchObject | DeleteObject | ReleaseObject | DeleteBare | RefuseChange
 
 
-def change_request_of(members: Object) -> ChangeRequest:
-    """A change request as the supervisor says it."""
-    return ChangeRequest(
-        members["id"],
-        members["operation"],
-        members["name"],
-        members["before"],
-        members["after"],
-    )
-
-
 def decide(
     ask: ChangeRequest, found: list[Object], owner_uid: str | None, namespace: str, pool: str
 ) -> Decision:
     """What to do. `found`: objects of this table name; `owner_uid`: of whose the table is."""
-    if ask.before is None:
+    if ask["before"] is None:
         return _creation(ask, found, namespace, pool)
     # An object in another pool stands for another table, whose items would go with it.
     owner = _owner([each for each in found if table_object(each).pool == pool], owner_uid)
     if owner is None:
-        if ask.after is None:
+        if ask["after"] is None:
             return DeleteBare(owner_uid or "")
         if found:
-            message = f"{IN_USE}: A Table of another pool has this name: {ask.table_name}"
+            message = f"{IN_USE}: A Table of another pool has this name: {ask['name']}"
             return RefuseChange("ResourceInUseException", message)
         # A table without an object gets one when somebody changes it.
-        return _new_object(ask, namespace, pool)
-    if ask.after is None:
+        return MakeObject(table_bodies(ask["after"], namespace, pool, ask["id"]))
+    if ask["after"] is None:
         return DeleteObject(owner)
     if table_object(owner).is_ending:
-        message = f"{IN_USE}: Table is being deleted: {ask.table_name}"
+        message = f"{IN_USE}: Table is being deleted: {ask['name']}"
         return RefuseChange("ResourceInUseException", message)
-    patch = spec_patch(owner["spec"], spec_of_body(ask.before), spec_of_body(ask.after))
+    patch = spec_patch(owner["spec"], spec_of_body(ask["before"]), spec_of_body(ask["after"]))
     return PatchObject(owner, patch)
 
 
-def table_body(name: str, namespace: str, spec: Object, change_request_id: str = "") -> Object:
-    """The object of a table that a client made, or that had none."""
+def table_bodies(table: Object, namespace: str, pool: str, ask_id: str = "") -> tuple[Object, ...]:
+    """The object for a table that has none, under each of the names that it may have."""
+    spec = {**spec_of_body(table), "pool": pool}
     metadata: Object = {
-        "name": name,
         "namespace": namespace,
-        "labels": {naming.NAME_LABEL: "stator", naming.MANAGED_BY_LABEL: "stator-operator"},
+        "labels": {naming.NAME_LABEL: "stator", **naming.MANAGED_BY_US},
     }
-    if change_request_id:
-        metadata["annotations"] = {CHANGE_REQUEST_ANNOTATION: change_request_id}
-    return {"apiVersion": API_VERSION, "kind": "Table", "metadata": metadata, "spec": spec}
+    if ask_id:
+        metadata["annotations"] = {CHANGE_REQUEST_ANNOTATION: ask_id}
+    names = dict.fromkeys(table_object_names(table["TableName"]))
+    return tuple(new_object("Table", {"name": name, **metadata}, spec=spec) for name in names)
 
 
 def _creation(ask: ChangeRequest, found: list[Object], namespace: str, pool: str) -> Decision:
     for each in found:
         table = table_object(each)
-        if table.change_request_id == ask.change_request_id:
+        if table.change_request_id == ask["id"]:
             return PatchObject(each, {})
         has_more_to_do = table.storage is not None or table.deletes_backups
         if table.is_ending and table.has_finalizer and table.pool == pool and not has_more_to_do:
             # The client has seen the table go before the object's reconcile has.
             return ReleaseObject(each, {"metadata": {"finalizers": list(table.other_finalizers)}})
     if found:
-        message = f"Table already exists: {ask.table_name}"
-        return RefuseChange("ResourceInUseException", message)
-    return _new_object(ask, namespace, pool)
-
-
-def _new_object(ask: ChangeRequest, namespace: str, pool: str) -> MakeObject:
-    assert ask.after is not None
-    spec = {**spec_of_body(ask.after), "pool": pool}
-    names = dict.fromkeys(table_object_names(ask.table_name))
-    return MakeObject(
-        tuple(table_body(name, namespace, spec, ask.change_request_id) for name in names)
-    )
+        return RefuseChange("ResourceInUseException", f"Table already exists: {ask['name']}")
+    assert ask["after"] is not None
+    return MakeObject(table_bodies(ask["after"], namespace, pool, ask["id"]))
 
 
 def _owner(found: list[Object], uid: str | None) -> Object | None:

@@ -12,7 +12,7 @@ from typing import Final
 
 from stator_core.features.operator_api.specs.table_objects import desired_body, used_definitions
 from stator_operator.kubernetes.kinds import Object
-from stator_operator.resources.custom_resource import GROUP, controller_reference
+from stator_operator.resources.custom_resource import GROUP
 
 # Only where deletion has something to do: with the policy Delete the items go first.
 FINALIZER: Final = f"{GROUP}/table"
@@ -59,10 +59,6 @@ class TableObject:
     def other_finalizers(self) -> tuple[str, ...]:
         return tuple(each for each in self.finalizers if each != FINALIZER)
 
-    def owner(self) -> Object:
-        """The reference by which a pool of its own is its child."""
-        return controller_reference("Table", self.name, self.uid)
-
 
 @dataclass(frozen=True, slots=True)
 class SupervisorEntry:
@@ -75,7 +71,6 @@ class SupervisorEntry:
     description: Object | None
     object_uid: str | None
     generation: int
-    is_deleting: bool
     is_settled: bool
     waiting: str | None
     refused: tuple[str, str] | None
@@ -113,7 +108,6 @@ def supervisor_entry(members: Object) -> SupervisorEntry:
         description=members["description"],
         object_uid=known.get("uid"),
         generation=known.get("generation", 0),
-        is_deleting=known.get("deleting", False),
         is_settled=members["settled"],
         waiting=members["waiting"],
         refused=None if refused is None else (refused["error"], refused["message"]),

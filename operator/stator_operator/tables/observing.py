@@ -8,19 +8,17 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 
 from stator_core.features.triggers import dead_letters
-from stator_operator.kubernetes.api import KubernetesApi
 from stator_operator.kubernetes.errors import Unavailable
-from stator_operator.kubernetes.kinds import Object
+from stator_operator.kubernetes.kinds import Object, PoolName
 from stator_operator.kubernetes.work_queue import Key
 from stator_operator.pools.observe import Observer
 from stator_operator.pools.supervisor_client import (
     SupervisorAddress,
     SupervisorAway,
     SupervisorRefused,
-    Supervisors,
     path_of,
 )
 from stator_operator.tables.object import (
@@ -54,7 +52,6 @@ class _Pool:
     read_at: float
 
 
-@dataclass(slots=True)
 class TableObserver:
     """What is looked with. One for the process.
 
@@ -62,15 +59,11 @@ class TableObserver:
     one pool are looked at side by side.
     """
 
-    api: KubernetesApi
-    supervisors: Supervisors
-    observer: Observer
-    remembered_seconds: float = REMEMBERED_SECONDS
-    _pools: dict[tuple[str, str], _Pool] = field(default_factory=dict)
-    sole: SoleObjects = field(init=False)
-
-    def __post_init__(self) -> None:
+    def __init__(self, pools: Observer, remembered_seconds: float = REMEMBERED_SECONDS) -> None:
+        self.pools, self.api, self.supervisors = pools, pools.api, pools.supervisors
+        self.remembered_seconds = remembered_seconds
         self.sole = SoleObjects(self.api)
+        self._known: dict[PoolName, _Pool] = {}
 
     async def table(self, key: Key) -> TableObservation | None:
         """The table; None: there is no such object. Raises ApiError."""
@@ -122,18 +115,17 @@ class TableObserver:
         That no supervisor answers is remembered too: all tables ask again every few seconds then.
         """
         name, now = (namespace, pool), asyncio.get_running_loop().time()
-        known = self._pools.get(name)
+        known = self._known.get(name)
         if known is not None and known.body is not None and not anew:
             is_fresh = now - known.read_at < self.remembered_seconds
             leader = known.supervisor
-            if is_fresh and (leader is None or self.observer.supervisors.leads(leader)):
+            if is_fresh and (leader is None or self.pools.supervisors.leads(leader)):
                 return known
         body, supervisor = await self.api.get("StoragePool", *name), None
         if body is not None:
-            supervisor = await self.observer.supervisor(*name)
-        read = _Pool(body, supervisor, now)
-        self._pools[name] = read
-        return read
+            supervisor = await self.pools.supervisor(*name)
+        self._known[name] = _Pool(body, supervisor, now)
+        return self._known[name]
 
     async def objects(self, namespace: str, table_name: str) -> list[Object]:
         """The Tables of a namespace with this tableName. Raises ApiError."""

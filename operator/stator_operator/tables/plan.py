@@ -12,9 +12,9 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from stator_operator import naming
-from stator_operator.kubernetes.kinds import Object
+from stator_operator.kubernetes.kinds import Object, new_object
 from stator_operator.pools.planning.actions import Apply, Waiting
-from stator_operator.resources.custom_resource import API_VERSION
+from stator_operator.resources.custom_resource import controller_reference
 from stator_operator.tables.object import FINALIZER, SupervisorEntry, TableObject, creation_order
 
 
@@ -115,22 +115,13 @@ def plan(observed: ObservedTable) -> TablePlan:
 
 def own_pool(table: TableObject) -> Object:
     """The pool of a table with storage of its own."""
-    return {
-        "apiVersion": API_VERSION,
-        "kind": "StoragePool",
-        "metadata": {
-            "name": table.pool,
-            "namespace": table.namespace,
-            "labels": {
-                naming.NAME_LABEL: "stator",
-                naming.POOL_LABEL: table.pool,
-                naming.COMPONENT_LABEL: "pool",
-                naming.MANAGED_BY_LABEL: "stator-operator",
-            },
-            "ownerReferences": [table.owner()],
-        },
-        "spec": table.storage,
+    metadata = {
+        "name": table.pool,
+        "namespace": table.namespace,
+        "labels": naming.selector(table.pool, "pool") | naming.MANAGED_BY_US,
+        "ownerReferences": [controller_reference("Table", table.name, table.uid)],
     }
+    return new_object("StoragePool", metadata, spec=table.storage)
 
 
 def supervisor_away(pool: str) -> Waiting:

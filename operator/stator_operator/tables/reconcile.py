@@ -15,10 +15,13 @@ from stator_core.times import time_text
 from stator_operator.kubernetes.conditions import with_cause
 from stator_operator.kubernetes.status_writing import StatusWriter
 from stator_operator.kubernetes.work_queue import Key
+from stator_operator.pools.apply import Writer
+from stator_operator.pools.planning.actions import Waiting
+from stator_operator.tables.object import SupervisorEntry
 from stator_operator.tables.observing import TableObserver
 from stator_operator.tables.plan import plan
 from stator_operator.tables.status import PASSING, table_status
-from stator_operator.tables.writing import TableOutcome, TableWriter
+from stator_operator.tables.writing import carry_out
 
 # How soon to look again, though no object changes: at a table on its way; where nobody answers, or
 # something else must come first; at one whose partitions lack something.
@@ -31,7 +34,7 @@ class TableReconcile:
     """`wall`: the time of day, as statuses have it."""
 
     observer: TableObserver
-    writer: TableWriter
+    writer: Writer
     status_writer: StatusWriter
     wall: Callable[[], datetime]
 
@@ -39,14 +42,13 @@ class TableReconcile:
         """Look at the table once. Raises ApiError."""
         found = await self.observer.table(key)
         if found is None:
-            self.writer.writer.applied.forget(key)
+            self.writer.applied.forget(key)
             self.status_writer.metrics.said(key.kind, key.namespace, key.name, [])
             return None
-        outcome = await self.writer.carry_out(key, plan(found.observed), found)
-        observed = replace(found.observed, entry=outcome.entry)
+        entry, waiting = await carry_out(self.writer, key, plan(found.observed), found)
+        observed = replace(found.observed, entry=entry)
         before = found.body.get("status", {})
         now = time_text(self.wall())
-        waiting = outcome.waiting
         if waiting is not None and waiting.reason in ("PoolStarts", "SupervisorAway"):
             waiting = replace(waiting, message=with_cause(waiting.message, found.pool))
         status = table_status(observed, waiting, before, now)
@@ -56,14 +58,15 @@ class TableReconcile:
             if least := (found.pool or {}).get("status", {}).get("volumeSizeMin"):
                 status["volumeSizeMin"] = least
         await self.status_writer.write(found.body, status)
-        return _again(outcome, status)
+        return _again(entry, waiting, status)
 
 
-def _again(outcome: TableOutcome, status: dict[str, object]) -> float | None:
+def _again(
+    entry: SupervisorEntry | None, waiting: Waiting | None, status: dict[str, object]
+) -> float | None:
     conditions = status["conditions"]
     assert isinstance(conditions, list)
     said = {each["type"]: each["status"] for each in conditions}
-    waiting, entry = outcome.waiting, outcome.entry
     if waiting is not None and waiting.reason != "ItemsGo":
         passes = waiting.reason in PASSING | {"PoolUnknown", "ObjectRefused"}
         return WAITING_SECONDS if passes else None

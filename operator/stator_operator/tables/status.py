@@ -36,20 +36,19 @@ def table_status(
     )
     status: Object = {"observedGeneration": table.generation, "pool": table.pool}
     if own is not None:
-        status |= _described(own) | _statistics(own, before)
+        status |= _described(own, before)
     elif waiting is not None and waiting.reason == "SupervisorAway":
         status = {**before, **status}  # What was seen last is all that is known.
     if table.is_ending and table.table_id is not None:
         status["tableId"] = table.table_id  # Never that of a successor: deletion goes by it.
     if table.storage is not None:
-        selector = naming.selector(table.pool, naming.STORAGE)
-        status["selector"] = ",".join(f"{key}={value}" for key, value in sorted(selector.items()))
+        status["selector"] = naming.storage_selector_text(table.pool)
         status["podsPerZone"] = table.storage["podsPerZone"]
     status["conditions"] = merged(conditions, before.get("conditions", []), table.generation, now)
     return status
 
 
-def _described(entry: SupervisorEntry) -> Object:
+def _described(entry: SupervisorEntry, before: Object) -> Object:
     """What DynamoDB says of the table."""
     shown = entry.description
     if shown is None:
@@ -70,7 +69,8 @@ def _described(entry: SupervisorEntry) -> Object:
     for name, member in _INDEXES.items():
         if indexes := [_index(each) for each in shown.get(member, ())]:
             described[name] = indexes
-    return described
+    statistics = {"itemCount": shown["ItemCount"], "tableSizeBytes": shown["TableSizeBytes"]}
+    return described | shown_statistics(statistics, before)
 
 
 def _index(shown: Object) -> Object:
@@ -78,16 +78,6 @@ def _index(shown: Object) -> Object:
     if "Backfilling" in shown:
         status["backfilling"] = shown["Backfilling"]
     return status
-
-
-def _statistics(entry: SupervisorEntry, before: Object) -> Object:
-    if entry.description is None:
-        return {}
-    found = {
-        "itemCount": entry.description["ItemCount"],
-        "tableSizeBytes": entry.description["TableSizeBytes"],
-    }
-    return dict(shown_statistics(found, before))
 
 
 def _accepted(waiting: Waiting | None) -> Condition:

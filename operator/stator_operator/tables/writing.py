@@ -7,20 +7,13 @@ ApiError that says nothing of the object itself goes through.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
 from stator_operator import naming
 from stator_operator.kubernetes.errors import Refused, WebhookFails
 from stator_operator.kubernetes.kinds import Object
 from stator_operator.kubernetes.work_queue import Key
-from stator_operator.pools.apply import Writer, write_refused
+from stator_operator.pools.apply import CLAIM, Writer, write_refused
 from stator_operator.pools.planning.actions import Apply, Waiting
-from stator_operator.pools.supervisor_client import (
-    SupervisorAway,
-    SupervisorRefused,
-    Supervisors,
-    path_of,
-)
+from stator_operator.pools.supervisor_client import SupervisorAway, SupervisorRefused, path_of
 from stator_operator.tables.object import SupervisorEntry, desired_state, supervisor_entry
 from stator_operator.tables.observing import TableObservation
 from stator_operator.tables.plan import (
@@ -36,91 +29,57 @@ from stator_operator.tables.plan import (
 )
 
 
-@dataclass(frozen=True, slots=True)
-class TableOutcome:
-    """What is known after the actions."""
-
-    entry: SupervisorEntry | None
-    waiting: Waiting | None
-
-
-@dataclass(frozen=True, slots=True)
-class TableWriter:
-    """What writes are made with. One for the process."""
-
-    writer: Writer
-    supervisors: Supervisors
-
-    async def carry_out(self, key: Key, plan: TablePlan, found: TableObservation) -> TableOutcome:
-        """Do all of it, up to what is refused. Raises ApiError."""
-        outcome = TableOutcome(found.observed.entry, plan.waiting)
+async def carry_out(
+    writer: Writer, key: Key, plan: TablePlan, found: TableObservation
+) -> tuple[SupervisorEntry | None, Waiting | None]:
+    """Do all of it, up to what is refused. Raises ApiError."""
+    entry = found.observed.entry
+    try:
         for action in plan.actions:
-            try:
-                outcome = await self._carry_out(key, action, found, outcome)
-            except (Refused, WebhookFails) as error:
-                return TableOutcome(outcome.entry, write_refused(error))
-            if outcome.waiting is not None and outcome.waiting != plan.waiting:
-                return outcome
-        return outcome
+            if isinstance(action, Apply):
+                name = action.body["metadata"]["name"]
+                present = {} if found.pool is None else {("StoragePool", name): found.pool}
+                if refusals := (await writer.carry_out(key, [action], present, None)).waiting:
+                    return entry, refusals[0]
+            elif said := await _carry_out(writer, action, found):
+                entry = supervisor_entry(said)
+    except (Refused, WebhookFails) as error:
+        return entry, write_refused(error)
+    except SupervisorAway:
+        return entry, supervisor_away(found.observed.table.pool)
+    except SupervisorRefused as refused:
+        return entry, Waiting(refused.reason, refused.message)
+    return entry, plan.waiting
 
-    async def _carry_out(
-        self, key: Key, action: Action, found: TableObservation, outcome: TableOutcome
-    ) -> TableOutcome:
-        match action:
-            case Apply():
-                pool = action.body["metadata"]["name"]
-                present = {} if found.pool is None else {("StoragePool", pool): found.pool}
-                done = await self.writer.carry_out(key, [action], present, None)
-                return TableOutcome(outcome.entry, done.waiting[0]) if done.waiting else outcome
-            case SetFinalizers(finalizers):
-                patch = {"metadata": {"finalizers": list(finalizers)}}
-                await self.writer.api.merge_if_unchanged(found.body, patch)
-                return outcome
-            case PutTable(replaces):
-                members = desired_state(found.observed.table)
-                if replaces is not None:
-                    members["replaces"] = replaces
-                if change_request_id := found.observed.table.change_request_id:
-                    members["ask"] = change_request_id
-                return await self._tell("PUT", members, found, outcome)
-            case DeletePool(uid):
-                pool = found.observed.table.pool
-                await self.writer.api.delete("StoragePool", key.namespace, pool, uid)
-                return outcome
-            case DeleteVolumes():
-                await self._delete_volumes(key.namespace, found.observed.table.pool)
-                return outcome
-            case DeleteTable():
-                return await self._tell(
-                    "DELETE", desired_state(found.observed.table), found, outcome
-                )
-            case DeleteBackups(table_id):
-                members = {"table_id": table_id}
-                return await self._tell("DELETE", members, found, outcome, "backups")
 
-    async def _delete_volumes(self, namespace: str, pool: str) -> None:
-        """Those of the pool's pods, which end next: Kubernetes keeps each until its pod has."""
-        labels = f"{naming.NAME_LABEL}=stator,{naming.POOL_LABEL}={pool}"
-        for claim in await self.writer.api.items("PersistentVolumeClaim", namespace, labels):
-            name, uid = claim["metadata"]["name"], claim["metadata"]["uid"]
-            await self.writer.api.delete("PersistentVolumeClaim", namespace, name, uid)
+async def _carry_out(writer: Writer, action: Action, found: TableObservation) -> Object | None:
+    """Return the supervisor's answer, if it was asked."""
+    api, table = writer.api, found.observed.table
 
-    async def _tell(
-        self,
-        method: str,
-        members: Object,
-        found: TableObservation,
-        outcome: TableOutcome,
-        about: str = "tables",
-    ) -> TableOutcome:
-        """Say it to the supervisor. What it does not take is a reason to wait."""
-        table = found.observed.table
+    async def tell(method: str, collection: str, members: Object) -> Object:
         assert found.supervisor is not None
-        path = path_of(about, table.table_name)
-        try:
-            said = await self.supervisors.ask(found.supervisor, method, path, members)
-        except SupervisorAway:
-            return TableOutcome(outcome.entry, supervisor_away(table.pool))
-        except SupervisorRefused as refused:
-            return TableOutcome(outcome.entry, Waiting(refused.reason, refused.message))
-        return TableOutcome(supervisor_entry(said) if said else outcome.entry, outcome.waiting)
+        path = path_of(collection, table.table_name)
+        return await writer.supervisors.ask(found.supervisor, method, path, members)
+
+    match action:
+        case PutTable(replaces):
+            members = desired_state(table)
+            if replaces is not None:
+                members["replaces"] = replaces
+            if table.change_request_id:
+                members["ask"] = table.change_request_id
+            return await tell("PUT", "tables", members)
+        case DeleteTable():
+            return await tell("DELETE", "tables", desired_state(table))
+        case DeleteBackups(table_id):
+            return await tell("DELETE", "backups", {"table_id": table_id})
+        case SetFinalizers(finalizers):
+            await api.merge_if_unchanged(found.body, {"metadata": {"finalizers": list(finalizers)}})
+        case DeletePool(uid):
+            await api.delete("StoragePool", table.namespace, table.pool, uid)
+        case DeleteVolumes():
+            labels = naming.selector_text(naming.pool_selector(table.pool))
+            for claim in await api.items(CLAIM, table.namespace, labels):
+                name, uid = claim["metadata"]["name"], claim["metadata"]["uid"]
+                await api.delete(CLAIM, table.namespace, name, uid)
+    return None

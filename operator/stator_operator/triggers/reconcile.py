@@ -36,7 +36,7 @@ class TriggerReconcile(ObjectReconcile):
     async def step(self, context: ReconcileContext, body: Object) -> Outcome | None:
         if is_ending(body):
             return None
-        pool = await _pool_of(context, body)
+        pool = await context.last_pool_of(body)
         its_pool = await context.any_pool(pool)
         targets, flaw = {}, None
         try:
@@ -68,16 +68,6 @@ class TriggerReconcile(ObjectReconcile):
 
 def _belongs(body: Object, pool: str) -> bool:
     return not is_ending(body) and body.get("status", {}).get("pool", pool) == pool
-
-
-async def _pool_of(context: ReconcileContext, body: Object) -> str:
-    """A retained table outlives its object, and its changes are still sent."""
-    try:
-        return await context.pool_of(body["spec"]["tableName"])
-    except Blocked:
-        if "pool" not in body.get("status", {}):
-            raise
-        return str(body["status"]["pool"])
 
 
 async def _targets(context: ReconcileContext, body: Object, pool: Object) -> Object:

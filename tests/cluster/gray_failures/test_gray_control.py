@@ -187,7 +187,7 @@ def test_a_supervisor_that_leads_in_vain_resigns(pool, fault):
 def condition_of(pool):
     """The message of `Healthy`, as the operator makes it of the supervisor's facts."""
     wanted = replace(a_pool(), cluster_id=CLUSTER_ID)
-    observed = observed_pool(wanted, (), (), (), pool.facts_of(pool.leader()), 0, datetime.now(UTC))
+    observed = observed_pool(wanted, (), pool.facts_of(pool.leader()), 0, datetime.now(UTC))
     return "".join(each.message for each in health_conditions(wanted, observed, {}))
 
 

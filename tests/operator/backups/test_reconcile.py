@@ -48,7 +48,7 @@ async def delete(kept, kind, name):
 
 
 async def adopt(kept):
-    adoption = TableAdoption(kept.api, kept.supervisor, kept.reconcile.observer)
+    adoption = TableAdoption(kept.observer)
     await adoption.once(NAMESPACE, "default")
     return sorted(each["spec"]["tableName"] for each in kept.server.of("Table"))
 

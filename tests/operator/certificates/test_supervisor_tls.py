@@ -16,9 +16,9 @@ from stator_node.engine.transport.tls_files import TlsFiles, for_listening
 from stator_node.features.operator_api.http_messages import Members, OperatorRequest
 from stator_node.features.operator_api.server import OperatorServer
 from stator_operator.certificates.supervisor_tls import (
-    Contexts,
     Identity,
     IdentityRefused,
+    context_of,
     identity_of,
     identity_secret_name,
 )
@@ -138,12 +138,12 @@ def test_a_secret_that_cannot_be_shown_is_refused_without_a_word_of_a_key(member
     with pytest.raises(IdentityRefused, match=f"default-tls.*{member}"):
         identity_of(missing)
     with pytest.raises(IdentityRefused) as refusal:
-        Contexts().of(identity_of(damaged))
+        context_of(identity_of(damaged))
     assert "PRIVATE" not in str(refusal.value)
     assert "PRIVATE" not in repr(identity_of(tls_secret()))
 
 
 def test_a_context_is_made_once_for_an_identity() -> None:
-    contexts, identity = Contexts(), identity_of(tls_secret())
+    identity = identity_of(tls_secret())
 
-    assert contexts.of(identity) is contexts.of(identity)
+    assert context_of(identity) is context_of(identity)

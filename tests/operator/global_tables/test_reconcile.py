@@ -240,7 +240,7 @@ def test_a_strong_table_outlives_its_object_and_ends_where_it_is_told_to():
 
     async def scene(regions, eu, us, ap):
         await regions.apply("Active", "Active", "Active", whole=spec)
-        await TableAdoption(ap.api, ap.supervisor, ap.backups.observer).once(NAMESPACE, POOL)
+        await TableAdoption(ap.observer).once(NAMESPACE, POOL)
         assert not ap.server.of("Table")
         for kept in (eu, ap):
             await delete(kept)

@@ -18,9 +18,7 @@ from stator_operator.kubernetes.lease import (
     LeaseHolder,
     LeaseLost,
     Seen,
-    Take,
-    Wait,
-    next_step,
+    awaited_holder,
     seen_now,
     taken,
 )
@@ -42,29 +40,29 @@ def test_a_holder_ends_before_another_may_begin() -> None:
 
 
 def test_a_free_lease_is_taken() -> None:
-    assert next_step(None, "a", None, 0) == Take()
-    assert next_step(a_lease(""), "a", None, 0) == Take()
+    assert awaited_holder(None, "a", None, 0) == ""
+    assert awaited_holder(a_lease(""), "a", None, 0) == ""
 
 
 def test_ones_own_lease_is_taken_again_at_once() -> None:
     """A container that is started again has the name of the one before, which is gone."""
-    assert next_step(a_lease("a"), "a", None, 0) == Take()
+    assert awaited_holder(a_lease("a"), "a", None, 0) == ""
 
 
 def test_a_lease_of_another_is_waited_for_until_it_has_been_silent_long_enough() -> None:
     found = a_lease("b")
     seen = seen_now(found, None, 100.0)
 
-    assert next_step(found, "a", seen, 100.0) == Wait("b")
-    assert next_step(found, "a", seen, 100.0 + LEASE_SECONDS - 0.1) == Wait("b")
-    assert next_step(found, "a", seen, 100.0 + LEASE_SECONDS) == Take()
+    assert awaited_holder(found, "a", seen, 100.0) == "b"
+    assert awaited_holder(found, "a", seen, 100.0 + LEASE_SECONDS - 0.1) == "b"
+    assert awaited_holder(found, "a", seen, 100.0 + LEASE_SECONDS) == ""
 
 
 def test_what_its_holder_asked_for_counts() -> None:
     found = a_lease("b", leaseDurationSeconds=60)
 
-    assert next_step(found, "a", Seen("7", 100.0), 159.0) == Wait("b")
-    assert next_step(found, "a", Seen("7", 100.0), 160.0) == Take()
+    assert awaited_holder(found, "a", Seen("7", 100.0), 159.0) == "b"
+    assert awaited_holder(found, "a", Seen("7", 100.0), 160.0) == ""
 
 
 def test_a_lease_that_changes_is_not_silent() -> None:
@@ -73,7 +71,7 @@ def test_a_lease_that_changes_is_not_silent() -> None:
     seen = seen_now(later, seen, 114.0)
 
     assert seen == Seen("8", 114.0)
-    assert next_step(later, "a", seen, 120.0) == Wait("b")
+    assert awaited_holder(later, "a", seen, 120.0) == "b"
     assert seen_now(later, seen, 120.0) == Seen("8", 114.0)
 
 

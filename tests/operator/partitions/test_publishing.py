@@ -18,8 +18,7 @@ from stator_operator.pools.supervisor_client import SupervisorAway
 
 
 def publisher_of(kept: Kept) -> PartitionPublisher:
-    observer = kept.taker.observer.observer
-    return PartitionPublisher(kept.api, kept.supervisor, observer, lambda: NOON)
+    return PartitionPublisher(kept.api, kept.pools, lambda: NOON)
 
 
 async def publish(publisher: PartitionPublisher) -> None:
@@ -100,7 +99,7 @@ def test_a_pool_without_a_supervisor_is_left_as_it_is() -> None:
 def test_after_a_minute_without_a_supervisor_the_conditions_are_unknown(
     is_found: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    async def silent(*_: object) -> None:
+    async def silent(*_: object, **__: object) -> None:
         if is_found:
             raise SupervisorAway("nobody answers")
 
@@ -117,7 +116,7 @@ def test_after_a_minute_without_a_supervisor_the_conditions_are_unknown(
         before = await status_after(0)
         with monkeypatch.context() as patch:
             if is_found:
-                patch.setattr(publisher, "supervisors", SimpleNamespace(ask=silent))
+                patch.setattr(kept.supervisor, "ask", silent)
             else:
                 patch.setattr(publisher, "observer", SimpleNamespace(supervisor=silent))
             assert await status_after(10) == await status_after(69) == before

@@ -14,7 +14,6 @@ from samples.sample_pool import a_pool
 from stator_operator.kubernetes.applied import Applied
 from stator_operator.kubernetes.errors import Unavailable
 from stator_operator.kubernetes.work_queue import Key
-from stator_operator.objects.cert_manager import CERTIFICATE_VERSION
 from stator_operator.objects.services import gateway_service
 from stator_operator.pools.apply import Outcome, Writer
 from stator_operator.pools.observation import Departure
@@ -22,13 +21,13 @@ from stator_operator.pools.planning.actions import (
     PASSING,
     Action,
     Apply,
+    Create,
     DeleteClaim,
     GrowClaim,
     MarkClaim,
     OrphanSet,
     RestartPod,
 )
-from stator_operator.pools.secrets import Create
 from support import virtual_hosts
 
 KEY = Key("StoragePool", "music", "default")
@@ -51,7 +50,7 @@ def pod(uid: str = "p") -> Object:
 
 
 def carry_out(
-    *actions: Action | Create,
+    *actions: Action,
     present: tuple[Object, ...] = (),
     answers: Answers = lambda _: None,
 ) -> tuple[Outcome, FakeApi]:
@@ -108,7 +107,7 @@ def test_what_says_nothing_of_the_object_goes_through() -> None:
 
 def test_a_kind_that_the_cluster_does_not_have_is_said() -> None:
     metadata = {"name": "one", "namespace": "music"}
-    body = {"apiVersion": CERTIFICATE_VERSION, "kind": "Certificate", "metadata": metadata}
+    body = {"apiVersion": "cert-manager.io/v1", "kind": "Certificate", "metadata": metadata}
     answers = refuse("certificates", lambda: refusal(404, "NotFound"))
     outcome, _ = carry_out(Apply(body), answers=answers)
 

@@ -44,11 +44,12 @@ def a_pod(revision: str = "new", zone: str = "zone-1", **metadata: Any) -> dict[
         "controller-revision-hash": revision,
     }
     ready = {"conditions": [{"type": "Ready", "status": "True"}]}
-    return {"metadata": {"name": name, "uid": "p", "labels": labels, **metadata}, "status": ready}
+    own = {"name": name, "uid": "p", "labels": labels, **metadata}
+    return {"kind": "Pod", "metadata": own, "status": ready}
 
 
 def read(sets: list[Any], pods: list[Any], facts: Any = WHOLE) -> Any:
-    return observed_pool(POOL, sets, pods, [], facts, 60.0, NOON)
+    return observed_pool(POOL, [*sets, *pods], facts, 60.0, NOON)
 
 
 def test_a_set_of_ours_and_its_pod_are_seen() -> None:
@@ -71,7 +72,7 @@ def test_the_pod_that_steers_and_its_claim_are_no_storage() -> None:
     size = {"resources": {"requests": {"storage": "1Gi"}}}
     claim = {"metadata": {"name": f"data-{name}", "uid": "c", "labels": labels}, "spec": size}
     pod["kind"], claim["kind"] = "Pod", "PersistentVolumeClaim"
-    world = observed_pool(POOL, [a_set()], [pod], [claim], WHOLE, 60.0, NOON)
+    world = observed_pool(POOL, [a_set(), pod, claim], WHOLE, 60.0, NOON)
 
     assert world.pods == world.claims == ()
     (found,) = world.supervisors.all_pods
@@ -171,7 +172,7 @@ def claim_of(annotations: dict[str, str]) -> ObservedClaim:
     (claim,) = stateful_set(POOL, "zone-1", 1)["spec"]["volumeClaimTemplates"]
     metadata = {"name": "data-default-zone-1-0", "uid": "c", "annotations": annotations}
     body = {**claim, "metadata": {**claim["metadata"], **metadata}}
-    (found,) = observed_pool(POOL, [], [], [body], None, 0.0, NOON).claims
+    (found,) = observed_pool(POOL, [body], None, 0.0, NOON).claims
     assert (found.uid, found.zone) == ("c", "zone-1")
     return found
 

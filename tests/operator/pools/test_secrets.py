@@ -12,11 +12,9 @@ import pytest
 from samples.sample_pool import BODY, SETTINGS, a_pool
 from stator_node.api.access_key_forms import parse_file
 from stator_operator.certificates.x509 import bundle_parts
-from stator_operator.pools.planning.actions import Apply
+from stator_operator.pools.planning.actions import Apply, Create, Plan
 from stator_operator.pools.secrets import (
     ROTATE_ANNOTATION,
-    Create,
-    SecretsPlan,
     certificate_end,
     new_access_key,
     own_secret_names,
@@ -38,7 +36,7 @@ class Kubernetes:
         self.secrets: dict[str, Object] = {}
         self.writes = 0
 
-    def reconcile(self, now: float, stop_after: int = 99, pool: Any = POOL) -> SecretsPlan:
+    def reconcile(self, now: float, stop_after: int = 99, pool: Any = POOL) -> Plan:
         plan = plan_secrets(pool, copy.deepcopy(self.secrets), now)
         for action in plan.actions[:stop_after]:
             name = action.body["metadata"]["name"]
@@ -64,8 +62,8 @@ def test_a_new_pool_gets_all_four_and_then_nothing_more(kubernetes: Kubernetes) 
     assert set(kubernetes.secrets) == {AUTHORITY, TLS, KEYS, POOL_KEY}
     assert set(kubernetes.data(TLS)) == {"tls.crt", "tls.key", "ca.crt"}
 
-    assert kubernetes.reconcile(NOW + 60) == SecretsPlan()
-    assert kubernetes.reconcile(NOW + 59 * 24 * HOUR) == SecretsPlan()
+    assert kubernetes.reconcile(NOW + 60) == Plan()
+    assert kubernetes.reconcile(NOW + 59 * 24 * HOUR) == Plan()
 
 
 @pytest.mark.parametrize("stop_after", range(4))

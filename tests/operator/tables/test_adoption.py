@@ -10,8 +10,7 @@ from support.vectors import vector_index
 
 
 async def adopt(kept: Kept) -> None:
-    taker = kept.taker
-    adoption = TableAdoption(kept.api, kept.supervisor, taker.observer)
+    adoption = TableAdoption(kept.observer)
     await adoption.once(NAMESPACE, "default")
 
 

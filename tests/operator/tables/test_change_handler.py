@@ -21,7 +21,7 @@ from stator_core.errors import (
 from stator_core.features.operator_api.specs import desired_table, table_steps
 from stator_core.features.operator_api.specs.table_objects import desired_body
 from stator_operator.kubernetes.errors import ApiError
-from stator_operator.tables.change_plan import change_request_of, decide
+from stator_operator.tables.change_plan import decide
 from stator_operator.tables.object import FINALIZER
 from support.access.access_policies import deny, document
 from support.table_bodies import attributes, create_body, index
@@ -443,7 +443,7 @@ def test_a_table_whose_ask_has_ended_is_made_with_all_that_its_client_said() -> 
         asks = kept.supervisor.asks
         answer = asyncio.ensure_future(kept.client("CreateTable", **body))
         (ask,) = await asks.waiting(1)
-        made = decide(change_request_of(ask.members()), [], None, NAMESPACE, "default")
+        made = decide(ask.members(), [], None, NAMESPACE, "default")
         for field in FIELDS:  # As the definition of an earlier release drops them.
             made.bodies[0]["spec"].pop(field, None)
         kept.server.put(made.bodies[0])  # The operator's last act.

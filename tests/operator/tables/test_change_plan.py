@@ -13,7 +13,6 @@ from stator_operator.tables.change_plan import (
     MakeObject,
     PatchObject,
     RefuseChange,
-    change_request_of,
     decide,
 )
 from stator_operator.tables.object import CHANGE_REQUEST_ANNOTATION
@@ -27,14 +26,13 @@ OTHER = with_metadata(table_body("older", "u-0"), creationTimestamp="2026-11-20T
 def ask(
     before: Object | None, after: Object | None, operation: str = "UpdateTable"
 ) -> ChangeRequest:
-    members = {
+    return {
         "id": "ask-1",
         "operation": operation,
         "name": "Music",
         "before": before,
         "after": after,
     }
-    return change_request_of(members)
 
 
 def decided(asked: ChangeRequest, *found: Object, owner: str | None = "u-1") -> object:

@@ -41,7 +41,7 @@ def test_what_is_asked_for_is_what_the_core_takes() -> None:
 def test_what_a_supervisor_says_is_read_as_it_is() -> None:
     entry = an_entry(refused={"error": "ValidationException", "message": "no"}, settled=False)
 
-    assert (entry.object_uid, entry.generation, entry.is_deleting) == ("u-1", 3, False)
+    assert (entry.object_uid, entry.generation) == ("u-1", 3)
     assert entry.refused == ("ValidationException", "no")
     nobodys = an_entry(object=None)
     assert (nobodys.object_uid, nobodys.generation) == (None, 0)

@@ -10,8 +10,7 @@ MUSIC = Key("Table", NAMESPACE, "music")
 
 
 def observer_of(kept: Kept, remembered_seconds: float) -> TableObserver:
-    observer = kept.taker.observer.observer
-    return TableObserver(kept.api, kept.supervisor, observer, remembered_seconds)
+    return TableObserver(kept.pools, remembered_seconds)
 
 
 def reads(kept: Kept, plural: str) -> int:

@@ -40,7 +40,7 @@ class PoolView:
         return name
 
     def pods_of(self, component: str) -> list[Object]:
-        return [each for each in self.pods if _label(each, COMPONENT_LABEL) == component]
+        return [each for each in self.pods if label_of(each, COMPONENT_LABEL) == component]
 
     def with_pod_names(self) -> PoolView:
         """The supervisor's answer, with the pod of each node in its `pod`; None: it has none."""
@@ -83,11 +83,6 @@ class PoolView:
         }
 
 
-def pool_of_pod(pod: Object) -> str:
-    """The pool that a pod belongs to."""
-    return _label(pod, POOL_LABEL)
-
-
 def describe(view: PoolView) -> str:
     """A pool in tables."""
     parts = [_head(view), _pods(view)]
@@ -106,15 +101,9 @@ def describe_partitions(view: PoolView, table: str | None) -> str:
 
 
 def of_table(cluster: Object, table: str | None) -> Object:
-    """The supervisor's answer with the partitions of one table, or all."""
-    wanted = [each for each in cluster["partitions"] if table is None or _table_of(each) == table]
+    """The supervisor's answer with the partitions of one table and its indexes, or all."""
+    wanted = [it for it in cluster["partitions"] if table in (None, it["table"].partition("/")[0])]
     return {**cluster, "partitions": wanted}
-
-
-def _table_of(partition: Object) -> str:
-    """The table; a global index's partitions belong to the table that it is of."""
-    name: str = partition["table"]
-    return name.partition("/")[0]
 
 
 def _head(view: PoolView) -> str:
@@ -145,7 +134,7 @@ def _pod_of(pod: Object) -> Object:
     containers = pod.get("status", {}).get("containerStatuses", [])
     return {
         "name": pod["metadata"]["name"],
-        "component": _label(pod, COMPONENT_LABEL),
+        "component": label_of(pod, COMPONENT_LABEL),
         "ready": is_ready(pod),
         "restarts": sum(each["restartCount"] for each in containers),
         "node": pod.get("spec", {}).get("nodeName"),
@@ -157,7 +146,7 @@ def _with_pods_for_addresses(cluster: Object) -> Object:
     return {**cluster, "nodes": nodes}
 
 
-def _label(made: Object, name: str) -> str:
+def label_of(made: Object, name: str) -> str:
     labels: dict[str, str] = made["metadata"].get("labels") or {}
     return labels.get(name, "")
 

@@ -11,7 +11,7 @@ from dataclasses import replace
 from typing import Any
 
 from stator_node.cli.kubectl.kubectl import Kubectl, KubectlFailed
-from stator_node.cli.kubectl.pool_view import POOL_LABEL, Object, PoolView, pool_of_pod
+from stator_node.cli.kubectl.pool_view import POOL_LABEL, Object, PoolView, label_of
 
 SUPERVISOR = "supervisor"
 
@@ -28,7 +28,7 @@ def find_pools(kubectl: Kubectl, name: str | None) -> list[PoolView]:
         raise NoSuchPool(f"there is no StoragePool {name!r} in this namespace, but {names}")
     pods = kubectl.items("pods", f"--selector={POOL_LABEL}")
     return [
-        PoolView(pool, tuple(each for each in pods if pool_of_pod(each) == of))
+        PoolView(pool, tuple(each for each in pods if label_of(each, POOL_LABEL) == of))
         for pool, of in zip(pools, names, strict=True)
         if name in (None, of)
     ]

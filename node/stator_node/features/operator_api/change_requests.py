@@ -95,11 +95,7 @@ class ChangeRequests:
 
     def operations(self) -> dict[str, StreamOperation]:
         """The table operations by name; those that change tables wait where they must."""
-
-        def change(operation: str) -> StreamOperation:
-            return lambda body, caller: self._ask(operation, body, caller)
-
-        return {**self._operations, **{operation: change(operation) for operation in CHANGES}}
+        return {**self._operations, **{name: partial(self._ask, name) for name in CHANGES}}
 
     def is_open(self, name: str) -> bool:
         """Whether a request for this table waits."""

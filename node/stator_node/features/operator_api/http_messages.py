@@ -38,16 +38,6 @@ class Refused(Exception):
 
 
 @dataclass(frozen=True, slots=True)
-class Head:
-    """The first line and what of the header fields counts."""
-
-    method: str
-    path: tuple[str, ...]
-    query: Mapping[str, str]
-    body_bytes: int
-
-
-@dataclass(frozen=True, slots=True)
 class OperatorRequest:
     """`path` without the leading `/v1`, segment by segment."""
 
@@ -71,8 +61,8 @@ def refusing() -> Iterator[None]:
         raise Refused(HTTPStatus(error.http_status), error.name(), error.message or "") from None
 
 
-def parse_head(head: bytes) -> Head:
-    """The head of a request, up to and with the empty line. Raises Refused."""
+def parse_head(head: bytes) -> tuple[OperatorRequest, int]:
+    """A request without its members, and the size of its body. Raises Refused."""
     lines = head.decode("latin-1").removesuffix("\r\n\r\n").split("\r\n")
     words = lines[0].split(" ")
     if len(words) != 3 or words[2] not in ("HTTP/1.1", "HTTP/1.0"):
@@ -83,7 +73,7 @@ def parse_head(head: bytes) -> Head:
             HTTPStatus.METHOD_NOT_ALLOWED, "MethodNotAllowed", f"{method} is not asked here"
         )
     path, _, query = target.partition("?")
-    return Head(method, _path(path), _query(query), _body_bytes(_fields(lines[1:])))
+    return OperatorRequest(method, _path(path), _query(query)), _body_bytes(_fields(lines[1:]))
 
 
 def parse_body(body: bytes) -> Members:

@@ -193,9 +193,8 @@ class OperatorRequests:
         node_id = self._node(request.path[1]).node_id
         if drain != (node_id in self._supervisor.membership.draining):
             logger.info("the operator %s node %s", "drains" if drain else "keeps", node_id)
-            (self._supervisor.membership.drain if drain else self._supervisor.membership.stay)(
-                node_id
-            )
+            membership = self._supervisor.membership
+            (membership.drain if drain else membership.stay)(node_id)
         return self._line(node_id)
 
     async def _delete_node(self, request: OperatorRequest) -> Members:

@@ -12,6 +12,7 @@ import asyncio
 import logging
 import ssl
 from collections.abc import Awaitable, Callable
+from dataclasses import replace
 from functools import partial
 from http import HTTPStatus
 
@@ -150,8 +151,7 @@ class OperatorServer:
 async def _read(reader: asyncio.StreamReader) -> OperatorRequest:
     """Raises Refused; OSError or IncompleteReadError where the asker goes."""
     try:
-        head = parse_head(await reader.readuntil(b"\r\n\r\n"))
+        request, body_bytes = parse_head(await reader.readuntil(b"\r\n\r\n"))
     except asyncio.LimitOverrunError as error:
         raise malformed(f"the head of a request has at most {HEAD_BYTES_MAX} bytes") from error
-    members = parse_body(await reader.readexactly(head.body_bytes))
-    return OperatorRequest(head.method, head.path, head.query, members)
+    return replace(request, members=parse_body(await reader.readexactly(body_bytes)))

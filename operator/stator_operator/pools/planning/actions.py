@@ -8,11 +8,9 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from enum import StrEnum
-from typing import Any
 
+from stator_operator.kubernetes.kinds import Object
 from stator_operator.pools.observation import Departure
-
-Object = dict[str, Any]
 
 
 @dataclass(frozen=True, slots=True)
@@ -24,6 +22,13 @@ class Apply:
 
     body: Object
     if_unchanged: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class Create:
+    """Make an object, unless there is one of that name by now: that is then left as it is."""
+
+    body: Object
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,25 +88,10 @@ class OrphanSet:
 
 
 @dataclass(frozen=True, slots=True)
-class DeleteSet:
-    """Delete a StatefulSet with its pods."""
+class Delete:
+    """Delete an object, this very one, with its children."""
 
-    name: str
-    uid: str
-
-
-@dataclass(frozen=True, slots=True)
-class DeleteAutoscaler:
-    """Delete the gateways' HorizontalPodAutoscaler."""
-
-    name: str
-    uid: str
-
-
-@dataclass(frozen=True, slots=True)
-class DeletePolicy:
-    """Delete a NetworkPolicy."""
-
+    kind: str
     name: str
     uid: str
 
@@ -142,15 +132,14 @@ class GiveUpNode:
 # What is done to objects of Kubernetes, and what to the nodes that run in them.
 ObjectAction = (
     Apply
+    | Create
     | GrowClaim
     | LowerClaim
     | MarkClaim
     | NotePoolKey
     | DeleteClaim
     | OrphanSet
-    | DeleteSet
-    | DeleteAutoscaler
-    | DeletePolicy
+    | Delete
     | RestartPod
 )
 NodeAction = DrainNode | KeepNode | GiveUpNode
@@ -216,24 +205,23 @@ class Waiting:
     message: str
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class Plan:
+    """Actions in the order in which they are carried out, and why others must wait."""
+
     actions: tuple[Action, ...] = ()
     waiting: tuple[Waiting, ...] = ()
-
-
-class Draft:
-    """A plan that is being written, part by part. Order is that of carrying out."""
-
-    def __init__(self) -> None:
-        self.actions: list[Action] = []
-        self.waiting: list[Waiting] = []
 
     def do(self, *actions: Action) -> None:
         self.actions += actions
 
     def wait(self, reason: Reason, message: str) -> None:
-        self.waiting.append(Waiting(reason, message))
+        self.waiting += (Waiting(reason, message),)
 
-    def plan(self) -> Plan:
-        return Plan(tuple(self.actions), tuple(self.waiting))
+
+def taken_text(kind: str, name: str) -> str:
+    """The message for an object of somebody else that has the name of a pool's child."""
+    return (
+        f"{kind} {name} belongs to somebody else and is left alone: rename this pool, or delete"
+        f" the {kind}"
+    )

@@ -11,19 +11,19 @@ from dataclasses import replace
 
 from stator_operator import naming
 from stator_operator.kubernetes.conditions import Condition
-from stator_operator.objects.gateway_autoscaler import gateway_autoscaler
+from stator_operator.objects.gateway_autoscaler import AUTOSCALER, gateway_autoscaler
 from stator_operator.objects.gateway_deployment import gateway_deployment
 from stator_operator.pools.observation import ObservedPool
-from stator_operator.pools.planning.actions import Apply, DeleteAutoscaler, Draft
+from stator_operator.pools.planning.actions import Apply, Delete, Plan
 from stator_operator.resources.storage_pool import Pool
 
 CONDITION = "GatewayAutoScaling"
 
 
-def plan_gateways(pool: Pool, observed: ObservedPool, draft: Draft) -> None:
+def plan_gateways(pool: Pool, observed: ObservedPool, draft: Plan) -> None:
     scaling, autoscaler = pool.gateway_scaling, observed.autoscaler
     if scaling is None and autoscaler is not None:
-        draft.do(DeleteAutoscaler(naming.gateway_name(pool.name), autoscaler.uid))
+        draft.do(Delete(AUTOSCALER, naming.gateway_name(pool.name), autoscaler.uid))
     if scaling is not None and observed.gateway_replicas and not pool.is_suspended:
         as_set = replace(pool, gateways=observed.gateway_replicas)
         draft.do(Apply(gateway_deployment(as_set), if_unchanged=True))

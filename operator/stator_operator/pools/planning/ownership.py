@@ -9,10 +9,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 
 from stator_operator import naming
-from stator_operator.kubernetes.kinds import Object
-from stator_operator.pools.planning.actions import Action, Apply, Waiting
-from stator_operator.pools.reading import controller, is_same_owner
-from stator_operator.pools.secrets import Create
+from stator_operator.kubernetes.kinds import Object, controller, kind_and_name
+from stator_operator.pools.planning.actions import Action, Apply, Plan, Reason, taken_text
+from stator_operator.pools.reading import is_same_owner
 
 
 def is_foreign(wanted: Object, present: Object) -> bool:
@@ -32,26 +31,15 @@ def is_foreign(wanted: Object, present: Object) -> bool:
     )
 
 
-def separate(
-    actions: Iterable[Action | Create], present: Mapping[tuple[str, str], Object]
-) -> tuple[list[Action | Create], list[Waiting]]:
+def separate(actions: Iterable[Action], present: Mapping[tuple[str, str], Object]) -> Plan:
     """The actions that may be carried out, and why the others may not."""
-    allowed: list[Action | Create] = []
-    waiting: list[Waiting] = []
+    allowed = Plan()
     for action in actions:
         if isinstance(action, Apply):
-            kind, name = action.body["kind"], action.body["metadata"]["name"]
+            kind, name = kind_and_name(action.body)
             found = present.get((kind, name))
             if found is not None and is_foreign(action.body, found):
-                waiting.append(_taken(kind, name))
+                allowed.wait(Reason.NAME_TAKEN, taken_text(kind, name))
                 continue
-        allowed.append(action)
-    return allowed, waiting
-
-
-def _taken(kind: str, name: str) -> Waiting:
-    return Waiting(
-        "NameTaken",
-        f"{kind} {name} belongs to somebody else and is left alone: rename this pool, or delete"
-        f" the {kind}",
-    )
+        allowed.do(action)
+    return allowed

@@ -10,9 +10,9 @@ a restart, and never both; what belongs to somebody else, and a pool in maintena
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Any
 
 from stator_operator import naming
+from stator_operator.kubernetes.kinds import Object
 from stator_operator.objects.network_policies import gateway_policy, storage_policy
 from stator_operator.objects.pod_disruption_budgets import (
     gateway_budget,
@@ -25,7 +25,7 @@ from stator_operator.objects.supervisor import (
     supervisor_service,
 )
 from stator_operator.pools.observation import ObservedPod, ObservedPool
-from stator_operator.pools.planning.actions import Apply, DeletePolicy, Draft, Plan, Reason
+from stator_operator.pools.planning.actions import Apply, Delete, Plan, Reason
 from stator_operator.pools.planning.disruption import pods_to_stay
 from stator_operator.pools.planning.gateways import plan_gateways
 from stator_operator.pools.planning.replacement import plan_replacement, plan_successions
@@ -35,23 +35,21 @@ from stator_operator.pools.planning.sets import is_foreign, plan_set
 from stator_operator.pools.planning.supervisors import plan_supervisors
 from stator_operator.resources.storage_pool import Pool
 
-Object = dict[str, Any]
-
 
 def plan(pool: Pool, observed: ObservedPool) -> Plan:
     """What to do now."""
-    draft = Draft()
+    draft = Plan()
     if pool.is_in_maintenance:
         draft.wait(
             Reason.MAINTENANCE,
             f"nothing is changed while the pool has the annotation {naming.MAINTENANCE_ANNOTATION}",
         )
-        return draft.plan()
+        return draft
     draft.do(*(Apply(body) for body in common_children(pool, pods_to_stay(pool, observed))))
     if not pool.has_network_policies:
         # The caches' go first: left alone, they would let only cache nodes reach the pool's pods.
         policies = sorted(observed.policies, key=lambda each: not each.is_of_cache)
-        draft.do(*(DeletePolicy(each.name, each.uid) for each in policies))
+        draft.do(*(Delete("NetworkPolicy", each.name, each.uid) for each in policies))
     plan_gateways(pool, observed, draft)
     for zone in pool.zones:
         if not is_foreign(pool, observed.set_of(zone)):
@@ -64,7 +62,7 @@ def plan(pool: Pool, observed: ObservedPool) -> Plan:
         plan_successions(pool, observed, draft)
         for pod in (*observed.pods, *observed.supervisors.all_pods):
             _say_what_is_asked(pod, draft)
-    return draft.plan()
+    return draft
 
 
 def common_children(pool: Pool, staying: int) -> Iterator[Object]:
@@ -81,7 +79,7 @@ def common_children(pool: Pool, staying: int) -> Iterator[Object]:
         yield region_service(pool, pool.region)
 
 
-def _say_what_is_asked(pod: ObservedPod, draft: Draft) -> None:
+def _say_what_is_asked(pod: ObservedPod, draft: Plan) -> None:
     """What a person asked for of one pod, or must do about it."""
     if pod.is_fenced:
         text = f"pod {pod.name} serves nothing while it has {naming.FENCED_ANNOTATION}"

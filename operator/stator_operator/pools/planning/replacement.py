@@ -19,21 +19,15 @@ from stator_operator import naming
 from stator_operator.pools.observation import (
     Departure,
     ObservedClaim,
-    ObservedNode,
+    ObservedPod,
     ObservedPool,
 )
-from stator_operator.pools.planning.actions import (
-    DeleteClaim,
-    Draft,
-    GiveUpNode,
-    Reason,
-    RestartPod,
-)
+from stator_operator.pools.planning.actions import DeleteClaim, GiveUpNode, Plan, Reason, RestartPod
 from stator_operator.pools.planning.disruption import absence, unsettled, volume_that_goes
 from stator_operator.resources.storage_pool import Pool
 
 
-def plan_replacement(pool: Pool, observed: ObservedPool, draft: Draft) -> bool:
+def plan_replacement(pool: Pool, observed: ObservedPool, draft: Plan) -> bool:
     """The next step of one replacement. True: one is under way or wanted, so nothing else goes."""
     wanted = [each for each in observed.claims if _is_wanted(each, pool, observed)]
     # What cannot be taken back goes first, if it can go.
@@ -41,7 +35,7 @@ def plan_replacement(pool: Pool, observed: ObservedPool, draft: Draft) -> bool:
     obstacles = {each.name: _obstacle(pool, each, observed) for each in wanted}
     free = next((each for each in wanted if obstacles[each.name] is None), None)
     if free is not None:
-        _replace(free, observed, draft)
+        replace_volume(free, observed.pod_called(free.pod_name), draft)
         return True
     for claim in wanted:
         text = f"pod {claim.pod_name} is to get another volume: {obstacles[claim.name]}"
@@ -49,21 +43,16 @@ def plan_replacement(pool: Pool, observed: ObservedPool, draft: Draft) -> bool:
     return bool(wanted)
 
 
-def plan_successions(pool: Pool, observed: ObservedPool, draft: Draft) -> None:
+def plan_successions(pool: Pool, observed: ObservedPool, draft: Plan) -> None:
     """Give up nodes that never come back: another has their pod, or neither pod nor volume is."""
     ours = tuple(f"{naming.stateful_set_name(pool.name, zone)}-" for zone in pool.zones)
     for node in observed.nodes or ():
         if node.is_given_up or node.is_heard or not node.pod.startswith(ours):
             continue
         pod, claim = observed.pod_called(node.pod), observed.claim_of(node.pod)
-        if (pod is None and claim is None) or _successor(node, observed) is not None:
+        successor = observed.node_of(node.pod)  # If it answers, then from another volume.
+        if (pod is None and claim is None) or (successor is not None and successor.is_heard):
             draft.do(GiveUpNode(node.node_id))
-
-
-def _successor(node: ObservedNode, observed: ObservedPool) -> ObservedNode | None:
-    """The node that answers from the same pod, so from another volume."""
-    found = observed.node_of(node.pod)
-    return found if found is not None and found.is_heard else None
 
 
 def _is_wanted(claim: ObservedClaim, pool: Pool, observed: ObservedPool) -> bool:
@@ -73,9 +62,7 @@ def _is_wanted(claim: ObservedClaim, pool: Pool, observed: ObservedPool) -> bool
         return False
     if claim.departure is not Departure.NONE and claim.ordinal >= pool.pods_in(claim.zone):
         return False  # It leaves; what it holds has its place elsewhere.
-    if claim.is_ending:
-        return True
-    if pod.is_to_be_replaced or pod.damage:
+    if claim.is_ending or pod.is_to_be_replaced or pod.damage:
         return True
     scaling = pool.auto_scaling
     if scaling is not None and pod.ordinal >= scaling.pods_min and observed.is_unused(pod.name):
@@ -114,10 +101,9 @@ def _unseen(observed: ObservedPool) -> str | None:
     return f"{observed.leaderless} partitions have no leader" if observed.leaderless else None
 
 
-def _replace(claim: ObservedClaim, observed: ObservedPool, draft: Draft) -> None:
+def replace_volume(claim: ObservedClaim, pod: ObservedPod | None, draft: Plan) -> None:
     """The next step of a volume that may go. A claim stays for as long as its pod does."""
     if not claim.is_ending:
         draft.do(DeleteClaim(claim.name, claim.uid))
-    pod = observed.pod_called(claim.pod_name)
     if pod is not None and (not pod.is_ending or pod.lost_seconds is not None):
         draft.do(RestartPod(pod.name, pod.uid, at_once=pod.lost_seconds is not None))

@@ -8,12 +8,12 @@ the pod leads is led by others before it ends: its preStop hook sees to it. Inva
 from __future__ import annotations
 
 from stator_operator.pools.observation import ObservedPod, ObservedPool
-from stator_operator.pools.planning.actions import Draft, Reason, RestartPod
+from stator_operator.pools.planning.actions import Plan, Reason, RestartPod
 from stator_operator.pools.planning.disruption import absence, unsettled
 from stator_operator.resources.storage_pool import Pool
 
 
-def plan_restart(pool: Pool, observed: ObservedPool, draft: Draft) -> None:
+def plan_restart(pool: Pool, observed: ObservedPool, draft: Plan) -> None:
     """The one pod that may go now, for a template that is newer than it."""
     outdated = [
         each
@@ -22,7 +22,7 @@ def plan_restart(pool: Pool, observed: ObservedPool, draft: Draft) -> None:
     ]
     if not outdated:
         return
-    chosen = _in_order(pool, outdated)[0]
+    chosen = min(outdated, key=lambda pod: _rank(pool, pod))
     obstacle = absence(pool, observed, chosen.name)
     if obstacle is None:
         obstacle = unsettled(pool, observed) if chosen.is_ready else _unready(chosen, observed)
@@ -45,11 +45,7 @@ def _unready(pod: ObservedPod, observed: ObservedPool) -> str | None:
     return f"{node.needed} partitions would have no majority of good copies without it"
 
 
-def _in_order(pool: Pool, pods: list[ObservedPod]) -> list[ObservedPod]:
+def _rank(pool: Pool, pod: ObservedPod) -> tuple[bool, int, int]:
     """Those that are not ready first, then zone by zone; in a zone the newest pod first."""
-    places = {zone: number for number, zone in enumerate(pool.zones)}
-
-    def rank(pod: ObservedPod) -> tuple[bool, int, int]:
-        return pod.is_ready, places.get(pod.zone, len(places)), -pod.ordinal
-
-    return sorted(pods, key=rank)
+    place = pool.zones.index(pod.zone) if pod.zone in pool.zones else len(pool.zones)
+    return pod.is_ready, place, -pod.ordinal

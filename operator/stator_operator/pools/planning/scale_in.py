@@ -15,10 +15,10 @@ from stator_core.engine.placement.types import Configuration
 from stator_operator.pools.observation import Departure, ObservedClaim, ObservedNode, ObservedPool
 from stator_operator.pools.planning.actions import (
     DeleteClaim,
-    Draft,
     DrainNode,
     KeepNode,
     MarkClaim,
+    Plan,
     Reason,
 )
 from stator_operator.pools.planning.sets import is_released
@@ -30,7 +30,7 @@ FULL_FRACTION = Configuration().full_fraction
 _GIBIBYTE = 1 << 30
 
 
-def plan_scale_in(pool: Pool, zone: str, observed: ObservedPool, draft: Draft) -> None:
+def plan_scale_in(pool: Pool, zone: str, observed: ObservedPool, draft: Plan) -> None:
     """The next step of the zone's pods that are to go, or were."""
     if pool.is_suspended:
         return  # Nothing can be moved. What was begun goes on when there are pods.
@@ -49,7 +49,7 @@ def plan_scale_in(pool: Pool, zone: str, observed: ObservedPool, draft: Draft) -
         _leave(pool, claim, observed, draft)
 
 
-def _stay(claim: ObservedClaim, observed: ObservedPool, draft: Draft) -> None:
+def _stay(claim: ObservedClaim, observed: ObservedPool, draft: Plan) -> None:
     """The pod is wanted after all. The last mark goes last: it says that a drain was ours."""
     node = observed.node_of(claim.pod_name)
     if claim.departure is Departure.EMPTY:
@@ -62,7 +62,7 @@ def _stay(claim: ObservedClaim, observed: ObservedPool, draft: Draft) -> None:
         draft.do(MarkClaim(claim.name, claim.uid, Departure.NONE))
 
 
-def _leave(pool: Pool, claim: ObservedClaim, observed: ObservedPool, draft: Draft) -> None:
+def _leave(pool: Pool, claim: ObservedClaim, observed: ObservedPool, draft: Plan) -> None:
     """The next step of a pod that is to go."""
     nodes, pod = observed.nodes_of(claim.pod_name), observed.pod_called(claim.pod_name)
     if claim.is_ending and pod is None:

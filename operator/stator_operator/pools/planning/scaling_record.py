@@ -7,14 +7,12 @@ that is killed has either decided nothing, or its successor goes on with the sam
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import Any
 
 from stator_core.times import epoch_seconds, time_text
 from stator_operator.kubernetes.event_reasons import EVENTS, Announcement
+from stator_operator.kubernetes.kinds import Object
 from stator_operator.pools.observation import Departure, ObservedPool
 from stator_operator.resources.storage_pool import Pool
-
-Object = dict[str, Any]
 
 
 @dataclass(frozen=True, slots=True)

@@ -14,22 +14,17 @@ from dataclasses import replace
 
 from stator_operator import naming
 from stator_operator.objects.stateful_set import stateful_set
-from stator_operator.pools.observation import (
-    Departure,
-    ObservedClaim,
-    ObservedPool,
-    ObservedSet,
-    ordinal_of,
-)
+from stator_operator.pools.observation import Departure, ObservedClaim, ObservedPool, ObservedSet
 from stator_operator.pools.planning.actions import (
     Apply,
     DeleteClaim,
-    Draft,
     GrowClaim,
     LowerClaim,
     OrphanSet,
+    Plan,
     Reason,
     RestartPod,
+    taken_text,
 )
 from stator_operator.resources.quantity import amount
 from stator_operator.resources.storage_pool import Pool
@@ -44,16 +39,12 @@ def is_foreign(pool: Pool, present: ObservedSet | None) -> bool:
     return not present.is_ours or present.owner_uid not in (None, pool.uid)
 
 
-def plan_set(pool: Pool, zone: str, observed: ObservedPool, draft: Draft) -> None:
+def plan_set(pool: Pool, zone: str, observed: ObservedPool, draft: Plan) -> None:
     """Have the zone's StatefulSet as it is wanted."""
     name = naming.stateful_set_name(pool.name, zone)
     present = observed.set_of(zone)
     if is_foreign(pool, present):
-        draft.wait(
-            Reason.NAME_TAKEN,
-            f"StatefulSet {name} belongs to somebody else and is left alone: rename this pool,"
-            " or delete the StatefulSet",
-        )
+        draft.wait(Reason.NAME_TAKEN, taken_text("StatefulSet", name))
         return
     if present is not None and present.is_ending:
         draft.wait(Reason.SET_IS_ENDING, f"StatefulSet {name} is being deleted")
@@ -96,7 +87,7 @@ def size_given(observed: ObservedPool) -> str:
     return min(given, key=amount, default=SMALLEST_VOLUME)
 
 
-def _withdraw_size(pool: Pool, present: ObservedSet, observed: ObservedPool, draft: Draft) -> None:
+def _withdraw_size(pool: Pool, present: ObservedSet, observed: ObservedPool, draft: Plan) -> None:
     """Lower the claims first: only the old set tells them from claims that a person has grown."""
     for claim in observed.claims:
         is_ours = claim.zone == present.zone and amount(claim.size) == amount(present.volume_size)
@@ -106,7 +97,7 @@ def _withdraw_size(pool: Pool, present: ObservedSet, observed: ObservedPool, dra
     draft.do(OrphanSet(naming.stateful_set_name(pool.name, present.zone), present.uid))
 
 
-def _replace_unprovided_claims(pool: Pool, zone: str, observed: ObservedPool, draft: Draft) -> None:
+def _replace_unprovided_claims(pool: Pool, zone: str, observed: ObservedPool, draft: Plan) -> None:
     """A claim without a volume cannot be changed. The set makes a new one with the next pod."""
     for claim in observed.claims:
         is_too_large = amount(claim.size) > amount(pool.volume_size)
@@ -116,7 +107,7 @@ def _replace_unprovided_claims(pool: Pool, zone: str, observed: ObservedPool, dr
                 draft.do(RestartPod(pod.name, pod.uid, at_once=True))
 
 
-def _say_what_has_not_grown(pool: Pool, zone: str, observed: ObservedPool, draft: Draft) -> None:
+def _say_what_has_not_grown(pool: Pool, zone: str, observed: ObservedPool, draft: Plan) -> None:
     """A volume that no pod uses may grow only when one does, so it is not waited for."""
     for claim in observed.claims:
         if claim.zone != zone or not claim.capacity or observed.pod_called(claim.pod_name) is None:
@@ -161,7 +152,7 @@ def is_released(claim: ObservedClaim, observed: ObservedPool) -> bool:
 def _is_due(claim: ObservedClaim, observed: ObservedPool) -> bool:
     """Whether Kubernetes is about to start the claim's pod."""
     present = observed.set_of(claim.zone)
-    return present is not None and not present.is_ending and ordinal_of(claim.name) < present.pods
+    return present is not None and not present.is_ending and claim.ordinal < present.pods
 
 
 def _claims_to_grow(pool: Pool, zone: str, observed: ObservedPool) -> list[ObservedClaim]:

@@ -19,17 +19,18 @@ from stator_operator.objects.supervisor import supervisor_deployment, supervisor
 from stator_operator.pools.observation import ObservedClaim, ObservedPod, ObservedPool
 from stator_operator.pools.planning.actions import (
     Apply,
+    Delete,
     DeleteClaim,
-    DeleteSet,
-    Draft,
+    Plan,
     Reason,
     RestartPod,
 )
 from stator_operator.pools.planning.disruption import volume_that_goes
+from stator_operator.pools.planning.replacement import replace_volume
 from stator_operator.resources.storage_pool import Pool
 
 
-def plan_supervisors(pool: Pool, observed: ObservedPool, draft: Draft) -> bool:
+def plan_supervisors(pool: Pool, observed: ObservedPool, draft: Plan) -> bool:
     """The next steps. True: a volume is being replaced, so nothing else goes now."""
     found = observed.supervisors
     may_need_volume = found.set_uid or found.claim or pool.image != pool.settings.image
@@ -51,13 +52,13 @@ def _needs_new_folder(pod: ObservedPod) -> bool:
     return pod.is_to_be_replaced or (bool(pod.damage) and not pod.is_in_maintenance)
 
 
-def _plan_removal(pool: Pool, observed: ObservedPool, draft: Draft) -> None:
+def _plan_removal(pool: Pool, observed: ObservedPool, draft: Plan) -> None:
     """The StatefulSet and its claim go once another supervisor can lead."""
     found = observed.supervisors
     pod, claim = found.pod_with_volume, found.claim
     if found.epoch and any(each.serves for each in found.pods):
         if found.set_uid is not None:
-            draft.do(DeleteSet(naming.supervisor_name(pool.name), found.set_uid))
+            draft.do(Delete("StatefulSet", naming.supervisor_name(pool.name), found.set_uid))
         if claim is not None and not claim.is_ending:
             draft.do(DeleteClaim(claim.name, claim.uid))
         if pod is not None and pod.lost_seconds is not None:
@@ -69,7 +70,7 @@ def _plan_removal(pool: Pool, observed: ObservedPool, draft: Draft) -> None:
             draft.wait(Reason.RECORD_MOVES, text)
 
 
-def _plan_replacement(pool: Pool, observed: ObservedPool, draft: Draft) -> bool:
+def _plan_replacement(pool: Pool, observed: ObservedPool, draft: Plan) -> bool:
     """The next step, if the volume is lost before its record has moved. True: one is taken."""
     pod, claim = observed.supervisors.pod_with_volume, observed.supervisors.claim
     if pod is None or claim is None or not _is_wanted(pool, pod, claim):
@@ -79,10 +80,7 @@ def _plan_replacement(pool: Pool, observed: ObservedPool, draft: Draft) -> bool:
         text = f"pod {pod.name} is to get another volume: {obstacle}"
         draft.wait(Reason.REPLACEMENT_WAITS, text)
         return False
-    if not claim.is_ending:
-        draft.do(DeleteClaim(claim.name, claim.uid))
-    if not pod.is_ending or pod.lost_seconds is not None:
-        draft.do(RestartPod(pod.name, pod.uid, at_once=pod.lost_seconds is not None))
+    replace_volume(claim, pod, draft)
     return True
 
 

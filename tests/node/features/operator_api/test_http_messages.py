@@ -25,11 +25,12 @@ def head(first: str, *fields: str) -> bytes:
 
 
 def test_a_request_is_read() -> None:
-    found = parse_head(head("PUT /v1/tables/Music?a=1&b= HTTP/1.1", "content-LENGTH: 12", "Host:x"))
+    first = "PUT /v1/tables/Music?a=1&b= HTTP/1.1"
+    found, body_bytes = parse_head(head(first, "content-LENGTH: 12", "Host:x"))
 
     assert (found.method, found.path) == ("PUT", ("tables", "Music"))
     assert found.query == {"a": "1", "b": ""}
-    assert found.body_bytes == 12
+    assert body_bytes == 12
 
 
 @pytest.mark.parametrize(
@@ -65,10 +66,10 @@ def test_what_is_not_a_request_is_refused(
 @given(st.binary(max_size=200))
 def test_no_bytes_do_more_than_be_refused(content: bytes) -> None:
     try:
-        found = parse_head(content + b"\r\n\r\n")
+        _, body_bytes = parse_head(content + b"\r\n\r\n")
     except Refused:
         return
-    assert 0 <= found.body_bytes <= BODY_BYTES_MAX
+    assert 0 <= body_bytes <= BODY_BYTES_MAX
 
 
 def test_a_body_is_an_object_or_nothing() -> None:

@@ -8,7 +8,7 @@ import pytest
 
 from samples.sample_pool import a_pool, observed
 from stator_operator.pools.observation import ObservedAutoscaler
-from stator_operator.pools.planning.actions import Draft
+from stator_operator.pools.planning.actions import Plan
 from stator_operator.pools.planning.gateways import gateway_conditions, plan_gateways
 from stator_operator.resources.storage_pool import GatewayScaling
 
@@ -34,8 +34,8 @@ SCALING = replace(a_pool(), gateway_scaling=GatewayScaling(9, 0.3))
 
 def actions(pool, replicas):
     seen = observed(pool, gateway_replicas=replicas, autoscaler=ObservedAutoscaler("uid"))
-    plan_gateways(pool, seen, draft := Draft())
-    return draft.plan().actions
+    plan_gateways(pool, seen, draft := Plan())
+    return draft.actions
 
 
 @pytest.mark.parametrize(

@@ -9,7 +9,7 @@ import pytest
 
 from samples.sample_pool import a_pool
 from stator_operator.objects.services import gateway_service
-from stator_operator.pools.planning.actions import Apply, GrowClaim
+from stator_operator.pools.planning.actions import Apply, GrowClaim, Plan
 from stator_operator.pools.planning.ownership import is_foreign, separate
 
 WANTED = gateway_service(a_pool())
@@ -48,17 +48,18 @@ def test_what_is_not_ours_is_not_applied_and_said() -> None:
     theirs = present(ownerReferences=[], labels={})
     actions = [Apply(WANTED), GrowClaim("data-default-zone-1-0", "20Gi")]
 
-    allowed, waiting = separate(actions, {("Service", "default-gateway"): theirs})
+    plan = separate(actions, {("Service", "default-gateway"): theirs})
+    allowed, waiting = list(plan.actions), plan.waiting
 
     assert allowed == actions[1:]
     assert [each.reason for each in waiting] == ["NameTaken"]
-    assert separate(actions, {}) == (actions, [])
+    assert separate(actions, {}) == Plan(tuple(actions))
 
 
 def test_what_is_ours_is_applied_again() -> None:
     actions = [Apply(WANTED)]
 
-    assert separate(actions, {("Service", "default-gateway"): present()}) == (actions, [])
+    assert separate(actions, {("Service", "default-gateway"): present()}) == Plan(tuple(actions))
 
 
 def test_an_owned_object_is_foreign_where_ours_would_have_no_owner():

@@ -17,7 +17,7 @@ from samples.sample_regions import REGION
 from stator_operator.kubernetes.event_reasons import EVENTS
 from stator_operator.objects.services import region_service
 from stator_operator.pools.observation import Departure, ObservedPolicy, ObservedPool
-from stator_operator.pools.planning.actions import Apply, DeletePolicy, Reason
+from stator_operator.pools.planning.actions import Apply, Delete, Reason
 from stator_operator.pools.planning.plan import plan
 from stator_operator.resources.storage_pool import Pool
 
@@ -176,7 +176,7 @@ def test_network_policies_that_are_switched_off_go_and_those_of_caches_first(ena
     seen = observed(
         pool, policies=(ObservedPolicy("pool", "1", False), ObservedPolicy("cache", "2", True))
     )
-    assert [it.name for it in plan(pool, seen).actions if isinstance(it, DeletePolicy)] == deleted
+    assert [it.name for it in plan(pool, seen).actions if isinstance(it, Delete)] == deleted
 
 
 def test_an_old_refusal_of_a_pod_that_is_ready_is_not_reported():

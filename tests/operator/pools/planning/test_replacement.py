@@ -14,8 +14,8 @@ from stator_operator.pools.planning.actions import (
     Action,
     Apply,
     DeleteClaim,
-    Draft,
     GiveUpNode,
+    Plan,
     Reason,
     RestartPod,
 )
@@ -209,7 +209,7 @@ def test_a_replacement_begins_when_its_delay_ends_and_holds_up_restarts():
 def test_only_a_volume_that_leaves_anyhow_is_not_replaced(pods, departure, is_replaced):
     seen = with_pod(observed(POOL, 2), 1, is_to_be_replaced=True)
     seen = with_claim(seen, seen.pods[1].name, departure=departure)
-    assert plan_replacement(a_pool(podsPerZone=pods), seen, Draft()) is is_replaced
+    assert plan_replacement(a_pool(podsPerZone=pods), seen, Plan()) is is_replaced
 
 
 @pytest.mark.parametrize(
@@ -220,7 +220,7 @@ def test_a_lost_pod_is_left_to_auto_scaling_only_if_it_was_added_and_is_empty(
 ):
     seen = with_pod(observed(POOL, 2), 1, is_ready=False, lost_seconds=9_000)
     seen = with_node(seen, seen.pods[1].name, is_heard=False, replicas=replicas)
-    assert plan_replacement(a_pool(autoScaling=scaling(least)), seen, Draft()) is is_replaced
+    assert plan_replacement(a_pool(autoScaling=scaling(least)), seen, Plan()) is is_replaced
 
 
 def test_a_claim_that_is_being_deleted_goes_first_and_waits_for_no_other_pod():
@@ -233,6 +233,6 @@ def test_a_node_is_given_up_only_once():
     plan_successions(
         POOL,
         replace(with_node(lost(), POD, is_given_up=True), pods=(), claims=()),
-        draft := Draft(),
+        draft := Plan(),
     )
-    assert not draft.plan().actions
+    assert not draft.actions

@@ -14,10 +14,10 @@ from stator_operator.pools.planning.actions import (
     Action,
     Apply,
     DeleteClaim,
-    Draft,
     DrainNode,
     KeepNode,
     MarkClaim,
+    Plan,
     Reason,
 )
 from stator_operator.pools.planning.plan import plan
@@ -270,8 +270,8 @@ def test_a_silent_pod_that_is_wanted_again_keeps_the_mark_that_its_drain_is_ours
 
 
 def steps(pool, seen):
-    plan_scale_in(pool, "zone-1", seen, draft := Draft())
-    return [*map(type, draft.plan().actions), *(each.reason for each in draft.plan().waiting)]
+    plan_scale_in(pool, "zone-1", seen, draft := Plan())
+    return [*map(type, draft.actions), *(each.reason for each in draft.waiting)]
 
 
 def test_a_claim_that_is_being_deleted_is_not_marked():

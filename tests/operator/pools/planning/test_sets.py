@@ -13,10 +13,10 @@ from stator_operator.pools.observation import Departure, ObservedClaim, Observed
 from stator_operator.pools.planning.actions import (
     Apply,
     DeleteClaim,
-    Draft,
     GrowClaim,
     LowerClaim,
     OrphanSet,
+    Plan,
     RestartPod,
 )
 from stator_operator.pools.planning.plan import plan
@@ -220,8 +220,8 @@ def test_a_pod_whose_claim_is_not_listed_stays_in_its_own_zone():
 )
 def test_the_size_of_a_claim_that_no_pod_will_use_is_left_alone(claim):
     seen = with_claims(observed(a_pool(), pods=1), **claim)
-    plan_set(a_pool(), "zone-1", replace(seen, pods=()), draft := Draft())
-    assert list(map(type, draft.plan().actions)) == [Apply] and not draft.plan().waiting
+    plan_set(a_pool(), "zone-1", replace(seen, pods=()), draft := Plan())
+    assert list(map(type, draft.actions)) == [Apply] and not draft.waiting
 
 
 def test_a_claim_that_is_being_deleted_does_not_lower_the_size_that_was_given():

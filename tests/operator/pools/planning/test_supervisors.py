@@ -17,9 +17,9 @@ from stator_operator.pools.observation import (
 from stator_operator.pools.planning.actions import (
     Action,
     Apply,
+    Delete,
     DeleteClaim,
-    DeleteSet,
-    Draft,
+    Plan,
     Reason,
     RestartPod,
 )
@@ -120,7 +120,7 @@ def test_one_in_maintenance_is_left_alone() -> None:
 
 
 NEW = ObservedPod("default-supervisor-x", "new", "", is_ready=True, is_updated=False)
-REMOVED = [DeleteSet("default-supervisor", "set"), DELETED]
+REMOVED = [Delete("StatefulSet", "default-supervisor", "set"), DELETED]
 
 
 def replicas(world: ObservedPool, pool=POOL) -> dict[str, int]:
@@ -206,6 +206,6 @@ def test_a_supervisor_with_a_damaged_folder_gets_a_new_pod(pod, restarts):
 
 
 def test_only_a_replacement_that_goes_ahead_holds_up_the_storage_pods():
-    assert plan_supervisors(POOL, lost(1_800.0), Draft())
-    assert not plan_supervisors(POOL, replace(lost(), pods=()), Draft())
-    assert not plan_supervisors(a_pool(suspend=True), lost(), Draft())
+    assert plan_supervisors(POOL, lost(1_800.0), Plan())
+    assert not plan_supervisors(POOL, replace(lost(), pods=()), Plan())
+    assert not plan_supervisors(a_pool(suspend=True), lost(), Plan())
