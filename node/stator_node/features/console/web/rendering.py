@@ -35,6 +35,8 @@ def environment() -> jinja2.Environment:
     made.globals |= {"url": url, "static": STATIC_URL}
     made.filters |= {"size": size, "number": number, "moment": moment, "indented": indented}
     made.filters["duration"] = duration
+    for name in ("forms", "tables"):  # Nearly every page uses their macros.
+        made.globals[name] = made.get_template(f"{name}.html").module
     return made
 
 
