@@ -19,6 +19,7 @@ from pathlib import Path
 import pytest
 
 from stator_node.features import FEATURES
+from stator_node.features.console.server import VIEWS
 from stator_node.features.triggers.targets import protocols
 from stator_operator.resources import custom_resources
 
@@ -324,6 +325,7 @@ def test_no_module_is_dead() -> None:
     }
     by_name |= {f"stator_operator.{it}.feature" for it in custom_resources.FEATURES}
     by_name |= {protocols.module_of(each).__name__ for each in protocols.BY_SCHEME.values()}
+    by_name |= {each.__name__ for each in VIEWS}
 
     assert dead - by_name - entry_points() == set(IMPORTED_FROM_OUTSIDE)
 

@@ -4,66 +4,24 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import pkgutil
 import ssl
 from collections.abc import AsyncIterator, Collection
 from functools import partial
+from importlib import import_module
 from typing import Final
 
 import aiohttp
 from aiohttp import web
 
-from stator_node.features.console.views import (
-    access,
-    backups,
-    capacity,
-    imports,
-    indexes,
-    item_editor,
-    item_grid,
-    many_items,
-    metrics,
-    new_table,
-    overview,
-    partiql,
-    policy,
-    pool,
-    refusals,
-    replicas,
-    signing_in,
-    stream,
-    table_list,
-    triggers,
-    upload,
-    vector_search,
-)
+from stator_node.features.console import views
 from stator_node.features.console.web.console import Console
 from stator_node.features.console.web.visit import Routes
 from stator_node.listening import Listener
 
-VIEWS: Final = (
-    access,
-    backups,
-    capacity,
-    imports,
-    indexes,
-    item_editor,
-    item_grid,
-    many_items,
-    metrics,
-    new_table,
-    overview,
-    partiql,
-    policy,
-    pool,
-    refusals,
-    replicas,
-    signing_in,
-    stream,
-    table_list,
-    triggers,
-    upload,
-    vector_search,
-)
+VIEWS: Final = [
+    import_module(f"{views.__name__}.{each.name}") for each in pkgutil.iter_modules(views.__path__)
+]
 STOP_SECONDS: Final = 2.0
 URL_BYTES_MAX: Final = 256 << 10  # Keys of items are in URLs.
 

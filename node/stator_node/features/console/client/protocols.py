@@ -34,12 +34,6 @@ class HttpRequest(NamedTuple):
     body: bytes
 
 
-class Failure(NamedTuple):
-    code: str
-    message: str
-    members: Json
-
-
 def request_of(operation: str, members: Mapping[str, Any]) -> HttpRequest:
     service, _, name = operation.rpartition(":")
     if service == LAMBDA:
@@ -70,14 +64,14 @@ def answer_of(body: bytes) -> Json:
     return answer
 
 
-def failure_of(headers: Mapping[str, str], body: bytes) -> Failure:
-    """Raises ValueError."""
+def failure_of(headers: Mapping[str, str], body: bytes) -> tuple[str, str, Json]:
+    """Return the error's code, its message and all its members. Raises ValueError."""
     members = answer_of(body)
     name, message = error_of(members)
     code = name or members.get("Code") or headers.get("x-amzn-errortype")
     if not isinstance(code, str):
         raise ValueError("no error's name")
-    return Failure(code, message, members)
+    return code, message, members
 
 
 def _rest(name: str, members: Json) -> HttpRequest:

@@ -1,1 +1,1 @@
-"""The pages. Each module has `routes`, and templates in the folder of its name."""
+"""The pages. Each module has `routes`, which the server finds, and a folder of templates."""
