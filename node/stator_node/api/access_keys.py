@@ -10,7 +10,6 @@ from __future__ import annotations
 
 import codecs
 import logging
-import os
 from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Final, Protocol
@@ -22,13 +21,13 @@ from stator_node.api.access_key_forms import (
     parse_environment,
     parse_file,
 )
+from stator_node.api.certificate_files import state_of
 
 __all__ = ["RELOAD_SECONDS", "AccessKey", "AccessKeys", "AccessKeysRefused", "holds_keys"]
 
 RELOAD_SECONDS: Final = 1.0
 FILE_BYTES_MAX: Final = 16 * 1_048_576
 
-Stamp = tuple[int, int, int] | None  # changes with a file; None if that cannot be reached
 
 log = logging.getLogger(__name__)
 
@@ -47,7 +46,7 @@ class AccessKeys:
     """The keys known now. Make one with `any_key`, `from_file`, `from_environment` or `load`."""
 
     def __init__(
-        self, keys: Mapping[str, AccessKey] | None, path: Path | None = None, stamp: Stamp = None
+        self, keys: Mapping[str, AccessKey] | None, path: Path | None = None, stamp: object = None
     ) -> None:
         self.accepts_any = keys is None
         self._keys: Mapping[str, AccessKey] = keys or {}
@@ -68,7 +67,7 @@ class AccessKeys:
     @classmethod
     def from_file(cls, path: Path) -> AccessKeys:
         """The keys of a file. Raises AccessKeysRefused."""
-        stamp = _stamp(path)  # Taken first, so that `reload` sees a change during the reading.
+        stamp = state_of(path)  # Taken first, so that `reload` sees a change during the reading.
         return cls(_some(_read(path), str(path)), path, stamp)
 
     @classmethod
@@ -116,7 +115,7 @@ class AccessKeys:
             self._others.review()
         if self._path is None:
             return
-        stamp = _stamp(self._path)
+        stamp = state_of(self._path)
         has_changed = stamp != self._stamp
         if not has_changed and not self._reads_again:
             return
@@ -181,12 +180,3 @@ def _read(path: Path) -> dict[str, AccessKey]:
     if not text.strip():
         raise AccessKeysRefused(f"{path}: is empty; write `access_key_id secret_access_key` there")
     return parse_file(text, str(path))
-
-
-def _stamp(path: Path) -> Stamp:
-    # Follows symbolic links: a mounted Kubernetes Secret changes by swapping one.
-    try:
-        status = os.stat(path)
-    except OSError:
-        return None
-    return status.st_mtime_ns, status.st_size, status.st_ino

@@ -26,6 +26,7 @@ from stator_core.errors import (
 from stator_node.api.access_keys import RELOAD_SECONDS, AccessKey, AccessKeys
 from stator_node.api.sigv4_claim import (
     ALGORITHM,
+    Body,
     Claim,
     Credential,
     Headers,
@@ -60,8 +61,6 @@ MISMATCH: Final = (
     "The request signature we calculated does not match the signature you provided. Check your AWS "
     "Secret Access Key and signing method. Consult the service documentation for details."
 )
-
-Body = bytes | bytearray
 
 
 class SigningKey:

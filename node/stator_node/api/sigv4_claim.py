@@ -33,6 +33,7 @@ _BASIC_FORMAT = re.compile(rb"(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z", re.ASCII
 _UNRESERVED = "-_.~"  # beside letters and digits: RFC 3986, AWS: "Create a canonical request"
 
 Headers = dict[bytes, bytes]  # names in lower case; values of a repeated header joined by a comma
+Body = bytes | bytearray
 QueryPairs = list[tuple[bytes, bytes]]  # decoded, in the order sent
 
 

@@ -1,7 +1,7 @@
 """Reads the client's `traceparent` into the `Caller`, where tracing is on.
 
-They ask after the signature is accepted, so unauthenticated clients cannot use up what may be
-traced.
+The servers do that only after they have accepted the signature, so unauthenticated clients cannot
+use up the number of requests that may be traced.
 """
 
 from __future__ import annotations
@@ -32,6 +32,6 @@ def noting_traces(verify: Verify, sample: Sample) -> Verify:
 
 
 def with_trace(caller: Caller, sent: str | bytes | None, sample: Sample) -> Caller:
-    """The same by gRPC's metadata."""
+    """Return the caller of a gRPC call, with a trace if the call is sampled."""
     trace = sample(sent.encode(errors="replace") if isinstance(sent, str) else sent)
     return caller if trace is None else replace(caller, trace=trace)

@@ -15,7 +15,7 @@ import os
 import random
 import sys
 from collections.abc import Callable
-from typing import Any, NamedTuple, TextIO
+from typing import Any, NamedTuple
 
 import orjson
 
@@ -31,7 +31,7 @@ from stator_node.engine.transport.tls_files import TlsRefused, for_connecting
 from stator_node.pending import wait
 from stator_node.printing import aligned, duration, host_and_port
 from stator_node.processes import cluster_file
-from stator_node.processes.cluster_file import ClusterFile, ClusterFileRefused
+from stator_node.processes.cluster_file import ClusterFileRefused
 
 CONNECT_SECONDS_MAX = 3.0
 CONNECT_LOOK_SECONDS = 0.01
@@ -43,7 +43,7 @@ class NotDone(Exception):
     """The cluster could not be asked, or said no; the text is for the person who asked."""
 
 
-def run(settings: ClusterSettings, out: TextIO) -> int:
+def run(settings: ClusterSettings) -> int:
     """Ask, print, and say how it went by the exit code."""
     logging.disable(logging.ERROR)  # What a link says of its trying is not for this person.
     try:
@@ -52,19 +52,19 @@ def run(settings: ClusterSettings, out: TextIO) -> int:
         print(f"stator: {error}", file=sys.stderr)
         return 1
     if settings.output == "json":
-        out.write(json.dumps(answer, indent=2) + "\n")
+        print(json.dumps(answer, indent=2))
     else:
-        out.write(told(settings, answer))
+        print(ACTIONS[settings.action].tell(settings, answer), end="")
     return 0
 
 
 def ask(settings: ClusterSettings) -> Any:
     """The supervisor's answer. Raises NotDone, ClusterFileRefused."""
-    return asyncio.run(_ask(cluster_file.read(settings.folder / "control"), settings))
+    return asyncio.run(_ask(settings))
 
 
-async def _ask(content: ClusterFile, settings: ClusterSettings) -> Any:
-    """The supervisor's answer. Raises NotDone."""
+async def _ask(settings: ClusterSettings) -> Any:
+    content = cluster_file.read(settings.folder / "control")
     hello = Hello(content.cluster_id, f"command-{os.getpid()}", "gateway", "")
     try:
         tls = for_connecting(content.tls)
@@ -123,11 +123,6 @@ def _result(answer: Answer) -> Any:
 
 
 # ------------------------------------------------------------------------------------- for people
-
-
-def told(settings: ClusterSettings, answer: Any) -> str:
-    """The answer in words or tables."""
-    return ACTIONS[settings.action].tell(settings, answer)
 
 
 class Action(NamedTuple):
@@ -189,7 +184,7 @@ def status_tables(status: Any, place: str = "ADDRESS") -> str:
 
 
 def _problems(status: Any) -> str:
-    """Empty without any. The supervisor of a release tells none."""
+    """Empty without any. An older supervisor reports none."""
     problems = [PartProblem.from_json(each) for each in status.get("problems", ())]
     lines = "".join(f"  {each.headline}: {each.detail}\n" for each in problems)
     return lines and f"NOT HEALTHY\n{lines}"
@@ -241,7 +236,7 @@ def _lacking(status: Any) -> str:
 
 
 def _moves(status: Any) -> str:
-    """How far each copy is; empty without any. The supervisor of a release tells none."""
+    """How far each copy is; empty without any. An older supervisor reports none."""
     rows = [
         (
             move["table"] or "the control store",

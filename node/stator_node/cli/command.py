@@ -1,4 +1,4 @@
-"""What declares a command of `stator`. A feature declares its own, beside their arguments."""
+"""The type of a command of `stator`. A feature declares its commands beside their arguments."""
 
 from __future__ import annotations
 

@@ -79,12 +79,6 @@ def _verify(settings: VerifySettings) -> int:
     return verify.run(settings.folder, sys.stdout, key_source(settings.keys), settings.others)
 
 
-def _cluster(settings: ClusterSettings) -> int:
-    from stator_node.cli import cluster
-
-    return cluster.run(settings, sys.stdout)
-
-
 COMMANDS = {
     "local": Command(
         "serve DynamoDB's API from one folder",
@@ -128,7 +122,7 @@ COMMANDS = {
         "inspect a running cluster; drain, split, merge or transfer",
         arguments.add_cluster,
         unchecked(ClusterSettings),
-        _cluster,
+        run_of("stator_node.cli.cluster"),
     ),
     "archive": ARCHIVE,
     "rehearse": REHEARSE,

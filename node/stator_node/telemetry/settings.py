@@ -130,7 +130,7 @@ def _push_seconds(environment: Mapping[str, str]) -> float:
 
 
 def _number(text: str) -> float:
-    """What is none compares with nothing."""
+    """Return NaN for a text that is no number, so that every check of a range fails."""
     try:
         return float(text)
     except ValueError:

@@ -50,8 +50,9 @@ class WantedTable:
     def desired(self) -> desired_table.DesiredTable:
         return desired_table.parse(copy.deepcopy(self.body))
 
-    def as_created(self, region: str = "us-east-1", account: str = "0" * 12) -> Table:
-        return self.desired().create.table(count(1), "", 0.0, region, account)
+    def as_created(self) -> Table:
+        """The table that it would become, for checks that no Region or account matters to."""
+        return self.desired().create.table(count(1), "", 0.0, "us-east-1", "0" * 12)
 
 
 @dataclass(frozen=True, slots=True)

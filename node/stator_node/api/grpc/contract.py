@@ -1,6 +1,6 @@
 """The operations of proto/stator/v1/data.proto, and where it differs from DynamoDB's JSON.
 
-`OPERATIONS` is read from the contract, so a new call there is served by `server.py` and known to
+`OPERATIONS` is read from the contract, so a new call there is served by `calls.py` and known to
 `client.py` without a line here.
 """
 
@@ -58,18 +58,14 @@ class Operation:
     repeatable: bool
 
 
-def _operations() -> dict[str, Operation]:
-    table = {}
-    for method in SERVICE.methods:
-        table[method.name] = Operation(
-            name=method.name,
-            method=f"/{SERVICE.full_name}/{method.name}",
-            request=message_factory.GetMessageClass(method.input_type),
-            response=message_factory.GetMessageClass(method.output_type),
-            # The contract says it as `idempotency_level`; 0 is unknown.
-            repeatable=method.GetOptions().idempotency_level != 0,
-        )
-    return table
-
-
-OPERATIONS: dict[str, Operation] = _operations()
+OPERATIONS: dict[str, Operation] = {
+    method.name: Operation(
+        name=method.name,
+        method=f"/{SERVICE.full_name}/{method.name}",
+        request=message_factory.GetMessageClass(method.input_type),
+        response=message_factory.GetMessageClass(method.output_type),
+        # The contract says it as `idempotency_level`; 0 is unknown.
+        repeatable=method.GetOptions().idempotency_level != 0,
+    )
+    for method in SERVICE.methods
+}

@@ -1,6 +1,6 @@
 """Converts between the messages of proto/stator/v1/data.proto and DynamoDB's JSON.
 
-In and out: a message of the contract and a dict of DynamoDB's members. Called by `server.py` with
+In and out: a message of the contract and a dict of DynamoDB's members. Called by `calls.py` with
 `JSON` (binary as base64, moments as seconds: what the core reads and writes) and by `client.py`
 with `PYTHON` (bytes and datetimes: what boto3's users know). What must hold: a dict that the
 contract can say returns unchanged; only an absent member and an empty list or map look alike, for

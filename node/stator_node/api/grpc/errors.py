@@ -1,6 +1,6 @@
 """DynamoDB's errors as gRPC statuses, and back.
 
-`server.py` packs what the core raised into a status code, a text and a serialized
+`calls.py` packs what the core raised into a status code, a text and a serialized
 google.rpc.Status; `client.py` unpacks them into the same exception. What must hold: every error
 class has a row in STATUS_OF, and a packed error is never larger than the asker can receive, since
 gRPC carries it as a header and breaks the call when a header is too large.

@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import orjson
 
+from stator_core.answers import object_of
 from stator_node.api.http.request import ExtraEndpoint
 from stator_node.api.http.response import Answer
 from stator_node.interfaces import Clock
@@ -48,11 +49,8 @@ class ClockEndpoint:
 
 def _seconds_of(body: bytes | bytearray) -> float:
     """What a POST asks for. Raises CannotMove."""
-    try:
-        asked = orjson.loads(body)
-    except orjson.JSONDecodeError:
-        asked = None
-    seconds = asked.get(MEMBER) if isinstance(asked, dict) and len(asked) == 1 else None
+    asked = object_of(bytes(body)) or {}
+    seconds = asked.get(MEMBER) if len(asked) == 1 else None
     if isinstance(seconds, bool) or not isinstance(seconds, int | float):
         raise CannotMove(f'the body must be {{"{MEMBER}": seconds}}')
     return float(seconds)

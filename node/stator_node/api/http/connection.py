@@ -31,7 +31,6 @@ from stator_node.api.http.parser import Phase, Refused, RequestParser
 from stator_node.api.http.read_batch import ANSWER_BYTES_MAX, ReadBatch
 from stator_node.api.http.request import (
     STREAMS_TARGET_PREFIX,
-    Body,
     ForAnotherService,
     NotAnOperation,
     RequestReader,
@@ -47,7 +46,7 @@ from stator_node.api.http.response import (
 )
 from stator_node.api.http.skimmer import Skimmer
 from stator_node.api.origins import Peer
-from stator_node.api.sigv4_claim import Headers
+from stator_node.api.sigv4_claim import Body, Headers
 from stator_node.interfaces import CachePort, Executor, RefusalCallback
 from stator_node.pending import Pending
 

@@ -73,7 +73,7 @@ class Cors:
         return False
 
     def headers_for(self, origin: bytes) -> bytes:
-        """The lines that let a page of this origin read an answer. None if it is refused."""
+        """The lines that let a page of this origin read an answer. Empty if it is refused."""
         if ANY in self._origins:
             return b"Access-Control-Allow-Origin: *\r\n" + _EXPOSED
         if not self._allows(origin):

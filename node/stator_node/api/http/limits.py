@@ -13,7 +13,7 @@ from typing import Final
 from stator_core import limits
 
 # Bytes are parsed in slices of this size, so a pipelining client is stopped soon after its queue is
-# full. No slice is larger than a header block may be: `HttpConnection.on_headers_complete` counts
+# full. No slice is larger than a header block may be: `RequestParser.on_headers_complete` counts
 # only those that came in several.
 PARSE_SLICE_BYTES: Final = 16 * 1024
 

@@ -18,9 +18,7 @@ import httptools
 from stator_core.errors import SerializationException
 from stator_node.api.http.limits import HttpLimits
 from stator_node.api.http.response import Answer, error_body
-from stator_node.api.sigv4_claim import Headers
-
-Body = bytes | bytearray
+from stator_node.api.sigv4_claim import Body, Headers
 
 BAD_REQUEST = Answer(400, error_body(SerializationException()))
 TOO_LARGE = Answer(413, content_type=b"")

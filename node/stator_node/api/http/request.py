@@ -25,11 +25,10 @@ from stator_node.api.http.limits import VERIFY_FIRST_BODY_BYTES, HttpLimits
 from stator_node.api.http.response import JSON_TYPE, PLAIN_JSON_TYPE, TEXT_TYPE, Answer, error_body
 from stator_node.api.invocations import INVOCATION_ID, with_invocation
 from stator_node.api.origins import Peer
-from stator_node.api.sigv4_claim import Headers, split_target
+from stator_node.api.sigv4_claim import Body, Headers, split_target
 from stator_node.interfaces import Caller
 from stator_node.pending import Pending
 
-Body = bytes | bytearray
 Verify = Callable[[bytes, bytes, Headers, Body], Caller]  # method, url, headers, body
 ExtraEndpoint = Callable[[bytes, Body], Answer | Pending[Answer]]  # method, body
 Services = Callable[[bytes, bytes, Headers, Body, Peer], Pending[Answer] | None]  # as for Verify

@@ -2,8 +2,8 @@
 
 Asked by `request.py` about what names no operation of DynamoDB. Invariants: nothing is parsed
 before its signature is verified, or, for the one operation without, before `UnauthenticatedLimit`
-admit it; each service has a verifier of its own, so a signature for one opens no other; an executor
-gets plain JSON, whatever the protocol.
+admits it; each service has a verifier of its own, so a signature for one opens no other; an
+executor gets plain JSON, whatever the protocol.
 """
 
 from __future__ import annotations
@@ -31,8 +31,8 @@ from stator_node.api.http.services.dialect import Dialect, JsonDialect
 from stator_node.api.http.services.form import FormDialect
 from stator_node.api.http.services.rest import RestDialect
 from stator_node.api.origins import Peer
-from stator_node.api.sigv4 import Body, SignatureVerifier
-from stator_node.api.sigv4_claim import Headers, split_target
+from stator_node.api.sigv4 import SignatureVerifier
+from stator_node.api.sigv4_claim import Body, Headers, split_target
 from stator_node.api.unauthenticated_limit import NOBODY, UnauthenticatedLimit
 from stator_node.interfaces import Caller, Executor
 from stator_node.pending import Pending, Tasks, answer_to
