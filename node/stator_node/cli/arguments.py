@@ -33,6 +33,7 @@ from stator_node.roles.settings import (
 from stator_node.roles.topics import add_port, group
 
 NODE_NAMES = "a node's id, a prefix of its id, or its zone"
+PARTITION_NAMES = "a partition's number, as `status` shows it"
 S = TypeVar("S", bound=ServerSettings)
 
 
@@ -70,23 +71,23 @@ def add_local(parser: argparse.ArgumentParser) -> None:
     group(parser, topics.DATA).add_argument(
         "--preload",
         action="store_true",
-        help="load all operations before the ready line. Otherwise a single process starts "
-        "sooner, but pauses once at the first request for backups, alarms, triggers, "
-        "PartiQL or gRPC",
+        help="load all code at the start. Otherwise a single process starts sooner, but pauses "
+        "once at the first request for backups, alarms, triggers, PartiQL or gRPC",
     )
     group(parser, topics.DATA).add_argument(
         "--zones",
         type=int,
         choices=(1, 3),
         default=1,
-        help="3 runs three storage processes and replicates every table over them (1)",
+        help="with 3, run a cluster of three storage processes, each with a copy of every table "
+        "(1)",
     )
     group(parser, topics.CAPACITY).add_argument(
         "--split-operations",
         type=_operations,
         metavar="COUNT",
-        help="with --zones 3: split a partition at this many reads a second, where a write "
-        "counts as three (3000)",
+        help="with --zones 3: split a partition that serves this many reads a second; a write "
+        "counts as three reads (3000)",
     )
     options.add_table_delay_seconds(parser)
     options.add_ttl_round_seconds(parser)
@@ -146,7 +147,7 @@ def local_settings(parser: argparse.ArgumentParser, parsed: argparse.Namespace) 
 
 def add_verify(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("folder", type=Path, help="the data folder")
-    said = "folders of other nodes, to compare the replicas"
+    said = "the data folders of other nodes, whose replicas are then compared"
     parser.add_argument("others", type=Path, nargs="*", default=(), help=said)
     _add_features(parser, "verify")
 
@@ -172,7 +173,9 @@ def add_node(parser: argparse.ArgumentParser) -> None:
         help="for tests: let `stator local --test-clock` move the clock forward",
     )
     group(parser, topics.CLUSTER).add_argument(
-        "--with-parent", action="store_true", help="stop when standard input ends"
+        "--with-parent",
+        action="store_true",
+        help="stop when standard input ends, as it does when the parent process exits",
     )
     options.add_memory(parser)
     group(parser, topics.DATA).add_argument(
@@ -180,15 +183,16 @@ def add_node(parser: argparse.ArgumentParser) -> None:
         type=lambda text: size_of(text, PROCESS_BYTES),
         metavar="SIZE",
         default=os.environ.get("STATOR_MEMORY_REQUEST") or None,
-        help="the memory that this pod requests; without --memory, the cache grows to a "
+        help="this pod's memory request in Kubernetes; without --memory, the cache grows to a "
         "quarter of it (STATOR_MEMORY_REQUEST)",
     )
     group(parser, topics.CLUSTER).add_argument(
         "--move-bytes-per-second",
         type=lambda text: size_of(text, 1 << 20, "a second's bytes"),
         metavar="SIZE",
-        help="the most that this pod sends and receives, together, for replicas that are moved or "
-        "rebuilt, such as 50Mi (16Mi while clients wait for a processor, and else no limit)",
+        help="limit the traffic for moving and rebuilding replicas, sent and received together, "
+        "such as 50Mi (16Mi while clients' requests wait for a processor, otherwise no "
+        "limit)",
     )
     options.add_disk_reserve(parser)
     options.add_seeds(parser, required=False)
@@ -295,20 +299,20 @@ def add_cluster(parser: argparse.ArgumentParser) -> None:
     split.add_argument(
         "subject",
         metavar="TABLE|PARTITION",
-        help="a partition, or a table to split its largest partition",
+        help="a partition's number, or a table's name to split its largest partition",
     )
     split.add_argument(
         "--at",
         type=_hash,
         metavar="HASH",
-        help="the hash to split at, in hexadecimal (the one that halves its data)",
+        help="the hash to split at, in hexadecimal (the hash that halves the partition's data)",
     )
     merge = actions.add_parser("merge", help="merge a partition with the next one")
-    merge.add_argument("subject", metavar="PARTITION", type=_partition)
+    merge.add_argument("subject", metavar="PARTITION", type=_partition, help=PARTITION_NAMES)
     transfer = actions.add_parser(
         "transfer", help="transfer a partition's leadership to another node"
     )
-    transfer.add_argument("subject", metavar="PARTITION", type=_partition)
+    transfer.add_argument("subject", metavar="PARTITION", type=_partition, help=PARTITION_NAMES)
     transfer.add_argument("node", metavar="NODE", help=NODE_NAMES)
     for action in actions.choices.values():
         action.add_argument(

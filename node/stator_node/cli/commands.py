@@ -66,7 +66,8 @@ def _read(words: list[str]) -> tuple[Command, object]:
     chosen = words[0] if words and words[0] in COMMANDS else None
     for name, command in COMMANDS.items():
         if chosen in (name, None):  # The others would take a twentieth of a start.
-            command.add_arguments(commands.add_parser(name, help=command.purpose))
+            said = f"stator {name}: {command.purpose}. Defaults are in parentheses."
+            command.add_arguments(commands.add_parser(name, help=command.purpose, description=said))
     parsed = parser.parse_args(words)
     command = COMMANDS[parsed.command]
     return command, command.settings(parser, parsed)
@@ -81,14 +82,14 @@ def _verify(settings: VerifySettings) -> int:
 
 COMMANDS = {
     "local": Command(
-        "serve DynamoDB's API from one folder",
+        "serve DynamoDB's API on this machine, with the data in one folder",
         arguments.add_local,
         arguments.local_settings,
         run_of("stator_node.cli.local"),
     ),
     "apply": APPLY,
     "verify": Command(
-        "check the files of a stopped data folder",
+        "check the data folder of a stopped server for damage",
         arguments.add_verify,
         arguments.verify_settings,
         _verify,
@@ -113,13 +114,13 @@ COMMANDS = {
     ),
     "console": CONSOLE,
     "drain": Command(
-        "transfer this pod's leaderships before it stops",
+        "hand the partitions that this pod leads to other pods, before it stops",
         arguments.add_drain,
         unchecked(DrainSettings),
         run_of("stator_node.cli.drain"),
     ),
     "cluster": Command(
-        "inspect a running cluster; drain, split, merge or transfer",
+        "inspect a running cluster, drain its nodes, or split and merge its partitions",
         arguments.add_cluster,
         unchecked(ClusterSettings),
         run_of("stator_node.cli.cluster"),

@@ -24,14 +24,15 @@ def add(parser: argparse.ArgumentParser) -> None:
         type=endpoint_of,
         default=default_endpoint(),
         metavar="URL",
-        help=f"a gateway's HTTP port (AWS_ENDPOINT_URL_DYNAMODB, AWS_ENDPOINT_URL or {ENDPOINT})",
+        help="the URL of Stator's HTTP port (AWS_ENDPOINT_URL_DYNAMODB, AWS_ENDPOINT_URL or "
+        f"{ENDPOINT})",
     )
     parser.add_argument(
         "--endpoint-certificate",
         type=Path,
         metavar="FILE",
-        help="trust only this certificate, whatever names it has; a replaced file is reloaded "
-        "(the authorities of AWS_CA_BUNDLE, or the system's)",
+        help="trust the endpoint only if it shows this certificate, whatever names that has; a "
+        "replaced file is reloaded (trust the authorities of AWS_CA_BUNDLE, or the system's)",
     )
     parser.add_argument(
         "--region",

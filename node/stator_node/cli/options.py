@@ -37,7 +37,8 @@ def add_host(parser: argparse.ArgumentParser) -> None:
         "--host",
         type=lambda text: text.removeprefix("[").removesuffix("]"),
         default="127.0.0.1",
-        help="address to listen on; loopback, 0.0.0.0 and :: serve IPv4 and IPv6 (127.0.0.1)",
+        help="the address to listen on; 127.0.0.1, ::1, 0.0.0.0 and :: each serve both IPv4 and "
+        "IPv6 (127.0.0.1)",
     )
 
 
@@ -55,8 +56,8 @@ def add_client_servers(parser: argparse.ArgumentParser) -> None:
         "--https-certificate",
         type=Path,
         metavar="FILE",
-        help="the server certificate, in PEM: both ports then take only TLS. "
-        "Replaced files are reloaded",
+        help="the server's certificate, in PEM; HTTP and gRPC then take only TLS. Replaced files "
+        "are reloaded",
     )
     group(parser, topics.CLIENTS).add_argument(
         "--https-key",
@@ -65,7 +66,9 @@ def add_client_servers(parser: argparse.ArgumentParser) -> None:
         help="the certificate's private key, without a password",
     )
     group(parser, topics.CLIENTS).add_argument(
-        "--region", default="us-east-1", help="Region in ARNs where a request names none"
+        "--region",
+        default="us-east-1",
+        help="the Region in ARNs if a request names none (us-east-1)",
     )
     add_account(parser)
     group(parser, topics.CLIENTS).add_argument(
@@ -77,8 +80,8 @@ def add_client_servers(parser: argparse.ArgumentParser) -> None:
         "--cors-origins",
         type=_origins,
         metavar="LIST",
-        help="the origins that browsers may call from, separated by commas; `localhost` for "
-        "every loopback origin, or `none` (any origin)",
+        help="the origins of web pages that may call the API, separated by commas; `localhost` "
+        "allows every loopback origin, and `none` allows no page (any origin)",
     )
 
 
@@ -104,8 +107,8 @@ def add_tls(parser: argparse.ArgumentParser, when: str) -> None:
         "--tls-certificate",
         type=Path,
         metavar="FILE",
-        help=f"{when}the certificate for mutual TLS between pods, in PEM; a peer must then "
-        "have one of the same authority. Replaced files are reloaded",
+        help=f"{when}the certificate for mutual TLS between pods, in PEM; each peer must then show "
+        "one from --tls-authority. Replaced files are reloaded",
     )
     group(parser, topics.CLUSTER).add_argument(
         "--tls-key",
@@ -165,7 +168,10 @@ def telemetry_of(parser: argparse.ArgumentParser, parsed: argparse.Namespace) ->
 
 def add_account(parser: argparse.ArgumentParser) -> None:
     group(parser, topics.CLIENTS).add_argument(
-        "--account", type=_account, default="111122223333", help="the account number in ARNs"
+        "--account",
+        type=_account,
+        default="111122223333",
+        help="the account number in ARNs (111122223333)",
     )
 
 
@@ -174,7 +180,7 @@ def add_memory(parser: argparse.ArgumentParser) -> None:
         "--memory",
         type=lambda text: size_of(text, PROCESS_BYTES),
         metavar="SIZE",
-        help="the memory that cache and write buffers are sized for, such as 512Mi or 4Gi (the "
+        help="size the cache and write buffers for this much memory, such as 512Mi or 4Gi (the "
         f"container's limit, at most {DEFAULT_BYTES // MIB}Mi a process)",
     )
 
@@ -185,7 +191,8 @@ def add_disk_reserve(parser: argparse.ArgumentParser) -> None:
         type=lambda text: 0 if text == "0" else size_of(text, MIB, "a disk"),
         metavar="SIZE",
         help="refuse writes that add data when the disk has less than this free, such as 2Gi; 0 "
-        "never does (256Mi to 1Gi, and at most a quarter of the volume)",
+        "turns that off (the database's size, between 256Mi and 1Gi, and at most a quarter "
+        "of the volume)",
     )
 
 
@@ -194,7 +201,7 @@ def add_ttl_round_seconds(parser: argparse.ArgumentParser) -> None:
         "--ttl-round-seconds",
         type=seconds_of,
         default=5.0,
-        help="seconds between two searches for expired items (5.0)",
+        help="the time between two searches for expired items (5.0)",
     )
 
 

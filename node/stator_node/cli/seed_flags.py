@@ -20,16 +20,16 @@ def add(parser: argparse.ArgumentParser) -> None:
         default=[],
         dest="seed_files",
         metavar="TABLE=FILE",
-        help="fill a table that a template has just created, from JSON, CSV or an export's "
-        "folder; may be repeated",
+        help="fill a table that --template has just created with the items of FILE: JSON, CSV or "
+        "an export's folder; may be repeated",
     )
     group(parser, topics.DATA).add_argument(
         "--seed-option",
         action=_SeedOption,
         dest=argparse.SUPPRESS,
         metavar="NAME=VALUE",
-        help="how to read the preceding --seed: numbers=COLUMN,… names a CSV file's number "
-        "columns. The error about an ambiguous file names the other options",
+        help="how to read the preceding --seed, such as numbers=COLUMN,… for a CSV file's columns "
+        "of numbers. If a file is ambiguous, the error says which option to give",
     )
 
 

@@ -54,9 +54,11 @@ def add_archive(parser: argparse.ArgumentParser) -> None:
     source.add_argument(
         "--all",
         action="store_true",
-        help="restore another pool's account, and all its tables as of one instant",
+        help="restore all tables of another pool as of one instant, with its users and roles",
     )
-    restore.add_argument("--owner", help="with --all: which pool, if the archive has several")
+    restore.add_argument(
+        "--owner", help="with --all: the pool to restore, if `list` shows several under OWNER"
+    )
     restore.add_argument(
         "--table-id", metavar="ID", help="which table, if several have had that name"
     )
@@ -67,11 +69,15 @@ def add_archive(parser: argparse.ArgumentParser) -> None:
     )
     restore.add_argument("--dry-run", action="store_true", help="only show what would be restored")
     restore.add_argument(
-        "--full-speed", action="store_true", help="do not slow down for other tables' clients"
+        "--full-speed",
+        action="store_true",
+        help="do not slow the restore down for the clients of other tables",
     )
     cancel = actions.add_parser("cancel", help="end a job, and delete its unfinished table")
     cancel.add_argument(
-        "target", metavar="JOB", help="an ARN, table or owner, as `status` shows it"
+        "target",
+        metavar="JOB",
+        help="the job's ARN, its table, or the pool that it restores, as `status` shows them",
     )
     for action in actions.choices.values():
         add_endpoint(action)

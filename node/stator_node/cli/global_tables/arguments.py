@@ -11,7 +11,7 @@ from stator_node.cli.command import Command, run_of, unchecked
 OF_A_REGION = {
     "pause": "stop replication with a Region, both ways",
     "resume": "resume replication with a Region",
-    "give-up": "remove a lost Region for good, without the writes that it has not sent",
+    "give-up": "remove a lost Region for good; the writes that it has not sent are lost",
 }
 OF_A_WHOLE_REGION = {
     "evacuate": "fail a Region's health check, so that load balancers move its clients",
@@ -34,14 +34,14 @@ class ReplicationSettings:
 def add(parser: argparse.ArgumentParser) -> None:
     actions = parser.add_subparsers(dest="action", required=True, metavar="ACTION")
     actions.add_parser("status", help="show each link's state, lag and problems")
-    actions.add_parser("compare", help="have all Regions compare and repair their items now")
+    actions.add_parser("compare", help="make all Regions compare and repair their items now")
     for name, purpose in OF_A_REGION.items():
         actions.add_parser(name, help=purpose).add_argument("region", metavar="REGION")
     for action in actions.choices.values():
         action.add_argument("--table", help="only this table (all global tables)")
     for name, purpose in OF_A_WHOLE_REGION.items():
         actions.add_parser(name, help=purpose).add_argument("region", metavar="REGION")
-    purpose = "continue a strong table without two of its Regions; acknowledged writes may be lost"
+    purpose = "give up a second Region of a strong table; acknowledged writes may be lost"
     actions.choices["give-up"].add_argument("--accept-loss", action="store_true", help=purpose)
     conflicts = actions.add_parser(
         "conflicts", help="list this Region's writes that lost a conflict in the last hour"

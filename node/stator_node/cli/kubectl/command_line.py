@@ -61,7 +61,7 @@ def parse(words: list[str]) -> PluginSettings:
         "--cancel", action="store_true", help="cancel the replacement, if it has not begun"
     )
     transfer = actions.add_parser("transfer", help="transfer a partition's leadership to a pod")
-    transfer.add_argument("subject", metavar="PARTITION", type=_partition)
+    transfer.add_argument("subject", metavar="PARTITION", type=_partition, help="its number")
     transfer.add_argument("node", metavar="POD", help=POD_NAMES)
     report = actions.add_parser("report", help="write a support bundle, without secrets")
     report.add_argument(
@@ -82,7 +82,11 @@ def parse(words: list[str]) -> PluginSettings:
         _add_common(action)
     for action in (status, partitions, backups, hot):
         action.add_argument(
-            "--output", "-o", choices=("table", "json"), default="table", help="the output format"
+            "--output",
+            "-o",
+            choices=("table", "json"),
+            default="table",
+            help="the output format (table)",
         )
     members = vars(parser.parse_args(words))
     options = _kubectl_options(members)

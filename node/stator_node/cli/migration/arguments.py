@@ -24,10 +24,10 @@ from stator_node.roles.flag_values import endpoint_of
 WORKERS_MAX: Final = 256
 _ACTIONS: Final = {
     "run": "copy the items, follow the stream and compare; resumes an earlier run",
-    "status": "show state and lag",
+    "status": "show each migration's state and lag",
     "finish": "after writes have stopped, compare all items again and end the run if they match",
     "compare": "compare all items of both sides, and change nothing",
-    "forget": "delete the progress, so that the next run begins anew",
+    "forget": "delete the saved progress, so that the next run starts over",
 }
 _DEFAULTS: Final = {each.name: each.default for each in fields(MigrateSettings)}
 

@@ -45,14 +45,15 @@ def add_to_local(parser: argparse.ArgumentParser) -> None:
         type=_path,
         action="append",
         metavar="FILE",
-        help=f"create or update this file's tables before the ready line: {_FILE}; may be repeated",
+        help=f"at the start, create or update the tables that this file defines: {_FILE}; may be "
+        "repeated",
     )
     _add_parameter(flags)
     group(parser, topics.TRIGGERS).add_argument(
         "--run-functions",
         action="store_true",
-        help="run the Python functions of --template on their DynamoDB events, with your "
-        "user's permissions",
+        help="call the Python functions of --template with their tables' changes; they run with "
+        "your own permissions",
     )
 
 
@@ -93,7 +94,9 @@ def add(parser: argparse.ArgumentParser) -> None:
         help="`manifests` prints Table and GlobalTable objects, and calls no server (text)",
     )
     parser.add_argument(
-        "--pool", type=_pool, help="with --output manifests: the tables' StoragePool (default)"
+        "--pool",
+        type=_pool,
+        help="with --output manifests: the tables' StoragePool (the one named `default`)",
     )
     parser.add_argument(
         "--regions",
@@ -132,8 +135,8 @@ def _add_parameter(flags: argparse._ActionsContainer) -> None:
         type=_parameter,
         action="append",
         metavar="NAME=VALUE",
-        help="a template's parameter, an option of Serverless such as stage, or another value "
-        "that a message asks for; may be repeated",
+        help="a template's parameter, a Serverless option such as stage, or any value that an "
+        "error asks for; may be repeated",
     )
 
 

@@ -59,8 +59,8 @@ def _add_to_gateway(parser: argparse.ArgumentParser) -> None:
         "--account-patience-seconds",
         type=seconds_of,
         default=PATIENCE_SECONDS,
-        help="how long users and roles are still served while neither a supervisor nor two "
-        "zones answer; after that, only administrators are served (3600)",
+        help="how long users and roles are still served while this gateway reaches neither a "
+        "supervisor nor two zones; after that, only administrators are served (3600)",
     )
     _add_audit(parser)
 

@@ -48,7 +48,7 @@ def _add_regions(parser: argparse.ArgumentParser, more_help: str = "") -> None:
         "--regions",
         type=endpoints_of,
         metavar="NAME=HOST:PORT,...",
-        help=f"where each Region listens for the others{more_help}",
+        help=f"the address at which each Region listens for the other Regions{more_help}",
     )
 
 
