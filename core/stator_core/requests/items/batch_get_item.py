@@ -36,9 +36,10 @@ from stator_core.requests.members.constraints import (
     Violations,
     table_name_of,
 )
-from stator_core.requests.members.layers import mixing_text, plain_values
+from stator_core.requests.members.layers import WITHOUT_EXPRESSION, mixing_text, plain_values
 from stator_core.requests.members.nested_keys import check_nested_keys
 from stator_core.requests.members.return_values import NONE
+from stator_core.requests.members.rules import consumed_capacity
 from stator_core.requests.members.shapes import (
     ATTRIBUTE_MAP,
     BOOLEAN,
@@ -73,7 +74,6 @@ _TABLE_MEMBERS = frozenset(
     ("Keys", "ConsistentRead", "ProjectionExpression", "ExpressionAttributeNames")
 )
 MIXED = mixing_text(["AttributesToGet"], ["ProjectionExpression"])
-NAMES_WITHOUT_EXPRESSION = "ExpressionAttributeNames can only be specified when using expressions"
 REQUIRED = "The requestItems parameter is required for BatchGetItem"
 DUPLICATES = "Provided list of item keys contains duplicates"
 # A member that `--strict` adds to a request: one partition key gives a megabyte at most.
@@ -269,8 +269,7 @@ def _check_members(body: dict[str, Any]) -> None:
         violations.length_without_value(f"RequestItems.{name}.member.Keys", wanted.get("Keys"), 1)
     violations.raise_any()
     check_table_names(violations, tables, echo_reads)
-    mode = body.get("ReturnConsumedCapacity")
-    violations.enum("returnConsumedCapacity", mode, RETURN_CONSUMED_CAPACITY)
+    consumed_capacity(body, violations)
     for name, wanted in tables.items():
         path = f"requestItems.{name}.member"
         violations.require(f"{path}.keys", wanted.get("Keys"))
@@ -301,7 +300,7 @@ def _refuse_mixing(tables: dict[str, dict[str, Any]]) -> None:
         raise ValidationException(MIXED)
     for wanted in tables.values():
         if "ExpressionAttributeNames" in wanted and "ProjectionExpression" not in wanted:
-            raise ValidationException(NAMES_WITHOUT_EXPRESSION)
+            raise ValidationException("ExpressionAttributeNames" + WITHOUT_EXPRESSION)
 
 
 def _table(name: str, wanted: dict[str, Any], layer: Layer) -> TableKeys:

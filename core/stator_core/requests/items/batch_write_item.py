@@ -36,6 +36,7 @@ from stator_core.requests.members.constraints import (
     table_name_of,
 )
 from stator_core.requests.members.return_values import NONE
+from stator_core.requests.members.rules import collection_metrics, consumed_capacity
 from stator_core.requests.members.shapes import ATTRIBUTE_MAP, STRING, List, Map, Structure, check
 
 SHAPE = Structure(
@@ -64,6 +65,7 @@ LIST_LENGTHS = (
     f"{BATCH_WRITE_REQUESTS_MAX}, Member must have length greater than or equal to 1]"
 )
 
+_CONTENTS = (("PutRequest", "Item"), ("DeleteRequest", "Key"))
 Write = PutItem | DeleteItem
 
 
@@ -197,8 +199,7 @@ def _parse_in_order(body: dict[str, Any]) -> BatchWriteItem:
     _check_members(body)
     tables: dict[str, list[dict[str, Any]]] = body["RequestItems"]
     for sent in (write for writes in tables.values() for write in writes):
-        attributes = [*_attributes(sent, "PutRequest", "Item")]
-        attributes += _attributes(sent, "DeleteRequest", "Key")
+        attributes = [sent[member][content] for member, content in _CONTENTS if member in sent]
         for each in attributes:
             check_names({"M": each})
         if len(attributes) != 1:
@@ -217,14 +218,8 @@ def _check_members(body: dict[str, Any]) -> None:
     violations = Violations()
     if not all(0 < len(writes) <= BATCH_WRITE_REQUESTS_MAX for writes in tables.values()):
         add_map_violation(violations, echo_writes(tables), LIST_LENGTHS)
-    violations.enum(
-        "returnConsumedCapacity", body.get("ReturnConsumedCapacity"), RETURN_CONSUMED_CAPACITY
-    )
-    violations.enum(
-        "returnItemCollectionMetrics",
-        body.get("ReturnItemCollectionMetrics"),
-        RETURN_ITEM_COLLECTION_METRICS,
-    )
+    consumed_capacity(body, violations)
+    collection_metrics(body, violations)
     for name, writes in tables.items():
         for position, sent in enumerate(writes, start=1):
             _require_contents(violations, f"requestItems.{name}.member.{position}.member", sent)
@@ -235,7 +230,7 @@ def _check_members(body: dict[str, Any]) -> None:
 
 def _require_contents(violations: Violations, path: str, sent: dict[str, Any] | None) -> None:
     violations.require(path, sent)
-    for member, content in (("PutRequest", "Item"), ("DeleteRequest", "Key")):
+    for member, content in _CONTENTS:
         inner = (sent or {}).get(member)
         if inner is not None:
             inner_path = f"{path}.{path_name(member)}.{content.lower()}"
@@ -249,11 +244,6 @@ def _check_put(table: Table, item: Item) -> None:
     except ValidationException:
         check_key(table, {name: item[name] for name in table.key_names if name in item})
         raise  # Nothing is wrong with the table's key, so it is an index's.
-
-
-def _attributes(sent: dict[str, Any], member: str, content: str) -> list[Item]:
-    """The attributes of a put or a delete, or nothing if the write is none."""
-    return [sent[member][content]] if member in sent else []
 
 
 def _request(body: dict[str, Any], tables: dict[str, list[dict[str, Any]]]) -> BatchWriteItem:

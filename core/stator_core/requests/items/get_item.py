@@ -11,11 +11,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from stator_core.errors import DynamoDBError
-from stator_core.model.expressions.projection import (
-    Projection,
-    compile_attributes_to_get,
-    compile_projection,
-)
+from stator_core.model.expressions.projection import Projection, compile_projection
 from stator_core.model.expressions.substitutions import Layer, Substitutions
 from stator_core.model.keys.rules import check_key
 from stator_core.model.tables.table import Table
@@ -131,12 +127,11 @@ def _parse_in_order(body: dict[str, Any]) -> GetItem:
     """The slow path: every check in DynamoDB's order, as captured 2026-10."""
     reading = Reading("GetItem", body, SHAPE)
     body = reading.body
-    reading.refuse_empty_names()
-    reading.refuse_mixing()
+    reading.check_across_members()
     substitutions = reading.substitutions()
     reading.values_of("Key")
-    projection = _projection(reading, substitutions)
-    reading.refuse_unused(substitutions)
+    projection = reading.attributes_to_get() or reading.projection(substitutions)
+    substitutions.check_all_used(reading.layer)
     return GetItem(
         table_name_of(body["TableName"]),
         body["Key"],
@@ -145,14 +140,3 @@ def _parse_in_order(body: dict[str, Any]) -> GetItem:
         body.get("ReturnConsumedCapacity", NONE),
         body["TableName"],
     )
-
-
-def _projection(reading: Reading, substitutions: Substitutions) -> Projection | None:
-    """What ProjectionExpression or the older AttributesToGet asks for; None for everything."""
-    names = reading.body.get("AttributesToGet")
-    if names is not None:
-        return reading.step(compile_attributes_to_get, names)
-    text = reading.body.get("ProjectionExpression")
-    if text is not None:
-        return reading.step(compile_projection, text, substitutions)
-    return None

@@ -24,7 +24,7 @@ from stator_core.model.values.item import TOO_LARGE, Item, accept_item
 from stator_core.requests.items.evaluated import Evaluated, is_too_large
 from stator_core.requests.items.write_condition import WRITE_MEMBERS, checked_put_or_delete
 from stator_core.requests.members.constraints import is_table_name, table_name_of
-from stator_core.requests.members.layers import Reading, plain_values
+from stator_core.requests.members.layers import LEGACY, Reading, plain_values
 from stator_core.requests.members.nested_keys import check_nested_keys
 from stator_core.requests.members.return_values import (
     ALL_OLD,
@@ -36,8 +36,7 @@ from stator_core.requests.members.return_values import (
 from stator_core.requests.members.shapes import ATTRIBUTE_MAP, Structure
 
 SHAPE = Structure("PutItemInput", {**WRITE_MEMBERS, "Item": ATTRIBUTE_MAP})
-_LEGACY = frozenset(("Expected", "ConditionalOperator"))
-_USUAL = SHAPE.members.keys() - _LEGACY
+_USUAL = SHAPE.members.keys() - LEGACY["PutItem"]
 
 
 @dataclass(slots=True)

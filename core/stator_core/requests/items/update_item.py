@@ -31,13 +31,9 @@ from stator_core.model.values.item import (
 )
 from stator_core.model.values.vector import may_be_vector
 from stator_core.requests.items.evaluated import Evaluated, is_too_large
-from stator_core.requests.items.write_condition import (
-    WRITE_MEMBERS,
-    expected_condition,
-    expression_condition,
-)
+from stator_core.requests.items.write_condition import WRITE_MEMBERS
 from stator_core.requests.members.constraints import is_table_name, table_name_of
-from stator_core.requests.members.layers import Reading, plain_values
+from stator_core.requests.members.layers import LEGACY, Reading, plain_values
 from stator_core.requests.members.nested_keys import check_nested_keys
 from stator_core.requests.members.return_values import (
     ANY_RETURN_VALUES,
@@ -65,8 +61,7 @@ SHAPE = Structure(
         "UpdateExpression": STRING,
     },
 )
-_LEGACY = frozenset(("AttributeUpdates", "Expected", "ConditionalOperator"))
-_USUAL = SHAPE.members.keys() - _LEGACY
+_USUAL = SHAPE.members.keys() - LEGACY["UpdateItem"]
 
 
 @dataclass(slots=True)
@@ -128,14 +123,11 @@ class UpdateItem:
         update = self.update
         if update is None:
             if before is None:
-                after, size = self.key, item_size(self.key)
-            else:
-                after, size = before, before_size
-            return Evaluated(after, size, self._attributes(before, after))
-        updated = update.apply(before, self.key)
-        if updated is None:
+                return Evaluated(self.key, item_size(self.key), self._attributes(None, self.key))
+            return Evaluated(before, before_size, self._attributes(before, before))
+        after = update.apply(before, self.key)
+        if after is None:
             return Evaluated(None, 0)
-        after = updated
         if before is None:
             size = item_size(after)
         else:
@@ -252,21 +244,19 @@ def _parse_in_order(body: dict[str, Any]) -> UpdateItem:
     """The slow path: every check in DynamoDB's order, as captured 2026-10."""
     reading = Reading("UpdateItem", body, SHAPE)
     body = reading.body
-    reading.refuse_empty_names()
-    reading.refuse_mixing()
-    reading.check_conditional_operator("Expected")
+    reading.check_across_members()
     substitutions = reading.substitutions()
     reading.values_of("Key")
     update = _attribute_updates(reading)
-    condition = expected_condition(reading)
+    condition = reading.legacy_condition()
     if body.get("ConditionExpression") == "":  # Found before an empty update.
-        expression_condition(reading, substitutions)
+        reading.condition(substitutions)
     charge = 0
     if "UpdateExpression" in body:
         update = reading.step(compile_update, body["UpdateExpression"], substitutions)
         charge = update.request_charge()
-    condition = condition or expression_condition(reading, substitutions)
-    reading.refuse_unused(substitutions)
+    condition = condition or reading.condition(substitutions)
+    substitutions.check_all_used(reading.layer)
     return UpdateItem(
         table_name_of(body["TableName"]),
         body["Key"],

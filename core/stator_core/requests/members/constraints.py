@@ -199,11 +199,6 @@ def echo(value: Any) -> str:
     return str(value)
 
 
-def enveloped(error: ValidationException) -> ValidationException:
-    """The same error behind `1 validation error detected: `, as the new layer sends many."""
-    return ValidationException(ENVELOPE + (error.message or ""))
-
-
 def is_table_name(text: object) -> TypeGuard[str]:
     """Fast path: a plain table name, right in length and characters."""
     if type(text) is not str:

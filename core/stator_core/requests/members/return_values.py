@@ -7,9 +7,10 @@ DeleteItem, request parameters.
 
 from __future__ import annotations
 
-from typing import Any, Protocol
+from typing import Any
 
 from stator_core.errors import ConditionalCheckFailedException
+from stator_core.model.expressions.evaluate import Condition
 from stator_core.model.values.item import Item
 from stator_core.requests.members.constraints import (
     RETURN_CONSUMED_CAPACITY,
@@ -32,12 +33,6 @@ _ON_FAILURE = frozenset(RETURN_VALUES_ON_CONDITION_CHECK_FAILURE)
 # ReturnItemCollectionMetrics, in the order of the request dataclasses.
 Options = tuple[str, str, str, str]
 NO_OPTIONS: Options = (NONE, NONE, NONE, NONE)
-
-
-class Conditional(Protocol):
-    """What `expressions` compiles a condition to."""
-
-    def matches(self, item: Item | None, /) -> bool: ...
 
 
 def options(body: dict[str, Any], return_values: frozenset[str]) -> Options | None:
@@ -66,7 +61,7 @@ def options(body: dict[str, Any], return_values: frozenset[str]) -> Options | No
     return read if legal else None
 
 
-def require(condition: Conditional | None, before: Item | None, on_failure: str) -> None:
+def require(condition: Condition | None, before: Item | None, on_failure: str) -> None:
     """Raise ConditionalCheckFailedException if the condition is false for the item as stored.
 
     `on_failure` is ReturnValuesOnConditionCheckFailure: ALL_OLD puts the item, if there is one,

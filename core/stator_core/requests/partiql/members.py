@@ -29,6 +29,7 @@ from stator_core.requests.members.constraints import (
     length_at_most,
 )
 from stator_core.requests.members.return_values import NONE
+from stator_core.requests.members.rules import consumed_capacity
 from stator_core.requests.members.shapes import BOOLEAN, INTEGER, STRING, List, Shape, Structure
 
 _ON_FAILURE: Final = "ReturnValuesOnConditionCheckFailure"
@@ -96,7 +97,7 @@ def of_single(body: dict[str, Any]) -> StatementRequest:
     violations.length("nextToken", body.get("NextToken"), 1, NEXT_TOKEN_CHARACTERS_MAX)
     violations.range("limit", body.get("Limit"), 1)
     _statement(violations, body, "")
-    _capacity(violations, body)
+    consumed_capacity(body, violations)
     violations.length("parameters", body.get("Parameters"), 1)
     violations.raise_any()
     asked = _asked(body, body)
@@ -110,7 +111,7 @@ def of_batch(body: dict[str, Any]) -> list[StatementRequest]:
         return usual
     shapes.check(body, _BATCH)
     violations = Violations()
-    _capacity(violations, body)
+    consumed_capacity(body, violations)
     _statements(violations, body.get("Statements"), "statements", BATCH_STATEMENTS_MAX)
     violations.raise_any()
     return [_asked(member, body) for member in body["Statements"]]
@@ -126,7 +127,7 @@ def of_transaction(body: dict[str, Any]) -> list[StatementRequest]:
     violations = Violations()
     violations.length("clientRequestToken", token, 1, CLIENT_REQUEST_TOKEN_CHARACTERS_MAX)
     _statements(violations, body.get("TransactStatements"), "transactStatements", most)
-    _capacity(violations, body)
+    consumed_capacity(body, violations)
     violations.raise_any()
     return [_asked(member, body) for member in body["TransactStatements"]]
 
@@ -202,7 +203,3 @@ def _statement(violations: Violations, member: dict[str, Any], at: str) -> None:
 def _on_failure(violations: Violations, member: dict[str, Any], at: str) -> None:
     path = at + "returnValuesOnConditionCheckFailure"
     violations.enum(path, member.get(_ON_FAILURE), RETURN_VALUES_ON_CONDITION_CHECK_FAILURE)
-
-
-def _capacity(violations: Violations, body: dict[str, Any]) -> None:
-    violations.enum("returnConsumedCapacity", body.get(_CAPACITY), RETURN_CONSUMED_CAPACITY)

@@ -5,18 +5,18 @@ In: the JSON body. Out of `parse`: a `Query`; out of `Query.bind`, once the tabl
 DynamoDB answers (captured 2026-10).
 
 Two paths read a body, as in `put_item.py`: the fast one takes what is usual and right; everything
-else goes through `RangeReading` in DynamoDB's order. Before both, `PartitionQuery` is the one form
+else goes through `Reading` in DynamoDB's order. Before both, `PartitionQuery` is the one form
 that most queries have, of a text that the fast path has taken before.
 """
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 from typing import Any, ClassVar, Final
 
 from stator_core.errors import DynamoDBError, ValidationException
 from stator_core.limits import HASH_KEY_BYTES_MAX
-from stator_core.model.expressions.evaluate import Condition, compile_condition
+from stator_core.model.expressions.evaluate import Condition
 from stator_core.model.expressions.key_condition import (
     Clause,
     KeyConditionClauses,
@@ -24,27 +24,25 @@ from stator_core.model.expressions.key_condition import (
     known_equality,
 )
 from stator_core.model.expressions.legacy import compile_key_conditions
-from stator_core.model.expressions.projection import Projection, compile_projection
 from stator_core.model.expressions.substitutions import Layer, Substitutions
 from stator_core.model.expressions.translated import PAGE_BYTES, Translated
 from stator_core.model.keys import keys
 from stator_core.model.keys.rules import surely_fits
 from stator_core.model.tables.table import Index, Table
-from stator_core.model.values.item import AttributeValue, Item, validate_item
+from stator_core.model.values.item import AttributeValue, Item
+from stator_core.requests.members import rules
 from stator_core.requests.members.constraints import is_table_name, table_name_of
-from stator_core.requests.members.layers import plain_values
+from stator_core.requests.members.layers import LEGACY, Reading, plain_values
 from stator_core.requests.members.nested_keys import check_nested_keys
-from stator_core.requests.members.return_values import NONE
 from stator_core.requests.members.shapes import BOOLEAN, CONDITIONS, STRING, Structure
 from stator_core.requests.ranges import selection, start_key
 from stator_core.requests.ranges.members import (
-    NO_OPTIONS,
     RANGE_MEMBERS,
-    check_select_member,
+    RangeRequest,
+    checked_options,
     usual_options,
 )
 from stator_core.requests.ranges.read import KeyRange, RangeRead, after, find_index
-from stator_core.requests.ranges.reading import RangeReading
 
 SHAPE = Structure(
     "QueryInput",
@@ -60,27 +58,16 @@ NO_KEY_CONDITION: Final = (
     "Either the KeyConditions or KeyConditionExpression parameter must be specified in the request."
 )
 NO_RESTART: Final = "The query can return at most one row and cannot be restarted"
-_LEGACY = frozenset(("AttributesToGet", "KeyConditions", "QueryFilter", "ConditionalOperator"))
-_USUAL = (SHAPE.members.keys() - _LEGACY) | {PAGE_BYTES}
+_USUAL = (SHAPE.members.keys() - LEGACY["Query"]) | {PAGE_BYTES}
 
 
-@dataclass(slots=True)
-class Query:
+@dataclass(slots=True, kw_only=True)
+class Query(RangeRequest):
     """A checked request. `filter_parameter` is the member that the filter came from."""
 
-    table_name: str
     key_condition: KeyConditionClauses
-    index_name: str | None = None
-    filter: Condition | None = None
     filter_parameter: str = "FilterExpression"
-    projection: Projection | None = None
-    select: str | None = None
-    limit: int | None = None
-    exclusive_start_key: Item | None = None
     scan_index_forward: bool = True
-    consistent_read: bool = False
-    return_consumed_capacity: str = NONE
-    sent_name: str = field(default="", compare=False)  # TableName, where that may have been an ARN
 
     def bind(self, table: Table) -> RangeRead:
         """The read of this table. Raises ValidationException for what does not fit its schema."""
@@ -114,7 +101,6 @@ class Query:
             select=self.select,
             consistent_read=self.consistent_read,
             fetch_base=fetch_base,
-            interleaved=False,
             return_consumed_capacity=self.return_consumed_capacity,
             hash_values=condition.hash_values,
         )
@@ -190,7 +176,7 @@ class PartitionQuery:
         value = self.value
         if self.attribute != table.hash_key.name or not surely_fits(table.hash_key, value):
             clauses = {self.attribute: Clause("=", (value,))}
-            return Query(self.table_name, KeyConditionClauses(clauses)).bind(table)
+            return Query(self.table_name, key_condition=KeyConditionClauses(clauses)).bind(table)
         bounds = keys.partition_bounds(table, value)
         return RangeRead(table, self.table_name, None, [bounds], whole=True, hash_values=(value,))
 
@@ -253,86 +239,46 @@ def _parse_usual(body: dict[str, Any]) -> Query | None:
     if type(text) is not str or not body.keys() <= _USUAL:
         return None
     values = body.get("ExpressionAttributeValues")
-    if not plain_values(values):
-        return None
-    bare = len(body) == 3 and values is not None  # Beside the table and the condition.
-    options = NO_OPTIONS if bare else usual_options(body)
     forward = body.get("ScanIndexForward", True)
-    if options is None or type(forward) is not bool:
+    if type(forward) is not bool or not plain_values(values):
         return None
-    index_name, select, limit, start, consistent_read, capacity = options
     substitutions = Substitutions.parse(body, Layer.NEW)
     key_condition = compile_key_condition(text, substitutions)
-    condition = projection = None
-    if "FilterExpression" in body:
-        if type(text := body["FilterExpression"]) is not str:
-            return None
-        condition = compile_condition(text, "FilterExpression", substitutions)
-    if "ProjectionExpression" in body:
-        if type(text := body["ProjectionExpression"]) is not str:
-            return None
-        projection = compile_projection(text, substitutions)
-    substitutions.check_all_used(Layer.NEW)
-    if select is not None:
-        asking = None if projection is None else "ProjectionExpression"
-        selection.check_select(select, asking, index_name)
-    if start is not None:
-        # Last: once normalised, the slow path can no longer tell how the key was written.
-        validate_item(start)
-    return Query(
-        table_name=table_name,
-        key_condition=key_condition,
-        index_name=index_name,
-        filter=condition,
-        projection=projection,
-        select=select,
-        limit=limit,
-        exclusive_start_key=start,
-        scan_index_forward=forward,
-        consistent_read=consistent_read,
-        return_consumed_capacity=capacity,
-    )
+    if len(body) == 3 and values is not None:  # Nothing else beside the table and the condition.
+        substitutions.check_all_used(Layer.NEW)
+        return Query(table_name, key_condition=key_condition)
+    options = usual_options(body, substitutions)
+    if options is None:
+        return None
+    return Query(table_name, *options, key_condition=key_condition, scan_index_forward=forward)
 
 
 def _parse_in_order(body: dict[str, Any]) -> Query:
     """The slow path: every check in DynamoDB's order."""
-    reading = RangeReading("Query", body, SHAPE)
+    reading = Reading("Query", body, SHAPE)
     body = reading.body
-    reading.refuse_empty_names()
-    reading.refuse_mixing()
-    reading.check_conditional_operator("QueryFilter")
-    check_select_member(body)
-    condition = reading.legacy_filter()
-    key_condition = _legacy_key_condition(reading)
+    reading.check_across_members()
+    rules.stop_at(body, rules.select)  # The new layer checks it only now.
+    condition = reading.legacy_condition()
+    key_condition = None
+    if "KeyConditions" in body:
+        key_condition = reading.step(compile_key_conditions, body["KeyConditions"])
     projection = reading.attributes_to_get()
-    start = reading.exclusive_start_key()
+    start_key.check_values(body.get("ExclusiveStartKey", {}), "Query", reading.layer is Layer.OLD)
     substitutions = reading.substitutions()
     if "KeyConditionExpression" in body:
         key_condition = compile_key_condition(body["KeyConditionExpression"], substitutions)
-    condition = reading.filter_expression(substitutions) or condition
-    projection = reading.projection_expression(substitutions) or projection
-    reading.refuse_unused(substitutions)
-    reading.check_select()
+    condition = reading.condition(substitutions) or condition
+    projection = reading.projection(substitutions) or projection
+    substitutions.check_all_used(reading.layer)
+    options = checked_options(body, condition, projection)
     if key_condition is None:
         raise ValidationException(NO_KEY_CONDITION)
     return Query(
-        table_name=table_name_of(body["TableName"]),
+        table_name_of(body["TableName"]),
+        *options,
         sent_name=body["TableName"],
         key_condition=key_condition,
-        index_name=body.get("IndexName"),
-        filter=condition,
         filter_parameter="QueryFilter" if "QueryFilter" in body else "FilterExpression",
-        projection=projection,
-        select=body.get("Select"),
-        limit=body.get("Limit"),
-        exclusive_start_key=start,
         scan_index_forward=body.get("ScanIndexForward", True),
-        consistent_read=body.get("ConsistentRead", False),
-        return_consumed_capacity=body.get("ReturnConsumedCapacity", NONE),
     )
-
-
-def _legacy_key_condition(reading: RangeReading) -> KeyConditionClauses | None:
-    """What KeyConditions asks, or None without it."""
-    conditions = reading.body.get("KeyConditions")
-    return None if conditions is None else reading.step(compile_key_conditions, conditions)

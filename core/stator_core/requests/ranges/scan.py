@@ -11,56 +11,42 @@ client pages through.
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from typing import Any
 
 from stator_core.errors import DynamoDBError, ValidationException
-from stator_core.model.expressions.evaluate import Condition, compile_condition
-from stator_core.model.expressions.projection import Projection, compile_projection
 from stator_core.model.expressions.substitutions import Layer, Substitutions
 from stator_core.model.keys import keys
 from stator_core.model.tables.table import Index, Table
-from stator_core.model.values.item import Item, validate_item
+from stator_core.model.values.item import Item
+from stator_core.requests.members import rules
 from stator_core.requests.members.constraints import is_table_name, table_name_of
-from stator_core.requests.members.layers import plain_values
+from stator_core.requests.members.layers import LEGACY, Reading, plain_values
 from stator_core.requests.members.nested_keys import check_nested_keys
-from stator_core.requests.members.return_values import NONE
 from stator_core.requests.members.shapes import CONDITIONS, INTEGER, Structure
 from stator_core.requests.ranges import selection, start_key
-from stator_core.requests.ranges.members import RANGE_MEMBERS, check_select_member, usual_options
+from stator_core.requests.ranges.members import (
+    RANGE_MEMBERS,
+    RangeRequest,
+    checked_options,
+    usual_options,
+)
 from stator_core.requests.ranges.read import KeyRange, RangeRead, after, find_index
-from stator_core.requests.ranges.reading import RangeReading
 
 SHAPE = Structure(
     "ScanInput",
     {**RANGE_MEMBERS, "ScanFilter": CONDITIONS, "TotalSegments": INTEGER, "Segment": INTEGER},
 )
 # Segments and legacy members are rare enough for the slow path.
-_USUAL = SHAPE.members.keys() - {
-    "AttributesToGet",
-    "ScanFilter",
-    "ConditionalOperator",
-    "Segment",
-    "TotalSegments",
-}
+_USUAL = SHAPE.members.keys() - {*LEGACY["Scan"], "Segment", "TotalSegments"}
 
 
 @dataclass(slots=True)
-class Scan:
+class Scan(RangeRequest):
     """A checked request: segment `segment` of `total_segments`."""
 
-    table_name: str
-    index_name: str | None = None
-    filter: Condition | None = None
-    projection: Projection | None = None
-    select: str | None = None
-    limit: int | None = None
-    exclusive_start_key: Item | None = None
-    consistent_read: bool = False
-    return_consumed_capacity: str = NONE
     segment: int = 0
     total_segments: int = 1
-    sent_name: str = field(default="", compare=False)  # TableName, where that may have been an ARN
 
     def bind(self, table: Table) -> RangeRead:
         """The read of this table. Raises ValidationException for what does not fit its schema."""
@@ -75,7 +61,6 @@ class Scan:
             table_name=self.sent_name or self.table_name,
             index=index,
             ranges=ranges,
-            reverse=False,
             limit=self.limit,
             filter=self.filter,
             projection=self.projection,
@@ -118,74 +103,29 @@ def parse(body: dict[str, Any]) -> Scan:
 def _parse_usual(body: dict[str, Any]) -> Scan | None:
     """The fast path: the request if all is usual and right, or None."""
     table_name = body.get("TableName")
-    if not is_table_name(table_name):
-        return None
-    options = usual_options(body)
-    if options is None or not body.keys() <= _USUAL:
+    if not is_table_name(table_name) or not body.keys() <= _USUAL:
         return None
     if not plain_values(body.get("ExpressionAttributeValues")):
         return None
-    index_name, select, limit, start, consistent_read, capacity = options
-    condition = projection = None
-    substitutions = Substitutions.parse(body, Layer.NEW)
-    if "FilterExpression" in body:
-        if type(text := body["FilterExpression"]) is not str:
-            return None
-        condition = compile_condition(text, "FilterExpression", substitutions)
-    if "ProjectionExpression" in body:
-        if type(text := body["ProjectionExpression"]) is not str:
-            return None
-        projection = compile_projection(text, substitutions)
-    substitutions.check_all_used(Layer.NEW)
-    if select is not None:
-        asking = None if projection is None else "ProjectionExpression"
-        selection.check_select(select, asking, index_name)
-    if start is not None:
-        validate_item(start)  # Last, for the reason given in query.py.
-    return Scan(
-        table_name=table_name,
-        index_name=index_name,
-        filter=condition,
-        projection=projection,
-        select=select,
-        limit=limit,
-        exclusive_start_key=start,
-        consistent_read=consistent_read,
-        return_consumed_capacity=capacity,
-    )
+    options = usual_options(body, Substitutions.parse(body, Layer.NEW))
+    return None if options is None else Scan(table_name, *options)
 
 
 def _parse_in_order(body: dict[str, Any]) -> Scan:
     """The slow path: every check in DynamoDB's order."""
-    reading = RangeReading("Scan", body, SHAPE)
+    reading = Reading("Scan", body, SHAPE)
     body = reading.body
-    reading.refuse_empty_names()
-    reading.refuse_mixing()
-    reading.check_conditional_operator("ScanFilter")
-    condition = reading.legacy_filter()
+    reading.check_across_members()
+    condition = reading.legacy_condition()
     projection = reading.attributes_to_get()
-    start = reading.exclusive_start_key()
+    start_key.check_values(body.get("ExclusiveStartKey", {}), "Scan", reading.layer is Layer.OLD)
     substitutions = reading.substitutions()
-    condition = reading.filter_expression(substitutions) or condition
-    projection = reading.projection_expression(substitutions) or projection
-    reading.refuse_unused(substitutions)
-    check_select_member(body)
-    reading.check_select()
-    segment, total_segments = _segments(body)
-    return Scan(
-        table_name=table_name_of(body["TableName"]),
-        sent_name=body["TableName"],
-        index_name=body.get("IndexName"),
-        filter=condition,
-        projection=projection,
-        select=body.get("Select"),
-        limit=body.get("Limit"),
-        exclusive_start_key=start,
-        consistent_read=body.get("ConsistentRead", False),
-        return_consumed_capacity=body.get("ReturnConsumedCapacity", NONE),
-        segment=segment,
-        total_segments=total_segments,
-    )
+    condition = reading.condition(substitutions) or condition
+    projection = reading.projection(substitutions) or projection
+    substitutions.check_all_used(reading.layer)
+    rules.stop_at(body, rules.select)  # The new layer checks it only now.
+    options = checked_options(body, condition, projection)
+    return Scan(table_name_of(body["TableName"]), *options, body["TableName"], *_segments(body))
 
 
 def _segments(body: dict[str, Any]) -> tuple[int, int]:

@@ -11,7 +11,7 @@ from stator_core.model.expressions.evaluate import Condition
 from stator_core.model.expressions.projection import Projection
 from stator_core.model.tables.table import Index, Table
 from stator_core.model.values.rules import INVALID
-from stator_core.requests.members.constraints import enveloped
+from stator_core.requests.members.constraints import ENVELOPE
 
 
 def check_select(select: str | None, projection_parameter: str | None, index_name: object) -> None:
@@ -24,26 +24,20 @@ def check_select(select: str | None, projection_parameter: str | None, index_nam
         return
     if select == "SPECIFIC_ATTRIBUTES":
         if projection_parameter is None:
-            raise enveloped(
-                ValidationException(
-                    "Must specify the AttributesToGet or ProjectionExpression"
-                    " when choosing to get SPECIFIC_ATTRIBUTES"
-                )
+            raise ValidationException(
+                f"{ENVELOPE}Must specify the AttributesToGet or ProjectionExpression"
+                " when choosing to get SPECIFIC_ATTRIBUTES"
             )
         return
     if projection_parameter is not None:
         wanted = "only the Count" if select == "COUNT" else select
-        raise enveloped(
-            ValidationException(
-                f"Cannot specify the {projection_parameter} when choosing to get {wanted}"
-            )
+        raise ValidationException(
+            f"{ENVELOPE}Cannot specify the {projection_parameter} when choosing to get {wanted}"
         )
     if select == "ALL_PROJECTED_ATTRIBUTES" and index_name is None:
         # Scan says Querying too.
-        raise enveloped(
-            ValidationException(
-                "ALL_PROJECTED_ATTRIBUTES can be used only when Querying using an IndexName"
-            )
+        raise ValidationException(
+            f"{ENVELOPE}ALL_PROJECTED_ATTRIBUTES can be used only when Querying using an IndexName"
         )
 
 

@@ -22,11 +22,16 @@ Operation = Literal["Query", "Scan"]
 
 def check_values(start_key: Item, operation: Operation, old_layer: bool) -> None:
     """Check and canonicalise the values, whatever table they are for."""
-    for value in start_key.values():
-        try:
+    try:
+        for value in start_key.values():
             validate_value(value)
-        except ValueRefused as refused:
-            raise _refusal(refused, operation, old_layer) from None
+    except ValueRefused as refused:
+        message = refused.message_old if old_layer else refused.message_new
+        # A Query prefixes only what is no value at all; a Scan all but an empty name.
+        no_value = refused.family in (Family.EMPTY_VALUE, Family.TWO_MEMBERS)
+        if no_value or (operation == "Scan" and refused.family is not Family.EMPTY_NAME):
+            message = f"{INVALID_START}: {message}"
+        raise ValidationException(message) from None
 
 
 def check_schema(start_key: Item, table: Table, index: Index | None, operation: Operation) -> None:
@@ -53,12 +58,3 @@ def check_schema(start_key: Item, table: Table, index: Index | None, operation: 
                 # Too long: no answer of DynamoDB is known for this (UNCONFIRMED).
                 raise ValidationException(f"{INVALID_START}: {refused.message}") from None
             raise (refused if named is None else empty_index_key(named, attribute)) from None
-
-
-def _refusal(refused: ValueRefused, operation: Operation, old_layer: bool) -> ValidationException:
-    message = refused.message_old if old_layer else refused.message_new
-    # A Query prefixes only what is no value at all; a Scan all refusals but that of an empty name.
-    no_value = refused.family in (Family.EMPTY_VALUE, Family.TWO_MEMBERS)
-    if no_value or (operation == "Scan" and refused.family is not Family.EMPTY_NAME):
-        message = f"{INVALID_START}: {message}"
-    return ValidationException(message)

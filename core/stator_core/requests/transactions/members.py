@@ -25,6 +25,7 @@ from stator_core.requests.members.constraints import (
     path_name,
 )
 from stator_core.requests.members.return_values import NONE, OLD_OR_NOTHING
+from stator_core.requests.members.rules import collection_metrics, consumed_capacity
 from stator_core.requests.members.shapes import ATTRIBUTE_MAP, STRING, STRING_MAP, Oddities, Shape
 
 Members = dict[str, Any]
@@ -150,9 +151,8 @@ def writes_in_order(body: Members, is_foreign: IsForeign) -> list[Asked]:
                 _collect_table_name(violations, path, members["TableName"], is_foreign)
         else:
             violations.add_sentence(NO_KIND)
-    violations.enum("returnConsumedCapacity", body.get(CAPACITY), RETURN_CONSUMED_CAPACITY)
-    metrics = body.get(METRICS)
-    violations.enum("returnItemCollectionMetrics", metrics, RETURN_ITEM_COLLECTION_METRICS)
+    consumed_capacity(body, violations)
+    collection_metrics(body, violations)
     violations.raise_any()
     if any(len(element) > 1 for element in elements):
         raise ValidationException(TWO_KINDS)
@@ -173,7 +173,7 @@ def gets_in_order(body: Members, is_foreign: IsForeign) -> list[Asked]:
             _collect_action(violations, number, ("Get", element["Get"]), GETS["Get"], is_foreign)
         else:
             violations.require(_path(number, "Get"), None)
-    violations.enum("returnConsumedCapacity", body.get(CAPACITY), RETURN_CONSUMED_CAPACITY)
+    consumed_capacity(body, violations)
     violations.raise_any()
     return [("Get", element["Get"]) for element in elements]
 

@@ -8,7 +8,6 @@ import pytest
 
 from stator_core.errors import ValidationException
 from stator_core.requests.items.delete_item import SHAPE
-from stator_core.requests.items.write_condition import expected_condition, expression_condition
 from stator_core.requests.members.layers import Reading
 
 ENVELOPE = "1 validation error detected: "
@@ -38,7 +37,7 @@ def test_an_operator_is_counted_against_its_conditions_before_it_is_read(
     members: dict[str, Any], text: str
 ) -> None:
     with pytest.raises(ValidationException) as caught:
-        reading(ConditionalOperator="XOR", **members).check_conditional_operator("Expected")
+        reading(ConditionalOperator="XOR", **members).check_conditional_operator()
 
     assert caught.value.message == ENVELOPE + text
 
@@ -49,10 +48,10 @@ def test_the_operator_joins_two_conditions() -> None:
     either = reading(
         Expected={"a": {"Exists": False}, "b": {"Value": {"N": "1.0"}}}, ConditionalOperator="OR"
     )
-    both.check_conditional_operator("Expected")
-    either.check_conditional_operator("Expected")
+    both.check_conditional_operator()
+    either.check_conditional_operator()
 
-    all_of, one_of = expected_condition(both), expected_condition(either)
+    all_of, one_of = both.legacy_condition(), either.legacy_condition()
 
     assert all_of is not None
     assert one_of is not None
@@ -63,20 +62,20 @@ def test_the_operator_joins_two_conditions() -> None:
 def test_without_members_there_is_no_condition() -> None:
     read = reading()
 
-    assert expected_condition(read) is None
-    assert expected_condition(reading(Expected={})) is None
-    assert expression_condition(read, read.substitutions()) is None
+    assert read.legacy_condition() is None
+    assert reading(Expected={}).legacy_condition() is None
+    assert read.condition(read.substitutions()) is None
 
 
 def test_a_malformed_condition_is_enveloped() -> None:
     broken = reading(ConditionExpression="a >")
     with pytest.raises(ValidationException) as caught:
-        expression_condition(broken, broken.substitutions())
+        broken.condition(broken.substitutions())
     assert caught.value.message is not None
     assert caught.value.message.startswith(ENVELOPE + "Invalid ConditionExpression: Syntax error;")
 
     with pytest.raises(ValidationException) as caught:
-        expected_condition(reading(Expected={"a": {}}))
+        reading(Expected={"a": {}}).legacy_condition()
     assert caught.value.message == (
         ENVELOPE + "One or more parameter values were invalid: "
         "Value must be provided when Exists is null for Attribute: a"

@@ -10,7 +10,6 @@ from stator_core.requests.members.constraints import (
     Violations,
     check_table_name,
     echo,
-    enveloped,
     is_table_name,
     length_at_least,
     table_name_of,
@@ -142,12 +141,6 @@ def test_values_are_printed_as_java_prints_them() -> None:
     assert echo(["a", None, True]) == "[a, null, true]"
     assert echo({"T": ["x"], "U": {}}) == "{T=[x], U={}}"
     assert echo(False) == "false"
-
-
-def test_the_envelope_goes_before_a_bare_text() -> None:
-    error = enveloped(ValidationException("Invalid FilterExpression: text"))
-
-    assert error.message == "1 validation error detected: Invalid FilterExpression: text"
 
 
 def test_length_rules_count_members_of_lists_and_maps() -> None:

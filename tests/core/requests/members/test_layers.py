@@ -12,7 +12,7 @@ from stator_core.errors import DynamoDBError, ValidationException
 from stator_core.model.expressions.substitutions import Layer
 from stator_core.model.values.rules import TYPES
 from stator_core.requests.items import delete_item, get_item, put_item, update_item
-from stator_core.requests.members.layers import EXPRESSIONS, LAYERS, LEGACY, Reading, plain_values
+from stator_core.requests.members.layers import EXPRESSIONS, LEGACY, Reading, plain_values
 from stator_core.requests.members.rules import Operation
 from stator_core.requests.members.shapes import Structure
 
@@ -22,6 +22,7 @@ SHAPES: dict[Operation, Structure] = {
     "DeleteItem": delete_item.SHAPE,
     "GetItem": get_item.SHAPE,
 }
+LAYERS = dict.fromkeys(SHAPES, Layer.NEW_ENVELOPED) | {"GetItem": Layer.NEW}
 ENVELOPE = "1 validation error detected: "
 
 
@@ -38,7 +39,6 @@ def refusal(check: Any) -> str | None:
 
 def test_the_tables_know_every_operation_and_only_members_that_exist() -> None:
     for operation, shape in SHAPES.items():
-        assert operation in LAYERS
         assert shape.members.keys() >= {*EXPRESSIONS[operation], *LEGACY[operation]}
 
 
@@ -77,7 +77,7 @@ def test_the_old_layer_refuses_bare_and_in_its_own_words() -> None:
     assert refusal(lambda: read.values_of("Item")) == (
         "The parameter cannot be converted to a numeric value"
     )
-    assert read.refused("text").message == "text"
+    assert read.layer.refused("text").message == "text"
 
 
 @pytest.mark.parametrize(

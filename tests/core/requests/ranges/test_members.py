@@ -8,14 +8,11 @@ from typing import Any
 import pytest
 
 from stator_core.errors import ValidationException
+from stator_core.model.expressions.substitutions import Substitutions
 from stator_core.requests.members import shapes
+from stator_core.requests.members.rules import Operation, check_members, is_read_by_old_layer
 from stator_core.requests.ranges import query, scan
-from stator_core.requests.ranges.members import (
-    Operation,
-    check_members,
-    is_read_by_old_layer,
-    usual_options,
-)
+from stator_core.requests.ranges.members import usual_options
 
 SHAPES = {"Query": query.SHAPE, "Scan": scan.SHAPE}
 
@@ -142,11 +139,12 @@ def test_an_index_name_is_a_name_and_attributes_to_get_are_not_none() -> None:
     ],
 )
 def test_the_fast_path_leaves_what_is_unusual(member: str, value: Any) -> None:
-    assert usual_options({member: value}) is None
+    assert usual_options({member: value}, Substitutions({}, {})) is None
 
 
 def test_the_fast_path_reads_options_with_their_defaults() -> None:
-    assert usual_options({}) == (None, None, None, None, False, "NONE")
+    empty = Substitutions({}, {})
+    assert usual_options({}, empty) == (None, None, None, None, False, "NONE", None, None)
     body = {
         "IndexName": "index",
         "Select": "COUNT",
@@ -155,7 +153,7 @@ def test_the_fast_path_reads_options_with_their_defaults() -> None:
         "ConsistentRead": True,
         "ReturnConsumedCapacity": "TOTAL",
     }
-    assert usual_options(body) == tuple(body.values())
+    assert usual_options(body, empty) == (*body.values(), None, None)
 
 
 def told(operation, **members):

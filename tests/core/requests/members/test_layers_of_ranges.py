@@ -8,17 +8,17 @@ import pytest
 
 from stator_core.errors import ValidationException
 from stator_core.model.expressions.substitutions import Layer
+from stator_core.requests.members.layers import Reading
+from stator_core.requests.members.rules import Operation
 from stator_core.requests.ranges import query, scan
-from stator_core.requests.ranges.members import Operation
-from stator_core.requests.ranges.reading import RangeReading
 
 EQUALS_A = {"ComparisonOperator": "EQ", "AttributeValueList": [{"S": "a"}]}
 SHAPES = {"Query": query.SHAPE, "Scan": scan.SHAPE}
 FILTER = {"Query": "QueryFilter", "Scan": "ScanFilter"}
 
 
-def reading(operation: Operation = "Query", **members: Any) -> RangeReading:
-    return RangeReading(operation, {"TableName": "Table", **members}, SHAPES[operation])
+def reading(operation: Operation = "Query", **members: Any) -> Reading:
+    return Reading(operation, {"TableName": "Table", **members}, SHAPES[operation])
 
 
 def refusal(check: Any, *arguments: Any) -> str | None:
@@ -118,30 +118,30 @@ def test_a_conditional_operator_needs_two_conditions(
 ) -> None:
     filter_ = dict.fromkeys("ab"[:conditions], EQUALS_A)
     made = reading(operation, ConditionalOperator=operator, **{FILTER[operation]: filter_})
-    assert refusal(made.check_conditional_operator, FILTER[operation]) == message
+    assert refusal(made.check_conditional_operator) == message
 
 
 def test_an_older_filter_becomes_a_condition() -> None:
     made = reading(QueryFilter={"a": EQUALS_A, "b": EQUALS_A}, ConditionalOperator="OR")
-    made.check_conditional_operator("QueryFilter")
-    condition = made.legacy_filter()
+    made.check_conditional_operator()
+    condition = made.legacy_condition()
     assert condition is not None
     assert condition.matches({"b": {"S": "a"}})
     assert not condition.matches({"b": {"S": "b"}})
-    assert reading().legacy_filter() is None
+    assert reading().legacy_condition() is None
 
 
 def test_refused_values_are_worded_by_the_layer() -> None:
     twice = {"ComparisonOperator": "EQ", "AttributeValueList": [{"SS": ["a", "a"]}]}
     made = reading(QueryFilter={"a": twice})
     assert made.layer is Layer.NEW
-    assert refusal(made.legacy_filter) == (
+    assert refusal(made.legacy_condition) == (
         "One or more parameter values were invalid: "
         'Input collection ["a", "a"] contains duplicates.'
     )
     made = reading(QueryFilter={"a": twice}, Limit=1.5)
     assert made.layer is Layer.OLD
-    assert refusal(made.legacy_filter) == (
+    assert refusal(made.legacy_condition) == (
         "One or more parameter values were invalid: Input collection [a, a] contains duplicates."
     )
 
