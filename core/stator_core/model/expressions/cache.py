@@ -7,6 +7,7 @@ tree weighs some fifty times its text, whatever the text is.
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Generic, TypeVar
 
 Made = TypeVar("Made")
@@ -24,6 +25,13 @@ class ExpressionCache(Generic[Made]):
         self.entries: dict[tuple[object, ...], Made] = {}
         self.weights: dict[tuple[object, ...], int] = {}
         self.characters = 0
+
+    def get_or_make(
+        self, key: tuple[object, ...], make: Callable[[], Made], characters: int
+    ) -> Made:
+        """The entry of this key, made and kept if there is none."""
+        made = self.entries.get(key)
+        return self.put(key, make(), characters) if made is None else made
 
     def put(self, key: tuple[object, ...], made: Made, characters: int) -> Made:
         """Keep `made`, which came from texts of that many characters in all. Returns it.

@@ -9,13 +9,15 @@ the rules that depend on values alone and so must be asked again for every reque
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
+from functools import partial
 from typing import Final
 
 from stator_core.limits import IN_OPERANDS_MAX
+from stator_core.model.expressions.cursor import CONDITION_FUNCTIONS
 from stator_core.model.expressions.paths import (
+    check_names_defined,
     resolved_operand,
     shown,
-    undefined_name,
     undefined_value,
 )
 from stator_core.model.expressions.syntax import (
@@ -28,7 +30,8 @@ from stator_core.model.expressions.syntax import (
     Path,
     Value,
     operands_of,
-    walk,
+    placeholders,
+    within,
 )
 from stator_core.model.expressions.tokens import invalid
 from stator_core.model.values.item import AttributeValue, compare, type_of
@@ -36,14 +39,7 @@ from stator_core.model.values.item import AttributeValue, compare, type_of
 # Given the values of a request: what is wrong with them, or None.
 Check = Callable[[Mapping[str, AttributeValue]], str | None]
 
-_OPERAND_COUNTS: Final = {
-    "attribute_exists": 1,
-    "attribute_not_exists": 1,
-    "attribute_type": 2,
-    "begins_with": 2,
-    "contains": 2,
-    "size": 1,
-}
+NEEDS_PATH: Final = "Operator or function requires a document path; operator or function: "
 _NEED_PATH: Final = frozenset(("attribute_exists", "attribute_not_exists"))
 _ORDERED: Final = frozenset(("S", "N", "B"))
 _WITH_PREFIX: Final = frozenset(("S", "B"))
@@ -72,50 +68,30 @@ def check_leaf(
     leaf: Leaf, parameter: str, names: Mapping[str, str], values: Mapping[str, AttributeValue]
 ) -> None:
     """Raise ValidationException for the first rule that `leaf`, names unresolved, breaks."""
-    for operand in operands_of(leaf):
-        check_defined(operand, parameter, names, values)
+    for operand in within(leaf):
+        if isinstance(operand, Path):
+            check_names_defined(parameter, placeholders([operand])[0], names)
+        elif isinstance(operand, Value) and operand.placeholder not in values:
+            raise undefined_value(parameter, operand.placeholder)
     resolved = resolved_leaf(leaf, names)
-    calls = [each for each in _within(resolved) if isinstance(each, Call)]
+    calls = [each for each in within(resolved) if isinstance(each, Call)]
     for call in calls:
-        count = len(call.arguments)
-        if count != _OPERAND_COUNTS[call.name]:
-            raise invalid(
-                parameter,
-                "Incorrect number of operands for operator or function; "
-                f"operator or function: {call.name}, number of operands: {count}",
-            )
+        if len(call.arguments) != CONDITION_FUNCTIONS[call.name]:
+            raise invalid(parameter, wrong_count(call))
     for call in calls:
         _check_distinct(parameter, call.name, call.arguments)
     if not isinstance(resolved, Call):
         _check_distinct(parameter, operator_of(resolved), operands_of(resolved))
-    for check in value_checks(resolved):
-        reason = check(values)
-        if reason is not None:
-            raise invalid(parameter, reason)
+    check_values(parameter, value_checks(resolved), values)
 
 
-def check_defined(
-    operand: Operand,
-    parameter: str,
-    names: Mapping[str, str],
-    values: Mapping[str, AttributeValue],
+def check_values(
+    parameter: str, checks: Iterable[Check], values: Mapping[str, AttributeValue]
 ) -> None:
-    """Raise ValidationException for the first placeholder in `operand` that stands for nothing."""
-    for each in walk(operand):
-        if isinstance(each, Value):
-            if each.placeholder not in values:
-                raise undefined_value(parameter, each.placeholder)
-        elif isinstance(each, Path):
-            for element in each.elements:
-                if type(element) is str and element[0] == "#" and element not in names:
-                    raise undefined_name(parameter, element)
-
-
-def _within(leaf: Leaf) -> list[Operand]:
-    """Every operand within a leaf, inner ones first; a function that is the leaf comes last."""
-    if isinstance(leaf, Call):
-        return list(walk(leaf))
-    return [each for operand in operands_of(leaf) for each in walk(operand)]
+    """Raise ValidationException for the first of these checks that the values fail."""
+    for check in checks:
+        if reason := check(values):
+            raise invalid(parameter, reason)
 
 
 def operator_of(leaf: Leaf) -> str:
@@ -147,7 +123,7 @@ def value_checks(leaf: Leaf) -> list[Check]:
     A rule that is broken whatever the values are is among them as a check that always complains.
     """
     checks: list[Check] = []
-    for each in _within(leaf):
+    for each in within(leaf):
         if isinstance(each, Call):
             checks += _call_checks(each)
     match leaf:
@@ -158,21 +134,15 @@ def value_checks(leaf: Leaf) -> list[Check]:
             if isinstance(lower, Value) and isinstance(upper, Value):
                 checks.append(_bounds_check(lower.placeholder, upper.placeholder))
         case In(_, candidates) if len(candidates) > IN_OPERANDS_MAX:
-            count = len(candidates)
-            checks.append(
-                always(
-                    "The IN operator is provided with too many operands; "
-                    f"number of operands: {count}"
-                )
-            )
+            reason = "The IN operator is provided with too many operands; number of operands: "
+            checks.append(always(f"{reason}{len(candidates)}"))
     return checks
 
 
 def _call_checks(call: Call) -> list[Check]:
     name, arguments = call.name, call.arguments
     if name in _NEED_PATH and not isinstance(arguments[0], Path):
-        reason = "Operator or function requires a document path; operator or function: " + name
-        return [always(reason)]
+        return [always(NEEDS_PATH + name)]
     match name:
         case "begins_with":
             return type_checks(name, arguments, _WITH_PREFIX)
@@ -194,7 +164,7 @@ def type_checks(
     checks: list[Check] = []
     for operand in operands:
         if isinstance(operand, Value):
-            checks.append(_type_check(operator, operand.placeholder, allowed))
+            checks.append(type_check(operand, allowed, partial(wrong_type, operator)))
         elif isinstance(operand, Call) and "N" not in allowed:
             checks.append(always(wrong_type(operator, "N")))
     return checks
@@ -207,11 +177,21 @@ def wrong_type(operator: str, kind: str) -> str:
     )
 
 
-def _type_check(operator: str, placeholder: str, allowed: frozenset[str]) -> Check:
+def wrong_count(call: Call) -> str:
+    return (
+        "Incorrect number of operands for operator or function; "
+        f"operator or function: {call.name}, number of operands: {len(call.arguments)}"
+    )
+
+
+def type_check(constant: Value, allowed: frozenset[str], refusal: Callable[[str], str]) -> Check:
+    """The rule that a constant has an allowed type. `refusal` gives the words for another type."""
+    placeholder = constant.placeholder
+
     def check(values: Mapping[str, AttributeValue]) -> str | None:
         for kind in values[placeholder]:
             if kind not in allowed:
-                return wrong_type(operator, kind)
+                return refusal(kind)
         return None
 
     return check

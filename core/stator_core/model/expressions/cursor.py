@@ -25,18 +25,18 @@ from stator_core.model.expressions.tokens import (
     tokenize,
 )
 
-CONDITION_FUNCTIONS: Final = frozenset(
-    (
-        "attribute_exists",
-        "attribute_not_exists",
-        "attribute_type",
-        "begins_with",
-        "contains",
-        "size",
-    )
-)
+# The functions of conditions, each with its number of operands.
+CONDITION_FUNCTIONS: Final = {
+    "attribute_exists": 1,
+    "attribute_not_exists": 1,
+    "attribute_type": 2,
+    "begins_with": 2,
+    "contains": 2,
+    "size": 1,
+}
 _INDEX_MAX: Final = 2**31 - 1  # DynamoDB keeps list indexes in 32 bits
 UPDATE_FUNCTIONS: Final = frozenset(("if_not_exists", "list_append"))
+MISUSED: Final = "The function is not allowed to be used this way in an expression; function: "
 
 
 class Cursor:

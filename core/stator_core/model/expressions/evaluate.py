@@ -5,7 +5,7 @@ partition and the page reader ask. Called by the request modules; what follows i
 
 Cached are, by text, the tree, and by text and names, the closures and the rules about values. A
 request that repeats text and names looks at the types of its values where an operator cares, and is
-done. If any look fails, `_explain` walks the conditions in order of appearance and
+done. If any look fails, `checked_condition` walks the conditions in order of appearance and
 raises the first error in DynamoDB's order. A compiled condition changes nothing and may be asked
 about any number of items.
 """
@@ -28,15 +28,13 @@ from stator_core.model.expressions.syntax import (
     Comparison,
     ConditionTree,
     In,
-    Leaf,
     Not,
     Operand,
     Or,
     ParsedCondition,
     Path,
     Value,
-    operands_of,
-    walk,
+    within,
 )
 from stator_core.model.values.item import AttributeValue, Item, compare
 
@@ -45,6 +43,7 @@ Matches = Callable[[Item, Values], bool]
 Reads = Callable[[Item, Values], AttributeValue | None]
 
 _NO_ITEM: Item = {}
+_ORDERS = {"<": (-1,), "<=": (-1, 0), ">": (1,), ">=": (0, 1)}  # what `compare` may give
 _TWO_OPERANDS = {"attribute_type": has_type, "begins_with": begins_with, "contains": contains}
 
 
@@ -75,15 +74,6 @@ class Condition:
 
 
 @dataclass(frozen=True, slots=True)
-class _Parsed:
-    """What a text alone decides."""
-
-    tree: ParsedCondition
-    used_names: frozenset[str]
-    used_values: frozenset[str]
-
-
-@dataclass(frozen=True, slots=True)
 class _Template:
     """What text and names decide: everything but the values."""
 
@@ -95,7 +85,7 @@ class _Template:
     used_values: frozenset[str]
 
 
-_parsed: ExpressionCache[_Parsed] = ExpressionCache()
+_parsed: ExpressionCache[ParsedCondition] = ExpressionCache()
 _templates: ExpressionCache[_Template] = ExpressionCache()
 
 
@@ -111,32 +101,36 @@ def compile_condition(text: str, parameter: str, substitutions: Substitutions) -
     if template is None or not condition_rules.accepts(
         template.used_values, template.checks, values
     ):
-        source = (parameter, text, substitutions.translated)
-        parsed = _parsed.entries.get(source)
-        if parsed is None:
-            tree = parse_condition(*source)
-            made = _Parsed(tree, frozenset(tree.names), frozenset(tree.values))
-            parsed = _parsed.put(source, made, len(text))
-        _explain(parsed, parameter, substitutions)
-        assert template is None  # a template's checks fail only where `_explain` finds why
+        parsed = checked_condition(parameter, text, substitutions, substitutions.translated)
+        assert template is None  # a template's checks fail only where `check_leaf` finds why
         template = _template(parsed, substitutions.names)
         _templates.put(key, template, len(text) + substitutions.names_characters())
     substitutions.note_use(template.used_names, template.used_values)
     return Condition(template.matches, values, template.top_level_names, template.nested_names)
 
 
-def _explain(parsed: _Parsed, parameter: str, substitutions: Substitutions) -> None:
-    """Raise the first error of the first condition that has one."""
-    for leaf in parsed.tree.leaves:
+def checked_condition(
+    parameter: str, text: str, substitutions: Substitutions, translated: bool = False
+) -> ParsedCondition:
+    """The tree of a text. Raises the first error of the first condition that has one."""
+    source = (parameter, text, translated)
+    parsed = _parsed.get_or_make(source, lambda: parse_condition(*source), len(text))
+    for leaf in parsed.leaves:
         condition_rules.check_leaf(leaf, parameter, substitutions.names, substitutions.values)
+    return parsed
 
 
-def _template(parsed: _Parsed, names: Mapping[str, str]) -> _Template:
-    tree = parsed.tree
-    leaves = [condition_rules.resolved_leaf(leaf, names) for leaf in tree.leaves]
-    matches = compiled(_resolved(tree.root, names))
-    checks = tuple(check for leaf in leaves for check in condition_rules.value_checks(leaf))
-    return _Template(matches, *names_of(leaves), checks, parsed.used_names, parsed.used_values)
+def _template(parsed: ParsedCondition, names: Mapping[str, str]) -> _Template:
+    leaves = [condition_rules.resolved_leaf(leaf, names) for leaf in parsed.leaves]
+    paths = [each.elements for each in within(*leaves) if isinstance(each, Path)]
+    return _Template(
+        matches=compiled(_resolved(parsed.root, names)),
+        top_level_names=frozenset(str(path[0]) for path in paths),
+        nested_names=frozenset(str(path[0]) for path in paths if len(path) > 1),
+        checks=tuple(check for leaf in leaves for check in condition_rules.value_checks(leaf)),
+        used_names=frozenset(parsed.names),
+        used_values=frozenset(parsed.values),
+    )
 
 
 def _resolved(tree: ConditionTree, names: Mapping[str, str]) -> ConditionTree:
@@ -149,21 +143,6 @@ def _resolved(tree: ConditionTree, names: Mapping[str, str]) -> ConditionTree:
         case Or(conditions):
             return Or(tuple([_resolved(each, names) for each in conditions]))
     return condition_rules.resolved_leaf(tree, names)
-
-
-def names_of(leaves: list[Leaf]) -> tuple[frozenset[str], frozenset[str]]:
-    """The attributes that resolved leaves name, and those that they reach into."""
-    top_level, nested = set(), set()
-    for leaf in leaves:
-        for operand in operands_of(leaf):
-            for each in walk(operand):
-                if isinstance(each, Path):
-                    name = each.elements[0]
-                    assert isinstance(name, str)
-                    top_level.add(name)
-                    if len(each.elements) > 1:
-                        nested.add(name)
-    return frozenset(top_level), frozenset(nested)
 
 
 def compiled(tree: ConditionTree) -> Matches:
@@ -230,21 +209,13 @@ def _reads(operand: Operand) -> Reads:
 
 def _comparison(comparison: Comparison) -> Matches:
     left, right = _reads(comparison.left), _reads(comparison.right)
-    match comparison.operator:
-        case "=":
-            return _equals(comparison, left, right)
-        case "<>":
-            # True also where an attribute is missing, even on both sides.
-            equals = _equals(comparison, left, right)
-            return lambda item, values: not equals(item, values)
-        case "<":
-            return _ordered(left, right, frozenset((-1,)))
-        case "<=":
-            return _ordered(left, right, frozenset((-1, 0)))
-        case ">":
-            return _ordered(left, right, frozenset((1,)))
-    assert comparison.operator == ">="
-    return _ordered(left, right, frozenset((0, 1)))
+    if comparison.operator in _ORDERS:
+        return _ordered(left, right, frozenset(_ORDERS[comparison.operator]))
+    equals = _equals(comparison, left, right)
+    if comparison.operator == "=":
+        return equals
+    # `<>` is true also where an attribute is missing, even on both sides.
+    return lambda item, values: not equals(item, values)
 
 
 def _equals(comparison: Comparison, left: Reads, right: Reads) -> Matches:

@@ -17,14 +17,14 @@ from stator_core.model.expressions.cache import ExpressionCache
 from stator_core.model.expressions.condition_rules import (
     Check,
     accepts,
-    check_leaf,
     operator_of,
     resolved_leaf,
     value_checks,
 )
-from stator_core.model.expressions.parser import parse_condition
+from stator_core.model.expressions.evaluate import checked_condition
 from stator_core.model.expressions.substitutions import Substitutions
 from stator_core.model.expressions.syntax import (
+    MIRRORED,
     And,
     ConditionTree,
     Leaf,
@@ -40,11 +40,11 @@ from stator_core.model.keys.keys import KeyCondition
 from stator_core.model.keys.rules import check_key_value, surely_fits
 from stator_core.model.tables.table import KeyAttribute, KeySchema
 from stator_core.model.values.item import AttributeValue
+from stator_core.model.values.rules import INVALID
 
 PARAMETER: Final = "KeyConditionExpression"
 _KEY_OPERATORS: Final = frozenset(("=", "<", "<=", ">", ">=", "BETWEEN", "begins_with"))
 _NO_KEY_OPERATOR: Final = f"Invalid operator used in {PARAMETER}"
-_TURNED: Final = {"=": "=", "<": ">", "<=": ">=", ">": "<", ">=": "<="}
 
 
 class Clause(NamedTuple):
@@ -108,11 +108,7 @@ class KeyConditionClauses:
                 f"The number of query conditions ({len(clauses)}) exceeds the number of key "
                 f"attributes defined in the schema ({defined})"
             )
-        missing = [
-            attribute.name
-            for attribute in key_schema.hash
-            if attribute.name not in clauses or clauses[attribute.name].operator != "="
-        ]
+        missing = _without_equality(key_schema.hash, clauses)
         if not missing:
             return
         if len(key_schema.hash) > 1 or len(key_schema.range) > 1:
@@ -133,8 +129,7 @@ class KeyConditionClauses:
         for operand in clause.operands:
             if attribute.type not in operand:
                 raise ValidationException(
-                    "One or more parameter values were invalid: "
-                    "Condition parameter type does not match schema type"
+                    f"{INVALID}Condition parameter type does not match schema type"
                 )
             check_key_value(attribute, operand, is_hash)
         return clause.operands
@@ -144,31 +139,22 @@ def _check_operator(operator: str) -> None:
     """KeyConditions can name operators that an expression cannot."""
     if operator not in _KEY_OPERATORS:
         raise ValidationException(
-            "One or more parameter values were invalid: "
-            "Attempted conditional constraint is not an indexable operation"
+            f"{INVALID}Attempted conditional constraint is not an indexable operation"
         )
+
+
+def _without_equality(keys: tuple[KeyAttribute, ...], clauses: Mapping[str, Clause]) -> list[str]:
+    return [it.name for it in keys if it.name not in clauses or clauses[it.name].operator != "="]
 
 
 def _check_gaps(key_schema: KeySchema, clauses: Mapping[str, Clause], last: KeyAttribute) -> None:
     """All RANGE attributes before the last one asked for must be asked for by equality."""
-    before = key_schema.range[: key_schema.range.index(last)]
-    missing = [
-        attribute.name
-        for attribute in before
-        if attribute.name not in clauses or clauses[attribute.name].operator != "="
-    ]
+    missing = _without_equality(key_schema.range[: key_schema.range.index(last)], clauses)
     if missing:
         raise ValidationException(
             f"RANGE key attributes {', '.join(missing)} must have equality conditions specified "
             f"in the query because a condition is present on key attribute {last.name}"
         )
-
-
-@dataclass(frozen=True, slots=True)
-class _Parsed:
-    tree: ParsedCondition
-    used_names: frozenset[str]
-    used_values: frozenset[str]
 
 
 @dataclass(frozen=True, slots=True)
@@ -182,7 +168,6 @@ class _Template:
     equality: tuple[str, str] | None  # attribute and placeholder, where `a = :v` is all there is
 
 
-_parsed: ExpressionCache[_Parsed] = ExpressionCache()
 _templates: ExpressionCache[_Template] = ExpressionCache()
 
 
@@ -195,17 +180,10 @@ def compile_key_condition(text: str, substitutions: Substitutions) -> KeyConditi
     template = _templates.entries.get(key)
     values = substitutions.values
     if template is None or not accepts(template.used_values, template.checks, values):
-        parsed = _parsed.entries.get((text,))
-        if parsed is None:
-            tree = parse_condition(PARAMETER, text)
-            made = _Parsed(tree, frozenset(tree.names), frozenset(tree.values))
-            parsed = _parsed.put((text,), made, len(text))
-        for leaf in parsed.tree.leaves:
-            check_leaf(leaf, PARAMETER, substitutions.names, values)
+        parsed = checked_condition(PARAMETER, text, substitutions)
         assert template is None  # a template's checks fail only where `check_leaf` finds why
-        made_template = _template(parsed, substitutions.names)
-        characters = len(text) + substitutions.names_characters()
-        template = _templates.put(key, made_template, characters)
+        template = _template(parsed, substitutions.names)
+        _templates.put(key, template, len(text) + substitutions.names_characters())
     substitutions.note_use(template.used_names, template.used_values)
     return KeyConditionClauses(
         {
@@ -237,11 +215,11 @@ def known_operand(text: str, names: Mapping[str, str], attribute: str) -> str:
     raise KeyError(attribute)
 
 
-def _template(parsed: _Parsed, names: Mapping[str, str]) -> _Template:
+def _template(parsed: ParsedCondition, names: Mapping[str, str]) -> _Template:
     """Raises ValidationException for a condition that no key can be asked."""
     clauses: dict[str, tuple[str, str, tuple[str, ...]]] = {}
     checks: list[Check] = []
-    for leaf in _clauses_of(parsed.tree.root):
+    for leaf in _clauses_of(parsed.root):
         resolved = resolved_leaf(leaf, names)
         clause = _clause(resolved)
         if clause[0] in clauses:
@@ -253,8 +231,8 @@ def _template(parsed: _Parsed, names: Mapping[str, str]) -> _Template:
     return _Template(
         tuple(clauses.values()),
         tuple(checks),
-        parsed.used_names,
-        parsed.used_values,
+        frozenset(parsed.names),
+        frozenset(parsed.values),
         None if checks else _equality(tuple(clauses.values())),
     )
 
@@ -309,5 +287,5 @@ def _clause(leaf: Leaf) -> tuple[str, str, tuple[str, ...]]:
     if name is None:
         raise _invalid_condition("No key attribute specified")
     if not isinstance(operands[0], Path):
-        operator = _TURNED[operator]
+        operator = MIRRORED[operator]
     return name, operator, tuple(placeholders)

@@ -64,6 +64,7 @@ _TYPES: Final = {
     "NOT_CONTAINS": _ORDERED,
 }
 _COMPARISONS: Final = {"EQ": "=", "NE": "<>", "LE": "<=", "LT": "<", "GE": ">=", "GT": ">"}
+_WRITTEN: Final = {**_COMPARISONS, "BEGINS_WITH": "begins_with"}  # as in a key condition
 _ACTIONS: Final = frozenset(("ADD", "DELETE", "PUT"))
 _ADDABLE: Final = frozenset(("N", "SS", "NS", "BS", "L"))
 _DELETABLE: Final = frozenset(("SS", "NS", "BS"))
@@ -87,13 +88,8 @@ def compile_expected(
     """Compile Expected. Raises ValueRefused for a value, ValidationException for the rest."""
     for entry in expected.values():
         _validate(entry, 0)
-    constants = _Constants()
-    conditions = []
-    for name, entry in expected.items():
-        _check_expected(name, entry)
-        operator, arguments = _expected_operator(entry)
-        conditions.append(_tree(name, operator, arguments, constants))
-    return _joined(expected, conditions, conditional_operator, constants)
+    clauses = {name: _expected_clause(name, entry) for name, entry in expected.items()}
+    return _joined(clauses, conditional_operator)
 
 
 def compile_filter(
@@ -105,15 +101,7 @@ def compile_filter(
     """
     # ScanFilter takes values one level deeper than other parameters do (captured 2026-10).
     depth = -1 if parameter == "ScanFilter" else 0
-    for entry in conditions.values():
-        _validate(entry, depth)
-    constants = _Constants()
-    trees = []
-    for name, entry in conditions.items():
-        operator, arguments = entry["ComparisonOperator"], _arguments(entry)
-        _check_arguments(operator, arguments)
-        trees.append(_tree(name, operator, arguments, constants))
-    return _joined(conditions, trees, conditional_operator, constants)
+    return _joined(_clauses(conditions, depth), conditional_operator)
 
 
 def compile_key_conditions(key_conditions: Mapping[str, dict[str, Any]]) -> KeyConditionClauses:
@@ -121,16 +109,10 @@ def compile_key_conditions(key_conditions: Mapping[str, dict[str, Any]]) -> KeyC
 
     An operator that no key has is found by `resolve`, after the table lookup.
     """
-    for entry in key_conditions.values():
-        _validate(entry, 0)
-    clauses = {}
-    for name, entry in key_conditions.items():
-        operator, arguments = entry["ComparisonOperator"], _arguments(entry)
-        _check_arguments(operator, arguments)
-        written = _COMPARISONS.get(operator, operator)
-        if written == "BEGINS_WITH":
-            written = "begins_with"
-        clauses[name] = Clause(written, tuple(arguments))
+    clauses = {
+        name: Clause(_WRITTEN.get(operator, operator), arguments)
+        for name, (operator, arguments) in _clauses(key_conditions, 0).items()
+    }
     return KeyConditionClauses(clauses)
 
 
@@ -164,17 +146,13 @@ def _action(name: str, action: str, value: AttributeValue | None, constants: _Co
     target = Path((name,))
     if value is None:
         if action != "DELETE":
-            raise ValidationException(
-                INVALID + "Only DELETE action is allowed when no attribute value is specified"
-            )
+            raise _invalid("Only DELETE action is allowed when no attribute value is specified")
         return Action("REMOVE", target, None)
     kind = type_of(value)
     if action == "DELETE" and kind not in _DELETABLE:
-        raise ValidationException(
-            f"{INVALID}DELETE action with value is not supported for the type {kind}"
-        )
+        raise _invalid(f"DELETE action with value is not supported for the type {kind}")
     if action == "ADD" and kind not in _ADDABLE:
-        raise ValidationException(f"{INVALID}ADD action is not supported for the type {kind}")
+        raise _invalid(f"ADD action is not supported for the type {kind}")
     return Action("SET" if action == "PUT" else action, target, constants.add(value))
 
 
@@ -185,12 +163,18 @@ def _validate(entry: dict[str, Any], depth: int) -> None:
         validate_value(value, depth)
 
 
-def _arguments(entry: dict[str, Any]) -> list[AttributeValue]:
-    return entry.get("AttributeValueList") or []
+def _clauses(conditions: Mapping[str, dict[str, Any]], depth: int) -> dict[str, Clause]:
+    """The conditions of a filter or of KeyConditions. All values are checked before the rest."""
+    for entry in conditions.values():
+        _validate(entry, depth)
+    return {
+        name: _clause(entry["ComparisonOperator"], entry.get("AttributeValueList") or [])
+        for name, entry in conditions.items()
+    }
 
 
-def _check_expected(name: str, entry: dict[str, Any]) -> None:
-    """The members of one entry of Expected against each other, in DynamoDB's order."""
+def _expected_clause(name: str, entry: dict[str, Any]) -> Clause:
+    """What one entry of Expected asks, its members checked in DynamoDB's order."""
     operator, exists = entry.get("ComparisonOperator"), entry.get("Exists")
     value, arguments = entry.get("Value"), entry.get("AttributeValueList")
     attribute = f"for Attribute: {name}"
@@ -199,38 +183,27 @@ def _check_expected(name: str, entry: dict[str, Any]) -> None:
     if operator is not None:
         if exists is not None:
             raise _invalid(f"Exists and ComparisonOperator cannot be used together {attribute}")
-        if operator not in _ARGUMENTS:
-            raise _invalid("Invalid comparison operator")
-        if value is None and arguments is None and _ARGUMENTS[operator][0] > 0:
+        needs_arguments = operator in _ARGUMENTS and _ARGUMENTS[operator][0] > 0
+        if value is None and arguments is None and needs_arguments:
             raise _invalid(
                 "Value or AttributeValueList must be used with ComparisonOperator: "
                 f"{operator} {attribute}"
             )
-        _check_arguments(operator, arguments if value is None else [value])
-    elif arguments is not None:
+        return _clause(operator, (arguments or []) if value is None else [value])
+    if arguments is not None:
         raise _invalid(f"AttributeValueList can only be used with a ComparisonOperator {attribute}")
-    elif exists is not False and value is None:
+    if exists is not False and value is None:
         shown = "null" if exists is None else "true"
         raise _invalid(f"Value must be provided when Exists is {shown} {attribute}")
-    elif exists is False and value is not None:
+    if exists is False and value is not None:
         raise _invalid(f"Value cannot be used when Exists is false {attribute}")
+    return Clause("NULL", ()) if value is None else Clause("EQ", (value,))
 
 
-def _expected_operator(entry: dict[str, Any]) -> tuple[str, list[AttributeValue]]:
-    """The operator and arguments that a checked entry of Expected stands for."""
-    value = entry.get("Value")
-    arguments = _arguments(entry) if value is None else [value]
-    operator: str | None = entry.get("ComparisonOperator")
-    if operator is None:
-        operator = "NULL" if entry.get("Exists") is False else "EQ"
-    return operator, arguments
-
-
-def _check_arguments(operator: str, arguments: list[AttributeValue] | None) -> None:
-    """Number and types of an operator's arguments."""
+def _clause(operator: str, arguments: list[AttributeValue]) -> Clause:
+    """An operator with its arguments, whose number and types are checked."""
     if operator not in _ARGUMENTS:
         raise _invalid("Invalid comparison operator")
-    arguments = arguments or []
     least, most = _ARGUMENTS[operator]
     if len(arguments) < least or (most is not None and len(arguments) > most):
         raise _invalid(f"Invalid number of argument(s) for the {operator} ComparisonOperator")
@@ -244,14 +217,13 @@ def _check_arguments(operator: str, arguments: list[AttributeValue] | None) -> N
             "The BETWEEN condition was provided a range where the lower bound is greater than "
             "the upper bound"
         )
+    return Clause(operator, tuple(arguments))
 
 
-def _tree(
-    name: str, operator: str, arguments: list[AttributeValue], constants: _Constants
-) -> ConditionTree:
+def _tree(name: str, clause: Clause, constants: _Constants) -> ConditionTree:
     """One older condition as a condition tree, names resolved."""
-    path = Path((name,))
-    values = [constants.add(argument) for argument in arguments]
+    path, operator = Path((name,)), clause.operator
+    values = [constants.add(argument) for argument in clause.operands]
     if operator in _COMPARISONS:
         return Comparison(_COMPARISONS[operator], path, values[0])
     match operator:
@@ -273,14 +245,11 @@ def _tree(
     return In(path, tuple(values))
 
 
-def _joined(
-    conditions: Mapping[str, Any],
-    trees: list[ConditionTree],
-    conditional_operator: str,
-    constants: _Constants,
-) -> Condition:
-    tree = Or(tuple(trees)) if conditional_operator == "OR" else And(tuple(trees))
-    return Condition(compiled(tree), constants.values, frozenset(conditions), frozenset())
+def _joined(clauses: dict[str, Clause], conditional_operator: str) -> Condition:
+    constants = _Constants()
+    trees = tuple([_tree(name, clause, constants) for name, clause in clauses.items()])
+    tree = Or(trees) if conditional_operator == "OR" else And(trees)
+    return Condition(compiled(tree), constants.values, frozenset(clauses), frozenset())
 
 
 def _invalid(reason: str) -> ValidationException:

@@ -11,13 +11,15 @@ word, path depth.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from dataclasses import dataclass, field
 
-from stator_core.errors import ValidationException
-from stator_core.model.expressions.cursor import CONDITION_FUNCTIONS, Cursor, unknown_function
+from stator_core.model.expressions.cursor import (
+    CONDITION_FUNCTIONS,
+    MISUSED,
+    Cursor,
+    unknown_function,
+)
 from stator_core.model.expressions.syntax import (
-    And,
     Between,
     Call,
     Comparison,
@@ -30,9 +32,10 @@ from stator_core.model.expressions.syntax import (
     ParsedCondition,
     Path,
     Value,
+    all_of,
     operands_of,
     placeholders,
-    walk,
+    within,
 )
 from stator_core.model.expressions.tokens import (
     END,
@@ -160,7 +163,7 @@ class _ConditionParser:
         cursor.advance()
         self.operators += 1
         if keyword == "OR":
-            frame.disjuncts.append(_joined(frame.conjuncts))
+            frame.disjuncts.append(all_of(frame.conjuncts))
             frame.conjuncts = []
 
     def _close(self, frame: _Frame) -> bool:
@@ -255,14 +258,10 @@ class _ConditionParser:
 
     def _finish(self, frame: _Frame) -> ConditionTree:
         self._end_condition(frame)
-        frame.disjuncts.append(_joined(frame.conjuncts))
+        frame.disjuncts.append(all_of(frame.conjuncts))
         if len(frame.disjuncts) == 1:
             return frame.disjuncts[0]
         return Or(tuple(frame.disjuncts))
-
-
-def _joined(conjuncts: list[ConditionTree]) -> ConditionTree:
-    return conjuncts[0] if len(conjuncts) == 1 else And(tuple(conjuncts))
 
 
 def parse_condition(parameter: str, text: str, translated: bool = False) -> ParsedCondition:
@@ -278,21 +277,8 @@ def parse_condition(parameter: str, text: str, translated: bool = False) -> Pars
     if parser.unknown_function is not None:
         raise unknown_function(parameter, parser.unknown_function)
     if parser.misused_function is not None and not translated:
-        raise misused_function(parameter, parser.misused_function)
+        raise invalid(parameter, MISUSED + parser.misused_function)
     parser.cursor.raise_reserved()
     parser.cursor.raise_deep_path()
-    names, values = placeholders(_operands(parser.leaves))
+    names, values = placeholders(within(*parser.leaves))
     return ParsedCondition(root, tuple(parser.leaves), names, values)
-
-
-def _operands(leaves: list[Leaf]) -> Iterator[Operand]:
-    for leaf in leaves:
-        for operand in operands_of(leaf):
-            yield from walk(operand)
-
-
-def misused_function(parameter: str, name: str) -> ValidationException:
-    return invalid(
-        parameter,
-        f"The function is not allowed to be used this way in an expression; function: {name}",
-    )

@@ -39,12 +39,15 @@ def resolved_operand(operand: Operand, names: Mapping[str, str]) -> Operand:
             )
 
 
-def undefined_name(parameter: str, name: str) -> ValidationException:
-    return invalid(
-        parameter,
-        "An expression attribute name used in the document path is not defined; "
-        f"attribute name: {name}",
-    )
+def check_names_defined(parameter: str, used: Iterable[str], names: Mapping[str, str]) -> None:
+    """Raise ValidationException for the first `#name` among `used` that stands for nothing."""
+    for name in used:
+        if name not in names:
+            raise invalid(
+                parameter,
+                "An expression attribute name used in the document path is not defined; "
+                f"attribute name: {name}",
+            )
 
 
 def undefined_value(parameter: str, placeholder: str) -> ValidationException:
@@ -118,22 +121,3 @@ def _quarrel(parameter: str, kind: str, one: Elements, two: Elements) -> Validat
         f"Two document paths {kind} with each other; must remove or rewrite one of these paths; "
         f"path one: {shown(one)}, path two: {shown(two)}",
     )
-
-
-def check_scalar_keys(
-    nested_names: Iterable[str], key_names: Iterable[str], index_key_names: Iterable[str] = ()
-) -> None:
-    """Refuse an expression that reaches into a key attribute of the table or of an index.
-
-    `nested_names` are the attributes that the expression uses with `.` or `[]`, as the compiled
-    expressions list them. Table keys go first. Raises ValidationException, for the table step.
-    """
-    nested = frozenset(nested_names)
-    if not nested:
-        return
-    for name in key_names:
-        if name in nested:
-            raise ValidationException(f"{NESTED_KEY}Key: {name}")
-    for name in index_key_names:
-        if name in nested:
-            raise ValidationException(f"{NESTED_KEY}IndexKey: {name}")

@@ -15,12 +15,12 @@ from stator_core.errors import ValidationException
 from stator_core.limits import ATTRIBUTE_NAME_BYTES_MAX
 from stator_core.model.expressions.cache import ExpressionCache
 from stator_core.model.expressions.cursor import Cursor
-from stator_core.model.expressions.paths import check_distinct_paths, resolved, undefined_name
+from stator_core.model.expressions.paths import check_distinct_paths, check_names_defined, resolved
 from stator_core.model.expressions.substitutions import Substitutions
-from stator_core.model.expressions.syntax import Elements, ParsedProjection, placeholders
+from stator_core.model.expressions.syntax import Elements, Path, placeholders
 from stator_core.model.expressions.tokens import END
 from stator_core.model.values.item import AttributeValue, Item
-from stator_core.model.values.rules import LONG_NAME
+from stator_core.model.values.rules import INVALID, LONG_NAME
 
 PARAMETER: Final = "ProjectionExpression"
 _NO_KEYWORDS: Final[frozenset[str]] = frozenset()
@@ -89,13 +89,6 @@ def _part(value: AttributeValue, wanted: _Wanted) -> AttributeValue | None:
 
 
 @dataclass(frozen=True, slots=True)
-class _Parsed:
-    tree: ParsedProjection
-    names: tuple[str, ...]
-    used_names: frozenset[str]
-
-
-@dataclass(frozen=True, slots=True)
 class _Template:
     """What text and names decide, which is all."""
 
@@ -103,7 +96,7 @@ class _Template:
     used_names: frozenset[str]
 
 
-_parsed: ExpressionCache[_Parsed] = ExpressionCache()
+_parsed: ExpressionCache[tuple[Path, ...]] = ExpressionCache()
 _templates: ExpressionCache[_Template] = ExpressionCache()
 
 
@@ -116,25 +109,23 @@ def compile_projection(text: str, substitutions: Substitutions) -> Projection:
     key = (text, substitutions.names_key)
     template = _templates.entries.get(key)
     if template is None:
-        source = (text, substitutions.translated)
-        parsed = _parsed.entries.get(source)
-        if parsed is None:
-            tree = parse_projection(*source)
-            made = _Parsed(tree, tree.names, frozenset(tree.names))
-            parsed = _parsed.put(source, made, len(text))
-        for name in parsed.names:
-            if name not in substitutions.names:
-                raise undefined_name(PARAMETER, name)
-        paths = [resolved(path, substitutions.names).elements for path in parsed.tree.paths]
-        check_distinct_paths(PARAMETER, paths)
-        made_template = _Template(Projection(paths), parsed.used_names)
-        characters = len(text) + substitutions.names_characters()
-        template = _templates.put(key, made_template, characters)
+        template = _template(text, substitutions)
+        _templates.put(key, template, len(text) + substitutions.names_characters())
     substitutions.note_use(template.used_names, _NO_VALUES)
     return template.projection
 
 
-def parse_projection(text: str, translated: bool = False) -> ParsedProjection:
+def _template(text: str, substitutions: Substitutions) -> _Template:
+    source = (text, substitutions.translated)
+    written = _parsed.get_or_make(source, lambda: parse_projection(*source), len(text))
+    used, _ = placeholders(written)
+    check_names_defined(PARAMETER, used, substitutions.names)
+    paths = [resolved(path, substitutions.names).elements for path in written]
+    check_distinct_paths(PARAMETER, paths)
+    return _Template(Projection(paths), frozenset(used))
+
+
+def parse_projection(text: str, translated: bool = False) -> tuple[Path, ...]:
     """The paths of `text`, names unresolved. Raises ValidationException."""
     cursor = Cursor(PARAMETER, text, _NO_KEYWORDS, translated)
     paths = [cursor.path()]
@@ -143,8 +134,7 @@ def parse_projection(text: str, translated: bool = False) -> ParsedProjection:
         paths.append(cursor.path())
     cursor.raise_reserved()
     cursor.raise_deep_path()
-    names, _ = placeholders(iter(paths))
-    return ParsedProjection(tuple(paths), names)
+    return tuple(paths)
 
 
 def compile_attributes_to_get(attributes_to_get: Sequence[str | None]) -> Projection:
@@ -158,9 +148,6 @@ def compile_attributes_to_get(attributes_to_get: Sequence[str | None]) -> Projec
         if len(name.encode()) > ATTRIBUTE_NAME_BYTES_MAX:
             raise ValidationException(LONG_NAME)
         if name in seen:
-            raise ValidationException(
-                "One or more parameter values were invalid: "
-                f"Duplicate value in attribute name: {name}"
-            )
+            raise ValidationException(f"{INVALID}Duplicate value in attribute name: {name}")
         seen.add(name)
     return Projection((name,) for name in names)

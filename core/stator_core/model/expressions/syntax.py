@@ -8,7 +8,7 @@ and shared by all requests that send it.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
 Element = str | int  # a name (with its `#` while unresolved) or the index of a list element
@@ -82,6 +82,9 @@ class Or:
     conditions: tuple[ConditionTree, ...]
 
 
+# Each comparison that a key can be asked, by what it is with its operands exchanged.
+MIRRORED = {"=": "=", "<": ">", "<=": ">=", ">": "<", ">=": "<="}
+
 Leaf = Comparison | Between | In | Call
 ConditionTree = Leaf | Not | And | Or
 
@@ -112,12 +115,6 @@ class ParsedUpdate:
     values: tuple[str, ...]
 
 
-@dataclass(frozen=True, slots=True)
-class ParsedProjection:
-    paths: tuple[Path, ...]
-    names: tuple[str, ...]
-
-
 def operands_of(leaf: Leaf) -> tuple[Operand, ...]:
     """The operands of one condition, in order of appearance."""
     match leaf:
@@ -145,7 +142,19 @@ def walk(operand: Operand) -> Iterator[Operand]:
     yield operand
 
 
-def placeholders(operands: Iterator[Operand]) -> tuple[tuple[str, ...], tuple[str, ...]]:
+def within(*leaves: Leaf) -> Iterator[Operand]:
+    """Every operand within these conditions, inner ones first; a leaf that is a call too."""
+    for leaf in leaves:
+        for operand in (leaf,) if isinstance(leaf, Call) else operands_of(leaf):
+            yield from walk(operand)
+
+
+def all_of(conjuncts: Sequence[ConditionTree]) -> ConditionTree:
+    """One condition of at least one."""
+    return conjuncts[0] if len(conjuncts) == 1 else And(tuple(conjuncts))
+
+
+def placeholders(operands: Iterable[Operand]) -> tuple[tuple[str, ...], tuple[str, ...]]:
     """The `#names` and the `:values` within, each once, in order of appearance."""
     names: dict[str, None] = {}
     values: dict[str, None] = {}

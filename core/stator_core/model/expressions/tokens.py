@@ -14,9 +14,10 @@ from typing import Final
 from stator_core.errors import ValidationException
 from stator_core.limits import EXPRESSION_BYTES_MAX, EXPRESSION_OPERATORS_MAX
 
+# The kinds of token are the names of the groups in `_TOKEN`.
 NAME: Final = "name"  # an attribute name, a function name or a keyword
-NAME_PLACEHOLDER: Final = "#name"
-VALUE_PLACEHOLDER: Final = ":value"
+NAME_PLACEHOLDER: Final = "name_placeholder"
+VALUE_PLACEHOLDER: Final = "value_placeholder"
 INDEX: Final = "index"  # the digits between brackets
 SYMBOL: Final = "symbol"  # operators and punctuation
 UNREADABLE: Final = "unreadable"
@@ -33,14 +34,6 @@ _TOKEN = re.compile(
     |(?P<unreadable>.)""",
     re.VERBOSE | re.DOTALL,
 )
-_KINDS = {
-    "name": NAME,
-    "name_placeholder": NAME_PLACEHOLDER,
-    "value_placeholder": VALUE_PLACEHOLDER,
-    "index": INDEX,
-    "symbol": SYMBOL,
-    "unreadable": UNREADABLE,
-}
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,9 +64,8 @@ def tokenize(parameter: str, text: str, translated: bool = False) -> list[Token]
     tokens = []
     for match in _TOKEN.finditer(text):
         assert match.lastgroup is not None  # one alternative always matches
-        kind = _KINDS.get(match.lastgroup)
-        if kind is not None:
-            tokens.append(Token(kind, match[0], match.start(), match.end()))
+        if match.lastgroup != "blank":
+            tokens.append(Token(match.lastgroup, match[0], match.start(), match.end()))
     tokens.append(Token(END, "<EOF>", len(text), len(text)))
     return tokens
 

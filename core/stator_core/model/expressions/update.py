@@ -44,6 +44,7 @@ from stator_core.model.expressions.update_values import (
     without,
 )
 from stator_core.model.values.item import AttributeValue, Item, value_size
+from stator_core.model.values.rules import INVALID
 
 MISSING_ATTRIBUTE: Final = (
     "The provided expression refers to an attribute that does not exist in the item"
@@ -57,7 +58,6 @@ class _Removed:
     """What a target becomes if it goes away."""
 
 
-_NOTHING_USED: Final[frozenset[str]] = frozenset()
 _REMOVED: Final = _Removed()
 # The new value of a target; None if the action leaves it alone.
 _Outcome = AttributeValue | _Removed | None
@@ -65,7 +65,6 @@ _Outcome = AttributeValue | _Removed | None
 
 @dataclass(frozen=True, slots=True)
 class _CompiledAction:
-    clause: str
     path: Elements
     name: str  # the first element
     outcome: Callable[[Item, Values], _Outcome]
@@ -85,8 +84,8 @@ class Template:
     given: Mapping[str, str]  # attribute -> the placeholder that stands for its whole value
     checks: tuple[Check, ...]
     charge: Charge
-    used_names: frozenset[str] = _NOTHING_USED
-    used_values: frozenset[str] = _NOTHING_USED
+    used_names: frozenset[str]
+    used_values: frozenset[str]
 
 
 class Update:
@@ -111,8 +110,7 @@ class Update:
         for name in key_names:
             if name in self.target_names:
                 raise ValidationException(
-                    "One or more parameter values were invalid: "
-                    f"Cannot update attribute {name}. This attribute is part of the key"
+                    f"{INVALID}Cannot update attribute {name}. This attribute is part of the key"
                 )
 
     def given(self) -> Item:
@@ -184,14 +182,7 @@ class Update:
         return {} if item is None else self._template.targets.project(item)
 
 
-@dataclass(frozen=True, slots=True)
-class _Parsed:
-    tree: ParsedUpdate
-    used_names: frozenset[str]
-    used_values: frozenset[str]
-
-
-_parsed: ExpressionCache[_Parsed] = ExpressionCache()
+_parsed: ExpressionCache[ParsedUpdate] = ExpressionCache()
 _templates: ExpressionCache[Template] = ExpressionCache()
 
 
@@ -204,26 +195,21 @@ def compile_update(text: str, substitutions: Substitutions) -> Update:
     template = _templates.entries.get(key)
     values = substitutions.values
     if template is None or not accepts(template.used_values, template.checks, values):
-        source = (text, substitutions.translated)
-        parsed = _parsed.entries.get(source)
-        if parsed is None:
-            tree = parse_update(*source)
-            made = _Parsed(tree, frozenset(tree.names), frozenset(tree.values))
-            parsed = _parsed.put(source, made, len(text))
-        check_update(parsed.tree, substitutions.names, values)
+        made = _template(text, substitutions)
         assert template is None  # a template's checks fail only where `check_update` finds why
-        resolved_actions = tuple(
-            [_resolved(action, substitutions.names) for action in parsed.tree.actions]
-        )
-        made_template = template_of(
-            resolved_actions, INCORRECT_TYPE, parsed.used_names, parsed.used_values
-        )
-        if substitutions.translated:  # Of a statement only the finished item is measured.
-            made_template = replace(made_template, charge=NO_CHARGE)
-        characters = len(text) + substitutions.names_characters()
-        template = _templates.put(key, made_template, characters)
+        template = _templates.put(key, made, len(text) + substitutions.names_characters())
     substitutions.note_use(template.used_names, template.used_values)
     return Update(template, values)
+
+
+def _template(text: str, substitutions: Substitutions) -> Template:
+    source = (text, substitutions.translated)
+    parsed = _parsed.get_or_make(source, lambda: parse_update(*source), len(text))
+    check_update(parsed, substitutions.names, substitutions.values)
+    actions = tuple([_resolved(action, substitutions.names) for action in parsed.actions])
+    template = template_of(actions, INCORRECT_TYPE, parsed.names, parsed.values)
+    # Of a statement only the finished item is measured.
+    return replace(template, charge=NO_CHARGE) if substitutions.translated else template
 
 
 def known_update(text: str, values: Values) -> Update | None:
@@ -242,8 +228,8 @@ def known_update(text: str, values: Values) -> Update | None:
 def template_of(
     actions: tuple[Action, ...],
     mismatch: str,
-    used_names: frozenset[str] = _NOTHING_USED,
-    used_values: frozenset[str] = _NOTHING_USED,
+    used_names: Iterable[str] = (),
+    used_values: Iterable[str] = (),
 ) -> Template:
     """Compile checked actions whose paths are resolved.
 
@@ -267,8 +253,8 @@ def template_of(
         given=_given(ordered),
         checks=tuple(update_checks(ordered)),
         charge=charge_of(ordered),
-        used_names=used_names,
-        used_values=used_values,
+        used_names=frozenset(used_names),
+        used_values=frozenset(used_values),
     )
 
 
@@ -292,9 +278,7 @@ def _resolved(action: Action, names: Mapping[str, str]) -> Action:
 
 def _compiled(action: Action, mismatch: str) -> _CompiledAction:
     path = action.target.elements
-    name = path[0]
-    assert isinstance(name, str)
-    return _CompiledAction(action.clause, path, name, _outcome(action, mismatch))
+    return _CompiledAction(path, str(path[0]), _outcome(action, mismatch))
 
 
 def _outcome(action: Action, mismatch: str) -> Callable[[Item, Values], _Outcome]:

@@ -9,13 +9,23 @@ operands of ADD and DELETE, functions and arithmetic. Called by `update.py`, whi
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from functools import partial
 from typing import Final
 
-from stator_core.model.expressions.condition_rules import Check, always, type_checks
+from stator_core.model.expressions.condition_rules import (
+    NEEDS_PATH,
+    Check,
+    always,
+    check_values,
+    type_check,
+    type_checks,
+    wrong_count,
+)
+from stator_core.model.expressions.cursor import MISUSED
 from stator_core.model.expressions.paths import (
     check_distinct_paths,
+    check_names_defined,
     resolved,
-    undefined_name,
     undefined_value,
 )
 from stator_core.model.expressions.syntax import (
@@ -28,7 +38,6 @@ from stator_core.model.expressions.syntax import (
     Value,
     walk,
 )
-from stator_core.model.expressions.tokens import invalid
 from stator_core.model.expressions.update_parser import PARAMETER
 from stator_core.model.values.item import AttributeValue
 
@@ -46,26 +55,21 @@ def check_update(
     tree: ParsedUpdate, names: Mapping[str, str], values: Mapping[str, AttributeValue]
 ) -> None:
     """Raise ValidationException for the first rule that the update breaks."""
-    for name in tree.names:
-        if name not in names:
-            raise undefined_name(PARAMETER, name)
+    check_names_defined(PARAMETER, tree.names, names)
     for placeholder in tree.values:
         if placeholder not in values:
             raise undefined_value(PARAMETER, placeholder)
     check_distinct_paths(
         PARAMETER, [resolved(action.target, names).elements for action in tree.actions]
     )
-    for check in update_checks(tree.actions):
-        reason = check(values)
-        if reason is not None:
-            raise invalid(PARAMETER, reason)
+    check_values(PARAMETER, update_checks(tree.actions), values)
 
 
 def update_checks(actions: Iterable[Action]) -> list[Check]:
     """The rules about operands, in DynamoDB's order: all of ADD and DELETE before those of SET."""
     actions = tuple(actions)
     checks = [
-        _added_check(action.clause, action.operand.placeholder)
+        type_check(action.operand, _ALLOWED[action.clause], partial(_not_for, action.clause))
         for action in actions
         if action.clause in _ALLOWED and isinstance(action.operand, Value)
     ]
@@ -77,52 +81,27 @@ def update_checks(actions: Iterable[Action]) -> list[Check]:
     return checks
 
 
-def _added_check(clause: str, placeholder: str) -> Check:
-    allowed = _ALLOWED[clause]
-
-    def check(values: Mapping[str, AttributeValue]) -> str | None:
-        for kind in values[placeholder]:
-            if kind not in allowed:
-                return (
-                    "Incorrect operand type for operator or function; "
-                    f"operator: {clause}, operand type: {_SPELT.get(kind, kind)}, "
-                    "typeSet: ALLOWED_FOR_ADD_OPERAND"
-                )
-        return None
-
-    return check
+def _not_for(clause: str, kind: str) -> str:
+    return (
+        "Incorrect operand type for operator or function; "
+        f"operator: {clause}, operand type: {_SPELT.get(kind, kind)}, "
+        "typeSet: ALLOWED_FOR_ADD_OPERAND"
+    )
 
 
 def _operand_checks(operand: Operand) -> list[Check]:
     match operand:
         case Arithmetic(operator, left, right):
             return _constants(operator, (left, right), _NUMBERS)
+        case Call(_, arguments) if len(arguments) != 2:
+            return [always(wrong_count(operand))]
+        case Call("if_not_exists", (first, _)):
+            return [] if isinstance(first, Path) else [always(NEEDS_PATH + operand.name)]
         case Call(name, arguments):
-            return _call_checks(name, arguments)
+            if any(isinstance(each, Call) and each.name == name for each in arguments):
+                return [always(MISUSED + name)]
+            return _constants(name, arguments, _LISTS)
     return []
-
-
-def _call_checks(name: str, arguments: tuple[Operand, ...]) -> list[Check]:
-    if len(arguments) != 2:
-        reason = (
-            "Incorrect number of operands for operator or function; "
-            f"operator or function: {name}, number of operands: {len(arguments)}"
-        )
-        return [always(reason)]
-    if name == "if_not_exists":
-        if isinstance(arguments[0], Path):
-            return []
-        return [
-            always(f"Operator or function requires a document path; operator or function: {name}")
-        ]
-    if any(isinstance(each, Call) and each.name == name for each in arguments):
-        return [
-            always(
-                "The function is not allowed to be used this way in an expression; "
-                f"function: {name}"
-            )
-        ]
-    return _constants(name, arguments, _LISTS)
 
 
 def _constants(

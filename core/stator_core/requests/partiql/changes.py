@@ -10,7 +10,7 @@ from typing import Final
 
 from stator_core.errors import ValidationException
 from stator_core.model.expressions.condition_rules import Check
-from stator_core.model.expressions.parser import misused_function
+from stator_core.model.expressions.cursor import MISUSED
 from stator_core.model.expressions.paths import check_distinct_paths
 from stator_core.model.expressions.syntax import Action, Arithmetic, Call, Operand, Value
 from stator_core.model.expressions.update_rules import update_checks
@@ -46,8 +46,7 @@ def _action(target: Term, new: Term | None, gathering: Gathering) -> Action:
 
 def _operand(term: Term, gathering: Gathering) -> Operand:
     if term.kind is Kind.CALL:
-        with bare_refusals() as parameter:
-            raise misused_function(parameter, term.text)
+        raise ValidationException(MISUSED + term.text)
     operand = gathering.plain(term)
     if operand is None:
         operator = "IS" if term.kind is Kind.IS else term.text

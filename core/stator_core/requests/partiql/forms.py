@@ -24,6 +24,7 @@ from stator_core.model.expressions.syntax import (
     Or,
     Path,
     Value,
+    all_of,
 )
 from stator_core.model.expressions.translated import Translated
 from stator_core.requests.partiql.operands import Operands, Values
@@ -98,8 +99,3 @@ class Form:
                 return " AND ".join(parts)
             case Or(conditions):
                 return " OR ".join(map(text, conditions))
-
-
-def all_of(conjuncts: Sequence[ConditionTree]) -> ConditionTree:
-    """One condition of at least one."""
-    return conjuncts[0] if len(conjuncts) == 1 else And(tuple(conjuncts))

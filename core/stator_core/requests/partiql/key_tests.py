@@ -6,11 +6,12 @@ Used by `branches.py` and `select.py` for reads, and by `writes.py`.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
 from stator_core.errors import ValidationException
 from stator_core.model.expressions.paths import NESTED_KEY
 from stator_core.model.expressions.syntax import (
+    MIRRORED,
     And,
     Between,
     Call,
@@ -21,14 +22,11 @@ from stator_core.model.expressions.syntax import (
     Or,
     Path,
     Value,
-    operands_of,
-    walk,
+    within,
 )
 from stator_core.model.tables.table import KeyAttribute
 from stator_core.model.values.item import AttributeValue, type_of
 from stator_core.requests.partiql.statement import Statement
-
-_MIRRORED: Final = {"=": "=", "<": ">", "<=": ">=", ">": "<", ">=": "<="}
 
 
 class KeyTest(NamedTuple):
@@ -43,10 +41,10 @@ class KeyTest(NamedTuple):
 def key_test(tree: ConditionTree) -> KeyTest | None:
     """None if no Query could go by this condition, whatever its attribute."""
     match tree:
-        case Comparison(operator, Path((str(name),)), Value(value)) if operator in _MIRRORED:
+        case Comparison(operator, Path((str(name),)), Value(value)) if operator in MIRRORED:
             return KeyTest(name, operator, (value,), tree)
-        case Comparison(operator, Value(value), Path((str(name),))) if operator in _MIRRORED:
-            return KeyTest(name, _MIRRORED[operator], (value,), tree)
+        case Comparison(operator, Value(value), Path((str(name),))) if operator in MIRRORED:
+            return KeyTest(name, MIRRORED[operator], (value,), tree)
         case Between(Path((str(name),)), Value(lower), Value(upper)):
             return KeyTest(name, "BETWEEN", (lower, upper), tree)
         case Call("begins_with", (Path((str(name),)), Value(value))):
@@ -71,8 +69,7 @@ def paths_in(*trees: ConditionTree | None) -> Iterator[Path]:
         elif isinstance(tree, Not):
             unread.append(tree.condition)
         else:
-            for operand in operands_of(tree):
-                yield from (each for each in walk(operand) if isinstance(each, Path))
+            yield from (each for each in within(tree) if isinstance(each, Path))
 
 
 def check_scalar_keys(statement: Statement, key_names: Iterable[str]) -> None:

@@ -19,11 +19,12 @@ from stator_core.model.keys import keys
 from stator_core.model.values.item import Item, item_size
 from stator_core.requests.members.return_values import NONE
 from stator_core.requests.partiql import next_token
-from stator_core.requests.partiql.forms import Body, Step
+from stator_core.requests.partiql.forms import Step
 from stator_core.requests.partiql.members import StatementRequest
 from stator_core.requests.partiql.operands import Values
 from stator_core.requests.partiql.select import Read, Select
 from stator_core.requests.ranges import start_key
+from stator_core.requests.ranges.page import taken_apart
 
 NO_ITEMS: Final = b'{"Items":[]}'
 _ITEM: Final = len(b'{"Item":')
@@ -55,20 +56,6 @@ def first_step(select: Select, values: Values, asked: StatementRequest) -> Step:
     return read.operation, body, answer
 
 
-def split_page(page: bytes) -> tuple[bytes, Body]:
-    """The items of a Query's or Scan's answer as they are, and its other members.
-
-    In an item a `]` outside a string is followed by `}`, and no string is followed by a letter. So
-    what is looked for here stands in no item.
-    """
-    start, end = page.index(b"[") + 1, len(page) - 2
-    if not page.endswith(b"]}"):
-        end = page.rfind(b'],"LastEvaluatedKey":')
-        if end < 0:
-            end = page.rindex(b'],"ConsumedCapacity":')
-    return page[start:end], orjson.loads(page[:start] + page[end:])
-
-
 class _Page:
     def __init__(
         self, select: Select, reads: list[Read], values: Values, asked: StatementRequest
@@ -77,7 +64,7 @@ class _Page:
         self._reads = reads
         self._values = values
         self._asked = asked
-        self._rows: list[bytes] = []
+        self._rows: list[bytes | memoryview] = []
         self._consumed: list[dict[str, Any]] = []
         self._scanned = self._bytes = 0
         self._last: Item | None = None  # the key of the last row read, where it is known
@@ -151,9 +138,11 @@ class _Page:
 
     def _range(self, answer: bytes) -> bool:
         """Take the answer of a Query or Scan. True: it has filled the page."""
-        items, page = split_page(answer)
+        page, items = taken_apart(answer)
+        assert items is not None  # No statement asks for a count.
         if self._select.renames:
-            items = orjson.dumps([*map(self._select.row, orjson.loads(b"[%b]" % items))])[1:-1]
+            rows = [*map(self._select.row, orjson.loads(b"[%b]" % bytes(items)))]
+            items = memoryview(orjson.dumps(rows))[1:-1]
         if items:
             self._rows.append(items)
         self._scanned += page["ScannedCount"]

@@ -6,6 +6,7 @@ text. Called by `statement.py`, before the parameters are counted.
 
 from __future__ import annotations
 
+from collections.abc import Container
 from typing import Final
 
 from stator_core.errors import ValidationException
@@ -54,7 +55,7 @@ def supported_constants(parsed: Parsed) -> dict[Term, Constant]:
     return constants
 
 
-def _refusal(term: Term, functions: frozenset[str]) -> str | None:
+def _refusal(term: Term, functions: Container[str]) -> str | None:
     match term.kind:
         case Kind.PATH if (levels := len(term.elements)) > PATH_ELEMENTS_MAX:
             return f"The document path has too many nesting levels; nesting levels: {levels}"

@@ -8,12 +8,11 @@ from hypothesis import strategies as st
 
 from stator_core.model.expressions.paths import (
     check_distinct_paths,
-    check_scalar_keys,
+    check_names_defined,
     lookup,
     resolved,
     resolved_operand,
     shown,
-    undefined_name,
     undefined_value,
 )
 from stator_core.model.expressions.syntax import Arithmetic, Call, Elements, Path, Value
@@ -57,7 +56,7 @@ def test_a_path_leads_to_a_value_or_to_nothing(elements, expected) -> None:
 
 def test_paths_are_shown_as_dynamodb_prints_them() -> None:
     assert shown(("a", "b", 1)) == "[a, b, [1]]"
-    assert undefined_name("X", "#x").message == (
+    assert refusal(check_names_defined, "X", ["#x"], {}) == (
         "Invalid X: An expression attribute name used in the document path is not defined; "
         "attribute name: #x"
     )
@@ -117,13 +116,3 @@ def test_the_tree_of_paths_finds_what_comparing_every_pair_finds(paths) -> None:
 
     assert (message is None) is (expected is None)
     assert message is None or f"Two document paths {expected}" in message
-
-
-def test_keys_may_not_be_reached_into() -> None:
-    rule = (
-        "Key attributes must be scalars; list random access '[]' and map lookup '.' are not allowed"
-    )
-
-    check_scalar_keys(frozenset(("a",)), ("pk", "sk"), ("gk",))
-    assert refusal(check_scalar_keys, {"sk", "gk"}, ("pk", "sk"), ("gk",)) == f"{rule}: Key: sk"
-    assert refusal(check_scalar_keys, {"gk"}, ("pk", "sk"), ("gk",)) == f"{rule}: IndexKey: gk"

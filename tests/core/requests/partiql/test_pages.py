@@ -4,8 +4,8 @@ import orjson
 import pytest
 
 from stator_core.requests.partiql import single
-from stator_core.requests.partiql.pages import split_page
 from stator_core.requests.partiql.plans import Plans
+from stator_core.requests.ranges.page import taken_apart
 from support.requests.statements import asked, serving
 
 MISLEADING = {
@@ -19,7 +19,7 @@ UNITS = {"ConsumedCapacity": {"CapacityUnits": 1}}
 
 @pytest.mark.parametrize("rest", [{}, KEY, UNITS, KEY | UNITS])
 def test_no_name_or_value_is_taken_for_the_end_of_the_items(rest):
-    items, others = split_page(orjson.dumps({"Count": 1, "Items": [MISLEADING], **rest}))
+    others, items = taken_apart(orjson.dumps({"Count": 1, "Items": [MISLEADING], **rest}))
 
     assert (orjson.loads(items), others) == (MISLEADING, {"Count": 1, "Items": [], **rest})
 
