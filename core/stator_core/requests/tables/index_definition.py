@@ -220,14 +220,16 @@ def definition_of(
 ) -> IndexDefinition:
     """The index that `members` ask for; its keys were checked. Refuses a wrong projection."""
     name = members["IndexName"]
+    # A local index has no such members. They were not checked, and DynamoDB ignores them.
+    throughputs = members if kind == "GLOBAL" else {}
     return IndexDefinition(
         name=name,
         kind=kind,
         key_schema=typed_schema(elements_of(members["KeySchema"]), definitions),
         projection=projection_of(members["Projection"]),
-        throughput=parse_units(members.get("ProvisionedThroughput"), name),
-        on_demand_throughput=parse_on_demand(members.get("OnDemandThroughput")),
-        warm_throughput=parse_warm(members.get("WarmThroughput")),
+        throughput=parse_units(throughputs.get("ProvisionedThroughput"), name),
+        on_demand_throughput=parse_on_demand(throughputs.get("OnDemandThroughput")),
+        warm_throughput=parse_warm(throughputs.get("WarmThroughput")),
     )
 
 

@@ -140,3 +140,12 @@ def test_names_are_counted_over_both_kinds() -> None:
 
     check_counts([local], [])
     assert refusal(check_counts, [local], [other]) == P + "Duplicate index name: twice"
+
+
+@pytest.mark.parametrize("kind", ["Provisioned", "OnDemand", "Warm"])
+def test_a_local_index_ignores_the_members_of_a_global_one(kind: str) -> None:
+    types, plain = {"a": "S", "b": "S"}, index("by-b", "a", "b")
+
+    made = definition_of(plain | {f"{kind}Throughput": "anything"}, "LOCAL", types)
+
+    assert made == definition_of(plain, "LOCAL", types)
