@@ -126,11 +126,6 @@ def segment_bounds(segment: int, total_segments: int) -> tuple[int, int]:
     return start, end
 
 
-def segment_of(place: int, total_segments: int) -> int:
-    """The segment that a place in the hash space belongs to."""
-    return place * total_segments // HASH_SPACE
-
-
 @dataclass(frozen=True, slots=True)
 class Layout:
     """The keys of one table or index: which attributes stand in them, in which order.

@@ -20,13 +20,9 @@ from stator_core.model.values.item import AttributeValue, Item, type_of, value_s
 from stator_core.model.values.rules import INVALID
 
 NO_MATCH: Final = "The provided key element does not match the schema"
-HASH_TOO_LARGE: Final = (
-    "One or more parameter values were invalid: "
-    "Size of hashkey has exceeded the maximum size limit of2048 bytes"
-)
+HASH_TOO_LARGE: Final = f"{INVALID}Size of hashkey has exceeded the maximum size limit of2048 bytes"
 RANGE_TOO_LARGE: Final = (
-    "One or more parameter values were invalid: "
-    "Aggregated size of all range keys has exceeded the size limit of 1024 bytes"
+    f"{INVALID}Aggregated size of all range keys has exceeded the size limit of 1024 bytes"
 )
 UPDATED_TO_UNSUPPORTED_TYPE: Final = (
     "The update expression attempted to update the secondary index key to unsupported type"

@@ -230,6 +230,16 @@ def check_changeable(table: Table) -> None:
         raise _in_use(f"Table is being deleted: {table.name}")
 
 
+def check_settable(table: Table) -> None:
+    """Time to live and Kinesis destinations refuse CREATING and DELETING in other words.
+
+    DynamoDB takes a time to live for a moment after the deletion began, then no longer.
+    """
+    if table.status in ("CREATING", "DELETING"):
+        being = "created" if table.status == "CREATING" else "deleted"
+        raise _in_use(f"Table {table.name} is being {being}")
+
+
 def check_replicas_rest(table: Table) -> None:
     """UpdateTable: nothing changes while a replica is being made or removed."""
     if table.replication is not None:

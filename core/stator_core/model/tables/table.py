@@ -254,9 +254,8 @@ class Table:
     recovery_days: int = 0  # 0: no point-in-time recovery; a line is then fed only for a backup
     replication: Replication | None = None  # None: no global table. One has a stream.
     parted: str | None = None  # None: it never had another replica; else why it has none now
-    history: tuple[
-        tuple[str, float], ...
-    ] = ()  # the changes that `strict/change_limits.py` still counts
+    # The changes that `strict/change_limits.py` still counts.
+    history: tuple[tuple[str, float], ...] = ()
     insights: tuple[Insight, ...] = ()  # may name an index that is gone
     triggers: tuple[TableTrigger, ...] = ()
 
@@ -435,16 +434,12 @@ def from_json(stored: dict[str, Any]) -> Table:
         )
     members = {name: value for name, value in stored.items() if name != "descriptor_version"}
     members["key_schema"] = _key_schema(members["key_schema"])
-    members["attribute_definitions"] = tuple(
-        KeyAttribute(**attribute) for attribute in members["attribute_definitions"]
-    )
+    members["attribute_definitions"] = _attributes(members["attribute_definitions"])
     by_key = dict(stored["tags"])
     vectors = orjson.loads(by_key.pop(VECTORS_TAG, "{}"))
     for name in ("local_indexes", "global_indexes"):
         members[name] = tuple(_index(each, vectors.get(each["name"])) for each in members[name])
-    members["throughput"] = Throughput(**members["throughput"])
-    members["on_demand_throughput"] = _on_demand(members["on_demand_throughput"])
-    members["warm_throughput"] = _pair(members["warm_throughput"])
+    members |= _throughputs(members)
     if members["stream"] is not None:
         members["stream"] = StreamSpecification(**members["stream"])
     if members["time_to_live"] is not None:
@@ -479,38 +474,29 @@ def from_json(stored: dict[str, Any]) -> Table:
     return Table(**members)
 
 
+def _attributes(stored: list[dict[str, Any]]) -> tuple[KeyAttribute, ...]:
+    return tuple(KeyAttribute(**attribute) for attribute in stored)
+
+
 def _key_schema(stored: dict[str, Any]) -> KeySchema:
-    return KeySchema(
-        hash=tuple(KeyAttribute(**attribute) for attribute in stored["hash"]),
-        range=tuple(KeyAttribute(**attribute) for attribute in stored["range"]),
-    )
+    return KeySchema(_attributes(stored["hash"]), _attributes(stored["range"]))
+
+
+def _throughputs(stored: dict[str, Any]) -> dict[str, Any]:
+    """The three fields that a table and an index both have."""
+    caps, warm = stored["on_demand_throughput"], stored["warm_throughput"]
+    return {
+        "throughput": Throughput(**stored["throughput"]),
+        "on_demand_throughput": None if caps is None else OnDemandThroughput(**caps),
+        "warm_throughput": None if warm is None else (warm[0], warm[1]),
+    }
 
 
 def _index(stored: dict[str, Any], vector: dict[str, Any] | None) -> Index:
-    projection = stored["projection"]
-    return Index(
-        **{
-            **stored,
-            "key_schema": _key_schema(stored["key_schema"]),
-            "projection": IndexProjection(
-                projection["type"], tuple(projection["non_key_attributes"])
-            ),
-            "throughput": Throughput(**stored["throughput"]),
-            "on_demand_throughput": _on_demand(stored["on_demand_throughput"]),
-            "warm_throughput": _pair(stored["warm_throughput"]),
-            "vector": None if vector is None else _vector(vector),
-        }
-    )
-
-
-def _vector(stored: dict[str, Any]) -> VectorDefinition:
-    schema = tuple(KeyAttribute(**attribute) for attribute in stored["schema"])
-    return VectorDefinition(**{**stored, "schema": schema})
-
-
-def _on_demand(stored: dict[str, Any] | None) -> OnDemandThroughput | None:
-    return None if stored is None else OnDemandThroughput(**stored)
-
-
-def _pair(stored: list[int] | None) -> tuple[int, int] | None:
-    return None if stored is None else (stored[0], stored[1])
+    members, projection = stored | _throughputs(stored), stored["projection"]
+    members["key_schema"] = _key_schema(stored["key_schema"])
+    names = tuple(projection["non_key_attributes"])
+    members["projection"] = IndexProjection(projection["type"], names)
+    if vector is not None:
+        members["vector"] = VectorDefinition(**{**vector, "schema": _attributes(vector["schema"])})
+    return Index(**members)

@@ -19,7 +19,7 @@ _MASK: Final = 0xFFFF_FFFF
 
 def in_hash_order(numbers: Sequence[str]) -> list[str]:
     """The members of one number set."""
-    codes = [_spread(_hash_code(number)) for number in numbers]
+    codes = [spread(_hash_code(number)) for number in numbers]
     buckets: list[list[int]] = [[] for _ in range(BUCKETS_FIRST)]
     for position, code in enumerate(codes):
         chain = buckets[code % len(buckets)]
@@ -70,6 +70,6 @@ def _hash_code(number: str) -> int:
     return (31 * (-code if sign else code) + scale) & _MASK
 
 
-def _spread(code: int) -> int:
+def spread(code: int) -> int:
     """Java: HashMap.hash."""
     return code ^ (code >> 16)

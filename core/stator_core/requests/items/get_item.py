@@ -17,13 +17,12 @@ from stator_core.model.keys.rules import check_key
 from stator_core.model.tables.table import Table
 from stator_core.model.values.item import Item, validate_item
 from stator_core.requests.members.constraints import (
-    RETURN_CONSUMED_CAPACITY,
     is_table_name,
     table_name_of,
 )
 from stator_core.requests.members.layers import Reading
 from stator_core.requests.members.nested_keys import check_nested_keys
-from stator_core.requests.members.return_values import NONE
+from stator_core.requests.members.return_values import CONSUMED_CAPACITY, NONE
 from stator_core.requests.members.shapes import (
     ATTRIBUTE_MAP,
     BOOLEAN,
@@ -46,7 +45,6 @@ SHAPE = Structure(
     },
 )
 _USUAL = SHAPE.members.keys() - {"AttributesToGet"}
-_CONSUMED_CAPACITY = frozenset(RETURN_CONSUMED_CAPACITY)
 
 
 @dataclass(slots=True)
@@ -107,7 +105,7 @@ def _parse_usual(body: dict[str, Any]) -> GetItem | None:
     if not body.keys() <= _USUAL:
         return None
     capacity = body.get("ReturnConsumedCapacity", NONE)
-    if type(capacity) is not str or capacity not in _CONSUMED_CAPACITY:
+    if type(capacity) is not str or capacity not in CONSUMED_CAPACITY:
         return None
     projection = None
     if "ProjectionExpression" in body:

@@ -72,6 +72,20 @@ def value_at_most(number: int) -> str:
     return f"have value less than or equal to {number}"
 
 
+def length_rule(length: int, minimum: int, maximum: int | None) -> str | None:
+    """The rule that this length breaks, or None."""
+    if length < minimum:
+        return length_at_least(minimum)
+    return length_at_most(maximum) if maximum is not None and length > maximum else None
+
+
+def range_rule(number: int, minimum: int, maximum: int | None) -> str | None:
+    """The rule that this number breaks, or None."""
+    if number < minimum:
+        return value_at_least(minimum)
+    return value_at_most(maximum) if maximum is not None and number > maximum else None
+
+
 def in_enum(members: Collection[str]) -> str:
     return f"satisfy enum value set: [{', '.join(members)}]"
 
@@ -131,43 +145,27 @@ class Violations:
 
     def length(self, path: str, value: Any, minimum: int, maximum: int | None = None) -> None:
         """An optional string, list or map of `minimum` to `maximum` characters or members."""
-        if value is None:
-            return
-        if len(value) < minimum:
-            self.add(path, value, length_at_least(minimum))
-        elif maximum is not None and len(value) > maximum:
-            self.add(path, value, length_at_most(maximum))
+        if value is not None and (rule := length_rule(len(value), minimum, maximum)):
+            self.add(path, value, rule)
 
     def length_without_value(
         self, member: str, value: Any, minimum: int, maximum: int | None = None
     ) -> None:
         """As `length`, in the new wording."""
-        if value is None:
-            return
-        if len(value) < minimum:
-            self.add_without_value(member, length_at_least(minimum))
-        elif maximum is not None and len(value) > maximum:
-            self.add_without_value(member, length_at_most(maximum))
+        if value is not None and (rule := length_rule(len(value), minimum, maximum)):
+            self.add_without_value(member, rule)
 
     def range(self, path: str, value: int | None, minimum: int, maximum: int | None = None) -> None:
         """An optional number of `minimum` to `maximum`."""
-        if value is None:
-            return
-        if value < minimum:
-            self.add(path, value, value_at_least(minimum))
-        elif maximum is not None and value > maximum:
-            self.add(path, value, value_at_most(maximum))
+        if value is not None and (rule := range_rule(value, minimum, maximum)):
+            self.add(path, value, rule)
 
     def name(self, path: str, value: str, *, both: bool = False) -> None:
         """A table or index name of 3 to 255 of `[a-zA-Z0-9_.-]`: one violation, length first.
 
         `both`: also the second violation, pattern first, as UpdateItem and the old layer list them.
         """
-        length = None
-        if len(value) < TABLE_NAME_CHARACTERS_MIN:
-            length = length_at_least(TABLE_NAME_CHARACTERS_MIN)
-        elif len(value) > TABLE_NAME_CHARACTERS_MAX:
-            length = length_at_most(TABLE_NAME_CHARACTERS_MAX)
+        length = length_rule(len(value), TABLE_NAME_CHARACTERS_MIN, TABLE_NAME_CHARACTERS_MAX)
         misspelt = _NAME_CHARACTERS.fullmatch(value) is None
         if misspelt and (both or length is None):
             self.add(path, value, MATCH_NAME_PATTERN)

@@ -9,31 +9,27 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-DEFAULT_BUCKETS = 16  # Java: HashMap.DEFAULT_INITIAL_CAPACITY
+from stator_core.model.values.number_set_order import BUCKETS_FIRST, spread
+
 LOAD_FACTOR = 0.75
 
 
 def of_growing_set(names: Iterable[str]) -> list[str]:
     """A HashSet that began empty: sixteen buckets, doubled as it fills."""
-    unique = list(dict.fromkeys(names))
-    buckets = DEFAULT_BUCKETS
-    while len(unique) > buckets * LOAD_FACTOR:
-        buckets *= 2
-    return _ordered(unique, buckets)
+    return _ordered(names, BUCKETS_FIRST)
 
 
 def of_sized_map(names: Iterable[str]) -> list[str]:
     """A HashMap made for the number of entries that it gets."""
+    return _ordered(names, 1)
+
+
+def _ordered(names: Iterable[str], buckets: int) -> list[str]:
     unique = list(dict.fromkeys(names))
-    buckets = 1
     while len(unique) > buckets * LOAD_FACTOR:
         buckets *= 2
-    return _ordered(unique, buckets)
-
-
-def _ordered(names: list[str], buckets: int) -> list[str]:
     # Names of one bucket keep the order in which they came: the sort is stable.
-    return sorted(names, key=lambda name: _spread(_hash_code(name)) % buckets)
+    return sorted(unique, key=lambda name: spread(_hash_code(name)) % buckets)
 
 
 def _hash_code(name: str) -> int:
@@ -44,8 +40,3 @@ def _hash_code(name: str) -> int:
         unit = units[position] << 8 | units[position + 1]
         code = (31 * code + unit) & 0xFFFF_FFFF
     return code
-
-
-def _spread(code: int) -> int:
-    """Java: HashMap.hash."""
-    return code ^ (code >> 16)

@@ -25,7 +25,7 @@ CONDITION_FAILED = "The conditional request failed"
 # PutItem and DeleteItem know the item's old state or nothing.
 OLD_OR_NOTHING = frozenset((NONE, ALL_OLD))
 ANY_RETURN_VALUES = frozenset(RETURN_VALUES)
-_CONSUMED_CAPACITY = frozenset(RETURN_CONSUMED_CAPACITY)
+CONSUMED_CAPACITY = frozenset(RETURN_CONSUMED_CAPACITY)
 _COLLECTION_METRICS = frozenset(RETURN_ITEM_COLLECTION_METRICS)
 _ON_FAILURE = frozenset(RETURN_VALUES_ON_CONDITION_CHECK_FAILURE)
 
@@ -53,7 +53,7 @@ def options(body: dict[str, Any], return_values: frozenset[str]) -> Options | No
         legal = (
             values in return_values
             and on_failure in _ON_FAILURE
-            and capacity in _CONSUMED_CAPACITY
+            and capacity in CONSUMED_CAPACITY
             and metrics in _COLLECTION_METRICS
         )
     except TypeError:

@@ -28,8 +28,7 @@ from stator_core.requests.members.constraints import (
     check_table_name,
     length_at_least,
     path_name,
-    value_at_least,
-    value_at_most,
+    range_rule,
 )
 from stator_core.requests.members.return_values import OLD_OR_NOTHING
 from stator_core.requests.members.shapes import Oddities
@@ -96,13 +95,8 @@ def _ranges(member: str, minimum: int, maximum: int | None = None) -> Rule:
     """A number's range in the new layer's words."""
 
     def rule(body: Body, violations: Violations) -> None:
-        number = body.get(member)
-        if number is None:
-            return
-        if number < minimum:
-            violations.add_without_value(member, value_at_least(minimum))
-        elif maximum is not None and number > maximum:
-            violations.add_without_value(member, value_at_most(maximum))
+        if member in body and (broken := range_rule(body[member], minimum, maximum)):
+            violations.add_without_value(member, broken)
 
     return rule
 

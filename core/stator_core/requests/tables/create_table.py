@@ -19,7 +19,6 @@ from stator_core.limits import TABLE_KEY_ATTRIBUTES_MAX
 from stator_core.model.tables.arn import table_arn
 from stator_core.model.tables.description import NOTHING_COUNTED, description, stream_label
 from stator_core.model.tables.table import (
-    Index,
     KeyAttribute,
     KeySchema,
     OnDemandThroughput,
@@ -51,13 +50,11 @@ from stator_core.requests.tables.members import (
     KEY_SCHEMA,
     LOCAL_INDEX_MEMBERS,
     TABLE_MEMBERS,
-    collect_attribute_definitions,
-    collect_billing_mode,
     collect_global_index,
     collect_key_schema,
     collect_local_index,
     collect_settings,
-    collect_throughput,
+    collect_table_members,
     read_table_name,
     refuse_unsupported,
 )
@@ -74,7 +71,7 @@ from stator_core.requests.tables.throughput import (
     check_initial_warm,
     check_on_demand_mode,
     check_on_demand_range,
-    initial_warm_throughput,
+    first_warm,
     parse_on_demand,
     parse_units,
     parse_warm,
@@ -128,9 +125,9 @@ class CreateTable:
         index. `table_id` is a new UUID, `now` epoch seconds, `account` twelve digits.
         """
         units, policy = self.throughput or Units(0, 0), self.resource_policy
-        identifier = next(identifiers)
-        local = tuple(one.index(next(identifiers), self.key_schema) for one in self.local_indexes)
-        others = tuple(self._global_index(one, next(identifiers)) for one in self.global_indexes)
+        keys, mode, identifier = self.key_schema, self.billing_mode, next(identifiers)
+        local = tuple(one.index(next(identifiers), keys, mode) for one in self.local_indexes)
+        others = tuple(one.index(next(identifiers), keys, mode) for one in self.global_indexes)
         return Table(
             name=self.table_name,
             identifier=identifier,
@@ -145,7 +142,7 @@ class CreateTable:
             last_update_to_pay_per_request=now if self.billing_mode == "PAY_PER_REQUEST" else None,
             throughput=Throughput(units.read, units.write),
             on_demand_throughput=self.on_demand_throughput,
-            warm_throughput=self._warm(self.warm_throughput, self.throughput),
+            warm_throughput=first_warm(self.warm_throughput, mode, self.throughput),
             stream=self.stream,
             latest_stream_label=None if self.stream is None else stream_label(now),
             table_class=self.table_class,
@@ -157,15 +154,6 @@ class CreateTable:
 
     def answer(self, table: Table) -> dict[str, Any]:
         return {"TableDescription": description(table, NOTHING_COUNTED)}
-
-    def _global_index(self, definition: IndexDefinition, identifier: int) -> Index:
-        warm = self._warm(definition.warm_throughput, definition.throughput)
-        return definition.index(identifier, self.key_schema, warm)
-
-    def _warm(self, warm: WarmUnits | None, units: Units | None) -> tuple[int, int] | None:
-        if warm is None:
-            return None
-        return warm.over(initial_warm_throughput(self.billing_mode, units))
 
 
 def parse(body: dict[str, Any]) -> CreateTable:
@@ -208,9 +196,7 @@ def parse(body: dict[str, Any]) -> CreateTable:
 
 def _check_members(body: dict[str, Any]) -> None:
     violations = Violations()
-    collect_attribute_definitions(violations, body.get("AttributeDefinitions"), required=True)
-    collect_billing_mode(violations, body)
-    collect_throughput(violations, "provisionedThroughput", body.get("ProvisionedThroughput"))
+    collect_table_members(violations, body, is_new=True)
     collect_key_schema(violations, "keySchema", body.get("KeySchema"), TABLE_KEY_ATTRIBUTES_MAX)
     for number, index in enumerate(body.get("GlobalSecondaryIndexes") or (), 1):
         collect_global_index(violations, f"globalSecondaryIndexes.{number}.member", index or {})
@@ -306,13 +292,12 @@ def _check_caps_and_warm(
     check_on_demand_mode(caps, billing_mode, "", ending)
     check_on_demand_range(caps, "table", removable=False)
     warm = parse_warm(body.get("WarmThroughput"))
-    floor = initial_warm_throughput(billing_mode, units)
-    check_initial_warm(warm, floor, billing_mode, "table")
+    check_initial_warm(warm, units, billing_mode, "table")
     for index in indexes:
         check_on_demand_mode(
             index.on_demand_throughput, billing_mode, f" for index: {index.name}", ending
         )
         check_on_demand_range(index.on_demand_throughput, f"index : {index.name}", removable=False)
-        floor = initial_warm_throughput(billing_mode, index.throughput)
-        check_initial_warm(index.warm_throughput, floor, billing_mode, f"index {index.name}")
+        target = f"index {index.name}"
+        check_initial_warm(index.warm_throughput, index.throughput, billing_mode, target)
     return caps, warm

@@ -35,6 +35,7 @@ from stator_core.requests.members.java_hash_order import of_growing_set, of_size
 from stator_core.requests.tables.throughput import (
     Units,
     WarmUnits,
+    first_warm,
     parse_on_demand,
     parse_units,
     parse_warm,
@@ -68,10 +69,10 @@ class IndexDefinition:
         self,
         identifier: int,
         table_keys: KeySchema,
-        warm: tuple[int, int] | None = None,
+        billing_mode: str,
         backfilling: bool | None = None,
     ) -> Index:
-        """The index in CREATING. `warm`: its warm units, where the client set any."""
+        """The index in CREATING."""
         units = self.throughput or Units(0, 0)
         return Index(
             name=self.name,
@@ -83,7 +84,7 @@ class IndexDefinition:
             backfilling=backfilling,
             throughput=Throughput(units.read, units.write),
             on_demand_throughput=self.on_demand_throughput,
-            warm_throughput=warm,
+            warm_throughput=first_warm(self.warm_throughput, billing_mode, self.throughput),
             vector=self.vector,
         )
 

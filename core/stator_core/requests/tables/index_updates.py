@@ -55,7 +55,6 @@ from stator_core.requests.tables.throughput import (
     check_on_demand_mode,
     check_on_demand_range,
     check_warm_increase,
-    initial_warm_throughput,
     merged_caps,
     parse_on_demand,
     parse_units,
@@ -94,15 +93,6 @@ ACTIONS = ("Update", "Create", "Delete")
 
 
 @dataclass(frozen=True, slots=True)
-class CreateIndex:
-    definition: IndexDefinition
-
-    @property
-    def name(self) -> str:
-        return self.definition.name
-
-
-@dataclass(frozen=True, slots=True)
 class UpdateIndex:
     name: str
     throughput: Units | None
@@ -116,7 +106,7 @@ class DeleteIndex:
     is_vector: bool = False
 
 
-IndexUpdate = CreateIndex | UpdateIndex | DeleteIndex
+IndexUpdate = IndexDefinition | UpdateIndex | DeleteIndex  # A definition is an index to create.
 
 
 def collect_index_updates(violations: Violations, entries: list[Any] | None) -> None:
@@ -150,7 +140,7 @@ def parse_vector_index_updates(
     for entry in entries:
         create, delete = (entry or {}).get("Create"), (entry or {}).get("Delete")
         if create is not None and delete is None:
-            yield CreateIndex(vector_definition_of(create, definitions_of(definitions or ())))
+            yield vector_definition_of(create, definitions_of(definitions or ()))
         elif delete is not None and create is None:
             yield DeleteIndex(delete["IndexName"], is_vector=True)
         else:  # UNCONFIRMED
@@ -204,8 +194,11 @@ def check_index_updates(table: Table, updates: Sequence[IndexUpdate]) -> None:
         _check_one_online(table, updates)
     for update in updates:
         index = table.index(update.name)
-        if isinstance(update, CreateIndex):
-            _check_name_free(table, index)
+        if isinstance(update, IndexDefinition):
+            if index is not None and index.status == "DELETING":
+                check_index_free(table, index, delete=False)
+            if index is not None:
+                raise ValidationException("Attempting to create an index which already exists")
         elif index is None or (index.vector is not None) != _is_of_vector_index(update):
             raise ResourceNotFoundException(
                 f"Requested resource not found: Index {update.name} for table {table.name}"
@@ -233,8 +226,8 @@ def updated_indexes(
     Raises ValidationException where a throughput does not fit the mode or would not change.
     """
     for update in updates:
-        if isinstance(update, CreateIndex):
-            table = _with_new_index(table, update.definition, next(identifiers))
+        if isinstance(update, IndexDefinition):
+            table = _with_new_index(table, update, next(identifiers))
         elif isinstance(update, DeleteIndex):
             index = global_index_of(table, update.name)
             status = INDEX_TRANSITIONS[index.status, "deletion begun"]
@@ -257,7 +250,7 @@ def _parse(action: str, members: dict[str, Any], definitions: list[Any] | None) 
         elements = elements_of(members["KeySchema"])
         check_defined(elements, types)
         check_global_key(elements)
-        return CreateIndex(definition_of(members, "GLOBAL", types))
+        return definition_of(members, "GLOBAL", types)
     warm = parse_warm(members.get("WarmThroughput"))
     if "WarmThroughput" in members and warm is None:
         raise ValidationException(
@@ -273,17 +266,9 @@ def _parse(action: str, members: dict[str, Any], definitions: list[Any] | None) 
 
 
 def _is_of_vector_index(update: IndexUpdate) -> bool:
-    if isinstance(update, CreateIndex):
-        return update.definition.vector is not None
+    if isinstance(update, IndexDefinition):
+        return update.vector is not None
     return isinstance(update, DeleteIndex) and update.is_vector
-
-
-def _check_name_free(table: Table, index: Index | None) -> None:
-    if index is None:
-        return
-    if index.status == "DELETING":
-        check_index_free(table, index, delete=False)
-    raise ValidationException("Attempting to create an index which already exists")
 
 
 def _check_one_online(table: Table, updates: Sequence[IndexUpdate]) -> None:
@@ -303,15 +288,11 @@ def _check_one_online(table: Table, updates: Sequence[IndexUpdate]) -> None:
             "created or deleted simultaneously per table"
         )
     for update in updates:
+        kind, present = "global secondary", table.global_secondary_indexes
+        limit = GLOBAL_INDEXES_MAX
         if _is_of_vector_index(update):  # UNCONFIRMED
             kind, present, limit = "vector", table.vector_indexes, VECTOR_INDEXES_MAX
-        else:
-            kind, present, limit = (
-                "global secondary",
-                table.global_secondary_indexes,
-                GLOBAL_INDEXES_MAX,
-            )
-        if isinstance(update, CreateIndex) and len(present) >= limit:
+        if isinstance(update, IndexDefinition) and len(present) >= limit:
             raise LimitExceededException(
                 f"Subscriber limit exceeded: Number of {kind} indexes exceeds per-table limit "
                 f"of {limit}"
@@ -334,9 +315,8 @@ def _with_new_index(table: Table, definition: IndexDefinition, identifier: int) 
             f"index: {name} when BillingMode is PAY_PER_REQUEST"
         )
     _check_caps(table.billing_mode, name, definition.on_demand_throughput, removable=False)
-    begins_with = initial_warm_throughput(table.billing_mode, definition.throughput)
     warm = definition.warm_throughput
-    check_initial_warm(warm, begins_with, table.billing_mode, f"index {name}")
+    check_initial_warm(warm, definition.throughput, table.billing_mode, f"index {name}")
     check_projected_count((definition, *table.indexes))
     known = {attribute.name: attribute for attribute in table.attribute_definitions}
     for attribute in definition.defined_attributes:
@@ -345,8 +325,7 @@ def _with_new_index(table: Table, definition: IndexDefinition, identifier: int) 
                 f"{INVALID}Attributes cannot be redefined. The table has {stored.name} with type "
                 f"{stored.type}, and index {name} declares {attribute.type}"
             )
-    raised = None if warm is None else warm.over(begins_with)
-    index = definition.index(identifier, table.key_schema, raised, backfilling=False)
+    index = definition.index(identifier, table.key_schema, table.billing_mode, backfilling=False)
     return table.changed(
         global_indexes=(*table.global_indexes, index),
         attribute_definitions=tuple(known[name] for name in sorted(known)),
@@ -365,11 +344,7 @@ def _changed_index(table: Table, update: UpdateIndex, now: float, mode_before: s
     ready_for = effective_warm_throughput(mode_before, throughput, warm)
     if update.throughput is not None:
         if switched:  # The first units of an index that had none: no increase.
-            throughput = replace(
-                throughput,
-                read_capacity_units=update.throughput.read,
-                write_capacity_units=update.throughput.write,
-            )
+            throughput = update.throughput.over(throughput)
         else:
             check_changes(throughput, update.throughput, f"index {update.name}")
             throughput = changed_throughput(throughput, update.throughput, now)

@@ -11,8 +11,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import Any, Final, Literal
 
-from stator_core.errors import ResourceInUseException, ValidationException
-from stator_core.model.tables.status import IN_USE
+from stator_core.errors import ValidationException
+from stator_core.model.tables.status import check_settable
 from stator_core.model.tables.table import Table
 from stator_core.requests.members.constraints import Violations, path_name
 from stator_core.requests.members.shapes import STRING, Structure, check
@@ -86,9 +86,7 @@ class Change:
                 "One or more parameter values were invalid: StreamArn must have the form "
                 f"arn:aws:kinesis:REGION:ACCOUNT:stream/NAME: {self.stream_arn}"
             )
-        if table.status in ("CREATING", "DELETING"):
-            being = "created" if table.status == "CREATING" else "deleted"
-            raise ResourceInUseException(f"{IN_USE}: Table {table.name} is being {being}")
+        check_settable(table)
         if self.operation == ENABLE:
             self._check_none_is_on(known)
             return Destination(self.stream_arn, uuid, "ENABLING", self.precision)

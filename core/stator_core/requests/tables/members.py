@@ -37,6 +37,7 @@ from stator_core.requests.members.constraints import (
     collect_table_arn,
     length_at_least,
     length_at_most,
+    length_rule,
     table_name_of,
 )
 from stator_core.requests.members.shapes import (
@@ -119,10 +120,9 @@ def read_table_name(body: dict[str, Any]) -> str:
 
 def collect_name(violations: Violations, path: str, name: str) -> None:
     """A table or index name: its length in UTF-16 units, then its characters."""
-    if (units := len(name.encode("utf-16-le", "surrogatepass")) // 2) < INDEX_NAME_CHARACTERS_MIN:
-        violations.add(path, name, length_at_least(INDEX_NAME_CHARACTERS_MIN))
-    elif units > INDEX_NAME_CHARACTERS_MAX:
-        violations.add(path, name, length_at_most(INDEX_NAME_CHARACTERS_MAX))
+    units = len(name.encode("utf-16-le", "surrogatepass")) // 2
+    if rule := length_rule(units, INDEX_NAME_CHARACTERS_MIN, INDEX_NAME_CHARACTERS_MAX):
+        violations.add(path, name, rule)
     if _NAME.fullmatch(name) is None:
         violations.add(path, name, MATCH_NAME_PATTERN)
 
@@ -135,20 +135,19 @@ def collect_index_name(violations: Violations, path: str, members: dict[str, Any
         collect_name(violations, f"{path}.indexName", name)
 
 
-def collect_attribute_definitions(
-    violations: Violations, definitions: list[Any] | None, *, required: bool
-) -> None:
-    if definitions is None:
-        if required:
-            violations.require("attributeDefinitions", None)
-        return
-    for number, definition in enumerate(definitions, 1):
+def collect_table_members(violations: Violations, body: dict[str, Any], *, is_new: bool) -> None:
+    """AttributeDefinitions, BillingMode and ProvisionedThroughput, which are reported first."""
+    if is_new:
+        violations.require("attributeDefinitions", body.get("AttributeDefinitions"))
+    for number, definition in enumerate(body.get("AttributeDefinitions") or (), 1):
         path = f"attributeDefinitions.{number}.member"
         members = definition or {}
         attribute_type = members.get("AttributeType")
         violations.require(f"{path}.attributeType", attribute_type)
         violations.enum(f"{path}.attributeType", attribute_type, ATTRIBUTE_TYPE)
         collect_attribute_name(violations, f"{path}.attributeName", members.get("AttributeName"))
+    violations.enum("billingMode", body.get("BillingMode"), BILLING_MODE)
+    collect_throughput(violations, "provisionedThroughput", body.get("ProvisionedThroughput"))
 
 
 def collect_key_schema(
@@ -217,10 +216,6 @@ def collect_settings(violations: Violations, body: dict[str, Any]) -> None:
     if encryption is not None:
         violations.enum("sSESpecification.sSEType", encryption.get("SSEType"), SSE_TYPE)
         violations.length("sSESpecification.kMSMasterKeyId", encryption.get("KMSMasterKeyId"), 1)
-
-
-def collect_billing_mode(violations: Violations, body: dict[str, Any]) -> None:
-    violations.enum("billingMode", body.get("BillingMode"), BILLING_MODE)
 
 
 def refuse_unsupported(body: dict[str, Any], members: tuple[str, ...]) -> None:

@@ -37,6 +37,10 @@ class Units:
     read: int
     write: int
 
+    def over(self, present: Throughput) -> Throughput:
+        """The throughput with these units, and with no increase or decrease noted."""
+        return replace(present, read_capacity_units=self.read, write_capacity_units=self.write)
+
 
 @dataclass(frozen=True, slots=True)
 class WarmUnits:
@@ -89,6 +93,13 @@ def initial_warm_throughput(billing_mode: str, units: Units | None) -> tuple[int
     """What a new table or index is ready for without being told, in units per second."""
     units = units or Units(0, 0)
     return effective_warm_throughput(billing_mode, Throughput(units.read, units.write), None)
+
+
+def first_warm(
+    warm: WarmUnits | None, billing_mode: str, units: Units | None
+) -> tuple[int, int] | None:
+    """The warm units that a new table or index stores; None where the client set none."""
+    return None if warm is None else warm.over(initial_warm_throughput(billing_mode, units))
 
 
 def raised_warm(ready_for: tuple[int, int], units: Units) -> tuple[int, int]:
@@ -153,15 +164,13 @@ def caps_in_force(merged: OnDemandThroughput) -> OnDemandThroughput | None:
 
 
 def check_initial_warm(
-    warm: WarmUnits | None, floor: tuple[int, int], billing_mode: str, target: str
+    warm: WarmUnits | None, units: Units | None, billing_mode: str, target: str
 ) -> None:
     """CreateTable, or a new index: warm units are no lower than what it begins with anyway."""
     if warm is None:
         return
-    for name, requested, least in (
-        ("Read", warm.read, floor[0]),
-        ("Write", warm.write, floor[1]),
-    ):
+    floor = initial_warm_throughput(billing_mode, units)
+    for name, requested, least in (("Read", warm.read, floor[0]), ("Write", warm.write, floor[1])):
         if requested is None or requested >= least:
             continue
         if billing_mode == "PAY_PER_REQUEST":
@@ -214,9 +223,7 @@ def changed_throughput(present: Throughput, units: Units, now: float) -> Through
         _check_decrease(present, count, now)
         count += 1
     return replace(
-        present,
-        read_capacity_units=units.read,
-        write_capacity_units=units.write,
+        units.over(present),
         last_increase=now if raised else present.last_increase,
         last_decrease=now if lowered else present.last_decrease,
         decreases_today=count,

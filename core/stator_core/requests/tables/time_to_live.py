@@ -10,10 +10,10 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any
 
-from stator_core.errors import ResourceInUseException, ValidationException
+from stator_core.errors import ValidationException
 from stator_core.limits import TIME_TO_LIVE_NAME_CHARACTERS_MAX
 from stator_core.model.tables.replication import NO_TIME_TO_LIVE
-from stator_core.model.tables.status import IN_USE
+from stator_core.model.tables.status import check_settable
 from stator_core.model.tables.table import Table, TimeToLive
 from stator_core.requests.members.constraints import Violations
 from stator_core.requests.members.shapes import BOOLEAN, STRING, Structure, check
@@ -43,15 +43,11 @@ class UpdateTimeToLive:
         Raises ValidationException where nothing would change, another attribute is in force, or the
         last change is younger than the cooldown; ResourceInUseException in CREATING and DELETING.
         """
-        self._check_state(table)
+        check_settable(table)
         if table.strong:
             raise ValidationException(NO_TIME_TO_LIVE)
         present = table.time_to_live
-        in_force = present is not None and present.status == "ENABLED"
-        if not in_force and not self.enabled:
-            raise ValidationException("TimeToLive is already disabled")
-        if in_force:
-            assert present is not None
+        if present is not None and present.status == "ENABLED":
             if present.attribute_name != self.attribute_name:
                 raise ValidationException(
                     "TimeToLive is active on a different AttributeName: current AttributeName is "
@@ -59,6 +55,8 @@ class UpdateTimeToLive:
                 )
             if self.enabled:
                 raise ValidationException("TimeToLive is already enabled")
+        elif not self.enabled:
+            raise ValidationException("TimeToLive is already disabled")
         if present is not None and now - present.modified < cooldown_seconds:
             raise ValidationException(
                 "Time to live has been modified multiple times within a fixed interval"
@@ -74,12 +72,6 @@ class UpdateTimeToLive:
                 "AttributeName": self.attribute_name,
             }
         }
-
-    def _check_state(self, table: Table) -> None:
-        if table.status == "CREATING":
-            raise ResourceInUseException(f"{IN_USE}: Table {table.name} is being created")
-        if table.status == "DELETING":  # DynamoDB takes it for a moment, then no longer.
-            raise ResourceInUseException(f"{IN_USE}: Table {table.name} is being deleted")
 
 
 @dataclass(frozen=True, slots=True)

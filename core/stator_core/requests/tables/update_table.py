@@ -31,6 +31,7 @@ from stator_core.model.tables.status import (
     check_change_allowed,
     check_changeable,
     check_replicas_rest,
+    global_index_of,
     holding_change,
 )
 from stator_core.model.tables.table import (
@@ -63,10 +64,8 @@ from stator_core.requests.tables.index_updates import (
 )
 from stator_core.requests.tables.members import (
     TABLE_MEMBERS,
-    collect_attribute_definitions,
-    collect_billing_mode,
     collect_settings,
-    collect_throughput,
+    collect_table_members,
     read_table_name,
     refuse_unsupported,
 )
@@ -111,6 +110,7 @@ SHAPE = Structure(
 )
 UNSUPPORTED = ("GlobalTableSettingsReplicationMode",)
 
+NO_UNITS = Units(0, 0)
 ON_DEMAND_START = Units(ON_DEMAND_WARM_READ_UNITS, ON_DEMAND_WARM_WRITE_UNITS)
 
 
@@ -180,8 +180,7 @@ class UpdateTable:
                 shown["TableClassSummary"] = old["TableClassSummary"]
         for update in self.index_updates:
             if isinstance(update, UpdateIndex) and update.throughput is not None and not switched:
-                index = before.index(update.name)
-                assert index is not None
+                index = global_index_of(before, update.name)
                 for members in shown["GlobalSecondaryIndexes"]:
                     if members["IndexName"] == update.name:
                         _show_old_units(members["ProvisionedThroughput"], index.throughput)
@@ -250,7 +249,7 @@ class UpdateTable:
             return table.changed(
                 billing_mode="PAY_PER_REQUEST",
                 last_update_to_pay_per_request=now,
-                throughput=_no_units(table.throughput),
+                throughput=NO_UNITS.over(table.throughput),
                 on_demand_throughput=self.on_demand_throughput
                 and caps_in_force(self.on_demand_throughput),
                 warm_throughput=raised_warm(ready_for, ON_DEMAND_START),
@@ -268,14 +267,11 @@ class UpdateTable:
             raise ValidationException(
                 f"{INVALID}ProvisionedThroughput must be specified for index: {','.join(missing)}"
             )
-        units = self.throughput
         return table.changed(
             billing_mode="PROVISIONED",
-            throughput=replace(
-                table.throughput, read_capacity_units=units.read, write_capacity_units=units.write
-            ),
+            throughput=self.throughput.over(table.throughput),
             on_demand_throughput=None,
-            warm_throughput=raised_warm(ready_for, units),
+            warm_throughput=raised_warm(ready_for, self.throughput),
             global_indexes=tuple(
                 replace(index, on_demand_throughput=None) for index in table.global_indexes
             ),
@@ -352,9 +348,7 @@ def parse(body: dict[str, Any]) -> UpdateTable:
 
 def _check_members(body: dict[str, Any]) -> None:
     violations = Violations()
-    collect_attribute_definitions(violations, body.get("AttributeDefinitions"), required=False)
-    collect_billing_mode(violations, body)
-    collect_throughput(violations, "provisionedThroughput", body.get("ProvisionedThroughput"))
+    collect_table_members(violations, body, is_new=False)
     collect_index_updates(violations, body.get("GlobalSecondaryIndexUpdates"))
     collect_vector_index_updates(violations, body.get("VectorIndexUpdates"))
     collect_settings(violations, body)
@@ -380,13 +374,9 @@ def _on_demand_index(index: Index) -> Index:
     ready_for = effective_warm_throughput("PROVISIONED", index.throughput, index.warm_throughput)
     return replace(
         index,
-        throughput=_no_units(index.throughput),
+        throughput=NO_UNITS.over(index.throughput),
         warm_throughput=raised_warm(ready_for, ON_DEMAND_START),
     )
-
-
-def _no_units(throughput: Throughput) -> Throughput:
-    return replace(throughput, read_capacity_units=0, write_capacity_units=0)
 
 
 def _show_old_units(shown: dict[str, Any], old: Throughput) -> None:

@@ -15,7 +15,6 @@ from stator_core.model.keys.key_format import (
     identifier_of,
     local_index_of,
     segment_bounds,
-    segment_of,
     successor,
 )
 from stator_core.model.values import item
@@ -197,8 +196,8 @@ def test_segments_tile_the_hash_space(total_segments) -> None:
     for segment in sorted(each for each in chosen if 0 <= each < total_segments):
         start, end = segment_bounds(segment, total_segments)
         assert start < end
-        assert segment_of(start, total_segments) == segment
-        assert segment_of(end - 1, total_segments) == segment
+        assert start * total_segments // HASH_SPACE == segment
+        assert (end - 1) * total_segments // HASH_SPACE == segment
         if segment + 1 < total_segments:
             assert segment_bounds(segment + 1, total_segments)[0] == end
     assert segment_bounds(0, total_segments)[0] == 0

@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from stator_core.model.keys.key_format import hash_of, segment_of
+from stator_core.model.keys.key_format import HASH_SPACE, hash_of
 from stator_core.model.keys.keys import (
     KeyCondition,
     bounds,
@@ -137,7 +137,7 @@ def test_each_item_is_read_by_one_segment_of_a_scan(drawn, data) -> None:
     (made,) = drawn_items(data, indexed, 1)
     key = stored_key(indexed, index, made)
     total = data.draw(st.sampled_from([1, 2, 3, 10, 1_000_000]))
-    own = segment_of(hash_of(key), total)
+    own = hash_of(key) * total // HASH_SPACE
 
     assert 0 <= own < total
     for segment in {0, own, max(0, own - 1), min(total - 1, own + 1)}:

@@ -11,6 +11,7 @@ from stator_core.errors import SerializationException, ValidationException
 from stator_core.model.tables.table import KeyAttribute, KeySchema
 from stator_core.requests.tables import create_table
 from stator_core.requests.tables.create_table import parse
+from stator_core.requests.tables.throughput import initial_warm_throughput
 from support.access.access_policies import deny, document
 from support.table_bodies import (
     ACCOUNT,
@@ -589,5 +590,5 @@ def test_the_answer_shows_the_table_in_creating() -> None:
 
 
 def test_units_of_a_new_table_are_what_it_is_warm_for() -> None:
-    assert create_table.initial_warm_throughput("PAY_PER_REQUEST", None) == (12_000, 4_000)
-    assert create_table.initial_warm_throughput("PROVISIONED", create_table.Units(3, 2)) == (3, 2)
+    assert initial_warm_throughput("PAY_PER_REQUEST", None) == (12_000, 4_000)
+    assert initial_warm_throughput("PROVISIONED", create_table.Units(3, 2)) == (3, 2)

@@ -113,12 +113,12 @@ def test_a_definition_becomes_an_index_in_creating() -> None:
         WarmThroughput={"WriteUnitsPerSecond": 2},
     )
     definition = definition_of(members, "GLOBAL", {"a": "S"})
-    made = definition.index(7, KeySchema(()), warm=(1, 2), backfilling=False)
+    made = definition.index(7, KeySchema(()), "PROVISIONED", backfilling=False)
 
     assert definition.throughput == Units(5, 5)
     assert definition.warm_throughput == WarmUnits(None, 2)
     assert (made.name, made.kind, made.identifier) == ("by-a", "GLOBAL", 7)
-    assert (made.status, made.backfilling, made.warm_throughput) == ("CREATING", False, (1, 2))
+    assert (made.status, made.backfilling, made.warm_throughput) == ("CREATING", False, (5, 2))
     assert made.throughput.read_capacity_units == 5
     assert made.on_demand_throughput == OnDemandThroughput(1)
 

@@ -21,8 +21,8 @@ from stator_core.model.tables.status import (
     with_index,
 )
 from stator_core.model.tables.table import Index, KeyAttribute, OnDemandThroughput, Table
+from stator_core.requests.tables.index_definition import IndexDefinition
 from stator_core.requests.tables.index_updates import (
-    CreateIndex,
     DeleteIndex,
     UpdateIndex,
     creates_or_deletes,
@@ -438,7 +438,7 @@ def test_entries_become_typed_changes() -> None:
     ]
     parsed = parse_index_updates(entries, attributes(a="S"))
 
-    assert [type(one) for one in parsed] == [CreateIndex, UpdateIndex, DeleteIndex]
+    assert [type(one) for one in parsed] == [IndexDefinition, UpdateIndex, DeleteIndex]
     assert [one.name for one in parsed] == ["by-a", "by-b", "by-c"]
     assert creates_or_deletes(parsed) == 2
 

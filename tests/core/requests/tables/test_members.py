@@ -9,14 +9,13 @@ import pytest
 from stator_core.errors import ValidationException
 from stator_core.requests.members.constraints import Violations
 from stator_core.requests.tables.members import (
-    collect_attribute_definitions,
-    collect_billing_mode,
     collect_global_index,
     collect_index_name,
     collect_key_schema,
     collect_local_index,
     collect_name,
     collect_settings,
+    collect_table_members,
     collect_throughput,
     read_table_name,
     refuse_unsupported,
@@ -74,7 +73,7 @@ def test_names_are_checked_by_length_then_characters() -> None:
 def test_attribute_definitions_have_a_type_and_a_name() -> None:
     definitions = [{"AttributeName": "", "AttributeType": "SS"}, None]
 
-    assert found(collect_attribute_definitions, definitions, required=True) == [
+    assert found(collect_table_members, {"AttributeDefinitions": definitions}, is_new=True) == [
         (
             "Value 'SS' at 'attributeDefinitions.1.member.attributeType' | satisfy enum value set: "
             "[B, N, S]"
@@ -86,10 +85,10 @@ def test_attribute_definitions_have_a_type_and_a_name() -> None:
         "Value null at 'attributeDefinitions.2.member.attributeType' | not be null",
         "Value null at 'attributeDefinitions.2.member.attributeName' | not be null",
     ]
-    assert found(collect_attribute_definitions, None, required=True) == [
+    assert found(collect_table_members, {}, is_new=True) == [
         "Value null at 'attributeDefinitions' | not be null"
     ]
-    assert found(collect_attribute_definitions, None, required=False) == []
+    assert found(collect_table_members, {}, is_new=False) == []
 
 
 def test_key_schemas_have_names_and_types() -> None:
@@ -145,7 +144,7 @@ def test_units_come_in_pairs_of_one_or_more() -> None:
 
 
 def test_modes_streams_and_encryption_have_their_members() -> None:
-    assert found(collect_billing_mode, {"BillingMode": ""}) == [
+    assert found(collect_table_members, {"BillingMode": ""}, is_new=False) == [
         "Value '' at 'billingMode' | satisfy enum value set: [PROVISIONED, PAY_PER_REQUEST]"
     ]
     body = {

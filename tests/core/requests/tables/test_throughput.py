@@ -80,9 +80,9 @@ def test_caps_merge_by_member_and_a_removed_one_is_gone() -> None:
 
 
 def test_warm_units_begin_at_a_floor_and_rise() -> None:
-    check_initial_warm(WarmUnits(5, None), (5, 9), "PROVISIONED", "table")
-    check_initial_warm(None, (5, 9), "PROVISIONED", "table")
-    assert refusal(check_initial_warm, WarmUnits(5, 8), (5, 9), "PROVISIONED", "index i") == (
+    check_initial_warm(WarmUnits(5, None), Units(5, 9), "PROVISIONED", "table")
+    check_initial_warm(None, Units(5, 9), "PROVISIONED", "table")
+    assert refusal(check_initial_warm, WarmUnits(5, 8), Units(5, 9), "PROVISIONED", "index i") == (
         P + "Requested WriteUnitsPerSecond for WarmThroughput for index i is lower than "
         "WriteCapacityUnits of ProvisionedThroughput"
     )
