@@ -16,10 +16,7 @@ from stator_core.model.expressions.substitutions import Layer, Substitutions
 from stator_core.model.keys.rules import check_key
 from stator_core.model.tables.table import Table
 from stator_core.model.values.item import Item, validate_item
-from stator_core.requests.members.constraints import (
-    is_table_name,
-    table_name_of,
-)
+from stator_core.requests.members.constraints import is_table_name, table_name_of
 from stator_core.requests.members.layers import Reading
 from stator_core.requests.members.nested_keys import check_nested_keys
 from stator_core.requests.members.return_values import CONSUMED_CAPACITY, NONE

@@ -42,7 +42,7 @@ from stator_core.requests.ranges.members import (
     checked_options,
     usual_options,
 )
-from stator_core.requests.ranges.read import KeyRange, RangeRead, after, find_index
+from stator_core.requests.ranges.read import RangeRead, after, find_index
 
 SHAPE = Structure(
     "QueryInput",
@@ -86,8 +86,8 @@ class Query(RangeRequest):
             check_nested_keys(table, self.filter, self.projection)
         if index is not None:
             fetch_base = selection.check_projection(table, index, self.select, self.projection)
-            if not fetch_base:
-                selection.check_filter(table, index, self.filter)
+            if not fetch_base and self.filter is not None:
+                selection.check_filtered_names(table, index, self.filter.top_level_names)
         read = RangeRead(
             table=table,
             table_name=self.sent_name or self.table_name,
@@ -112,9 +112,9 @@ class Query(RangeRequest):
         table: Table,
         index: Index | None,
         condition: keys.KeyCondition,
-        ranges: list[KeyRange],
+        ranges: list[keys.Range],
         start: Item,
-    ) -> list[KeyRange]:
+    ) -> list[keys.Range]:
         """What the page reads behind its start key, which must lie within the key condition."""
         start_key.check_schema(start, table, index, "Query")
         if index is None and not table.key_schema.range:

@@ -35,7 +35,6 @@ from stator_core.model.keys.key_format import (
 from stator_core.model.tables.table import Index, Table
 
 Family: TypeAlias = Literal["items", "indexes"]
-KeyRange: TypeAlias = tuple[bytes, bytes]  # [start, end) of stored keys
 
 
 @dataclass(slots=True)
@@ -48,7 +47,7 @@ class RangeRead:
     table: Table
     table_name: str
     index: Index | None
-    ranges: list[KeyRange]
+    ranges: list[keys.Range]
     reverse: bool = False
     limit: int | None = None
     filter: Condition | None = None
@@ -157,7 +156,7 @@ def find_index(
     return index
 
 
-def after(ranges: list[KeyRange], position: bytes, reverse: bool) -> list[KeyRange] | None:
+def after(ranges: list[keys.Range], position: bytes, reverse: bool) -> list[keys.Range] | None:
     """What is left of `ranges`, given in walking order, behind the stored key `position`.
 
     The position itself is excluded and need not exist. None if it lies in none of the ranges.

@@ -31,7 +31,7 @@ from stator_core.requests.ranges.members import (
     checked_options,
     usual_options,
 )
-from stator_core.requests.ranges.read import KeyRange, RangeRead, after, find_index
+from stator_core.requests.ranges.read import RangeRead, after, find_index
 
 SHAPE = Structure(
     "ScanInput",
@@ -74,8 +74,8 @@ class Scan(RangeRequest):
         return read
 
     def _rest(
-        self, table: Table, index: Index | None, ranges: list[KeyRange], start: Item
-    ) -> list[KeyRange]:
+        self, table: Table, index: Index | None, ranges: list[keys.Range], start: Item
+    ) -> list[keys.Range]:
         """What the page reads behind its start key, which must lie within the segment."""
         start_key.check_schema(start, table, index, "Scan")
         rest = after(ranges, keys.position_after(table, index, start), reverse=False)

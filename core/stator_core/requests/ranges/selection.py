@@ -7,7 +7,6 @@ known. AWS: "Query", Select; the texts are as DynamoDB answers (captured 2026-10
 from __future__ import annotations
 
 from stator_core.errors import ValidationException
-from stator_core.model.expressions.evaluate import Condition
 from stator_core.model.expressions.projection import Projection
 from stator_core.model.tables.table import Index, Table
 from stator_core.model.values.rules import INVALID
@@ -71,17 +70,11 @@ def check_projection(
     return bool(missing)
 
 
-def check_filter(table: Table, index: Index | None, filter_: Condition | None) -> None:
-    """Refuse a Query's filter on attributes that no entry of the index holds.
+def check_filtered_names(table: Table, index: Index | None, names: frozenset[str]) -> None:
+    """Refuse a Query's filter on attributes, `names`, that no entry of the index holds.
 
     Not for a Scan, whose filter just does not match them, nor for a read that fetches items.
     """
-    if filter_ is not None:
-        check_filtered_names(table, index, filter_.top_level_names)
-
-
-def check_filtered_names(table: Table, index: Index | None, names: frozenset[str]) -> None:
-    """The same, given the attributes that the filter names."""
     if index is None or index.projection.type == "ALL":
         return
     missing = sorted(names - projected_names(table, index))
