@@ -55,7 +55,7 @@ def test_a_table_with_a_timeline_asks_for_it_though_the_record_of_the_archive_is
         node = Node()
         table = await node.create(table_body("Music"))
         assert not must_preload(LOCAL, FEATURES, node.store, node.catalog)
-        node.catalog.save(table.changed(archive_line="owner/line"))
+        node.catalog.save(table.changed(archive_timeline="owner/line"))
         assert must_preload(LOCAL, FEATURES, node.store, node.catalog)
 
     asyncio.run(main())

@@ -226,7 +226,7 @@ def _described(state: PartitionState, description: Table, stamp: int) -> Partiti
         table=description,
         shards=shards,
         cursors=_cursors_of(state, description, stamp),
-        spans=state.spans if description.archive_line == state.table.archive_line else (),
+        spans=state.spans if description.archive_timeline == state.table.archive_timeline else (),
     )
 
 
@@ -260,8 +260,8 @@ def _cursors_of(state: PartitionState, description: Table, stamp: int) -> tuple[
         kept.pop(EXPIRIES, None)
     if description.fill is not None and description.replication is not None:
         names = []  # A copy writes no change records, so these begin with its items, after it.
-    if description.archive_line is not None:  # Earlier items are archived by a base.
-        names.append(archive_consumer(description.archive_line))
+    if description.archive_timeline is not None:  # Earlier items are archived by a base.
+        names.append(archive_consumer(description.archive_timeline))
         kept.setdefault(names[-1], FeedCursor(names[-1], stamp))
     cursors = tuple(kept.get(name) or FeedCursor(name, stamp, start) for name in names)
     known = description, state.cursors, stamp, start

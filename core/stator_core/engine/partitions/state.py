@@ -80,7 +80,7 @@ class PartitionState:
     @property
     def archived(self) -> int | None:
         """The stamp up to which the archive has its changes, or None if it is not archived."""
-        timeline = self.table.archive_line
+        timeline = self.table.archive_timeline
         cursor = None if timeline is None else self.cursor(archive_consumer(timeline))
         return None if cursor is None else cursor.delivered
 

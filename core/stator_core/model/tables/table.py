@@ -24,7 +24,7 @@ DESCRIPTOR_VERSION = 1
 # A stream's tags are stored among its table's, behind this, which no client's key may begin with.
 # So a process that knows nothing of them reads the descriptor, and hands it on whole.
 STREAM_TAG = "aws:stream:"
-ARCHIVE_TAG = "aws:archive"  # likewise: "DAYS LINE", where the table feeds a line
+ARCHIVE_TAG = "aws:archive"  # likewise: "DAYS TIMELINE", where the table is archived
 FILL_TAG = "aws:fill"  # likewise
 DEFERRED_TAG = "aws:deferred-indexes"  # likewise
 REPLICATION_TAG = "aws:replication"  # likewise
@@ -250,8 +250,8 @@ class Table:
     access_revision: int = 0  # counts the changes of `policies` and `tags`
     fill: Fill | None = None
     change_under_way: ChangeUnderWay | None = None
-    archive_line: str | None = None  # the line of the archive that its changes go to
-    recovery_days: int = 0  # 0: no point-in-time recovery; a line is then fed only for a backup
+    archive_timeline: str | None = None  # where in the archive its changes go
+    recovery_days: int = 0  # 0: no point-in-time recovery; a timeline then serves only a backup
     replication: Replication | None = None  # None: no global table. One has a stream.
     parted: str | None = None  # None: it never had another replica; else why it has none now
     # The changes that `strict/change_limits.py` still counts.
@@ -302,7 +302,7 @@ class Table:
         has_entries = self.indexes and not self.defers_indexes
         plain = not has_entries and self.stream_view is None and self.expires_by is None
         has_own = any(each.stream_label is None for each in self.triggers)
-        set_derived(self, "records_all", has_own or self.archive_line is not None)
+        set_derived(self, "records_all", has_own or self.archive_timeline is not None)
         set_derived(self, "is_plain", plain and not (self.records_all or self.replication))
         is_closed = self.replication is not None and self.replication.is_closed
         set_derived(self, "is_served", self.status in ("ACTIVE", "UPDATING") and not is_closed)
@@ -374,8 +374,8 @@ class Table:
         return replace(self, access_revision=before.access_revision + 1)
 
     def unarchived(self) -> Table:
-        """A copy that feeds no line."""
-        return replace(self, archive_line=None, recovery_days=0)
+        """Return a copy whose changes are not archived."""
+        return replace(self, archive_timeline=None, recovery_days=0)
 
     def with_stream_only(self) -> Table:
         """A copy for a deleted table, whose feed stays for its stream and the triggers on that."""
@@ -418,9 +418,9 @@ def to_json(table: Table) -> dict[str, Any]:
     indexes = stored["local_indexes"] + stored["global_indexes"]
     if vectors := {each["name"]: found for each in indexes if (found := each.pop("vector"))}:
         stored["tags"].append([VECTORS_TAG, orjson.dumps(vectors).decode()])
-    line, days = stored.pop("archive_line"), stored.pop("recovery_days")
-    if line is not None:
-        stored["tags"].append([ARCHIVE_TAG, f"{days} {line}"])
+    timeline, days = stored.pop("archive_timeline"), stored.pop("recovery_days")
+    if timeline is not None:
+        stored["tags"].append([ARCHIVE_TAG, f"{days} {timeline}"])
     stored["descriptor_version"] = DESCRIPTOR_VERSION
     return stored
 
@@ -445,7 +445,7 @@ def from_json(stored: dict[str, Any]) -> Table:
     if members["time_to_live"] is not None:
         members["time_to_live"] = TimeToLive(**members["time_to_live"])
     if (archive := by_key.pop(ARCHIVE_TAG, None)) is not None:
-        days, members["archive_line"] = archive.split(" ")
+        days, members["archive_timeline"] = archive.split(" ")
         members["recovery_days"] = int(days)
     if fill := by_key.pop(FILL_TAG, None):
         members["fill"] = Fill(**orjson.loads(fill), defers_indexes=DEFERRED_TAG in by_key)

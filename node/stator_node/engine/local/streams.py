@@ -81,7 +81,7 @@ class Feed:
 
     def all_cursors(self) -> Iterator[FeedCursor]:
         yield from self.cursors
-        if (timeline := self.table.archive_line) is not None:
+        if (timeline := self.table.archive_timeline) is not None:
             yield FeedCursor(archive_consumer(timeline), self.archived)
 
     def with_cursor(self, cursor: FeedCursor) -> Feed:
@@ -92,8 +92,8 @@ class Feed:
         return replace(self, cursors=tuple(cursors))
 
     def _is_archive(self, name: str) -> bool:
-        line = self.table.archive_line
-        return line is not None and name == archive_consumer(line)
+        timeline = self.table.archive_timeline
+        return timeline is not None and name == archive_consumer(timeline)
 
 
 def read_feeds(store: ItemStore) -> Iterator[Feed]:
@@ -181,12 +181,12 @@ class LocalStreams:
         )
         if gone:
             descriptor = descriptor.with_stream_only().changed(replication=None)
-        line = descriptor.archive_line
+        timeline = descriptor.archive_timeline
         is_fed = shards or descriptor.records_all or descriptor.strong
         if not is_fed and descriptor.identifier not in self.feeds:
             return [], lambda: None
         archived = before.archived
-        if line is not None and not (archived and line == before.table.archive_line):
+        if timeline is not None and not (archived and timeline == before.table.archive_timeline):
             archived = stamp
         known = descriptor, before.cursors, stamp, place_key(descriptor.identifier, 0).hex()
         cursors = region_cursors(*known) + trigger_cursors(*known)

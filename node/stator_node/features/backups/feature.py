@@ -48,7 +48,7 @@ class Backups(Feature):
 
     def must_preload(self, settings: LocalSettings, tables: Iterable[Table]) -> bool:
         is_named = settings.store is not None and not settings.store.makes_keys
-        return is_named or any(it.archive_line or it.recovery_days or it.fill for it in tables)
+        return is_named or any(it.archive_timeline or it.recovery_days or it.fill for it in tables)
 
     def local_control(self, role: ControlRole, data: LocalData) -> None:
         make = partial(_of_one_process, role, data)

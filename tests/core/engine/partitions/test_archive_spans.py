@@ -11,7 +11,7 @@ from stator_core.model.formats.entry_format import EntryKind
 from stator_core.model.tables import table
 from support.engine.partition_states import MUSIC, described, followed
 
-ARCHIVED = MUSIC.table.changed(archive_line="owner/line", recovery_days=7)
+ARCHIVED = MUSIC.table.changed(archive_timeline="owner/line", recovery_days=7)
 EIGHTH = 2**61
 END = 40
 

@@ -316,9 +316,9 @@ def test_a_change_of_a_newer_version_is_refused(kind: EntryKind, body: bytes) ->
 def test_a_partition_of_an_index_gets_neither_shards_nor_cursors() -> None:
     of_index = replace(MUSIC, descriptor=replace(MUSIC.descriptor, table_identifier=4))
 
-    after = described(of_index, replace(streaming("label"), archive_line="owner/line"))
+    after = described(of_index, replace(streaming("label"), archive_timeline="owner/line"))
 
-    assert (after.shards, after.cursors, after.table.archive_line) == ((), (), "owner/line")
+    assert (after.shards, after.cursors, after.table.archive_timeline) == ((), (), "owner/line")
 
 
 @pytest.mark.parametrize("defers", [True, False])
@@ -343,13 +343,13 @@ def test_a_global_table_feeds_its_indexes_unless_it_is_being_copied() -> None:
 
 
 def test_a_split_is_owed_to_the_archive_until_its_cursor_has_passed_it_or_its_timeline_ends():
-    archived, name = INDEXED.changed(archive_line="o/a"), archive_consumer("o/a")
-    assert described(MUSIC, MUSIC.table.changed(archive_line="o/a"), 5).cursors == (
+    archived, name = INDEXED.changed(archive_timeline="o/a"), archive_consumer("o/a")
+    assert described(MUSIC, MUSIC.table.changed(archive_timeline="o/a"), 5).cursors == (
         FeedCursor(name, 5),
     )
     left = split(described(MUSIC, archived, 5), 99).state
     assert described(left, archived).spans == left.spans != ()
-    assert described(left, archived.changed(archive_line="o/b")).spans == ()
+    assert described(left, archived.changed(archive_timeline="o/b")).spans == ()
     assert followed(left, FeedCursor(name, STAMP - 1)).spans
 
     passed = followed(left, FeedCursor(name, STAMP))
@@ -368,5 +368,5 @@ def test_an_indexs_partition_begins_as_it_is_and_has_no_expiries_to_empty():
 
 
 def test_an_archive_that_has_nothing_yet_is_owed_everything():
-    left = split(described(MUSIC, MUSIC.table.changed(archive_line="o/a"), 0), 99).state
+    left = split(described(MUSIC, MUSIC.table.changed(archive_timeline="o/a"), 0), 99).state
     assert {each.after for each in followed(left, left.cursors[0]).spans} == {0}

@@ -254,7 +254,7 @@ def test_a_body_that_cannot_be_read_is_never_passed_over(kind: EntryKind, body: 
 
 
 def test_a_merge_inherits_what_both_have_absorbed_and_what_the_right_owes_the_archive():
-    left, right = halves(described(MUSIC, MUSIC.table.changed(archive_line="o/a"), 5))
+    left, right = halves(described(MUSIC, MUSIC.table.changed(archive_timeline="o/a"), 5))
     left, right = replace(left, absorbed=frozenset({1})), replace(right, absorbed=frozenset({2}))
     both = partition_merge.merged(left, freeze(right, left), STAMP + 9)
     assert (both.absorbed, both.spans[-1].after, both.spans[-1].since) == (

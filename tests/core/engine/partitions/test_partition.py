@@ -414,7 +414,7 @@ def test_a_damaged_item_is_neither_read_nor_written_over_unseen() -> None:
 @pytest.mark.parametrize("view_type", [None, "KEYS_ONLY", "NEW_IMAGE", "NEW_AND_OLD_IMAGES"])
 @pytest.mark.parametrize(
     "settings",
-    [{"archive_line": "line"}, {"replication": Replication("us-east-1")}, {}],
+    [{"archive_timeline": "line"}, {"replication": Replication("us-east-1")}, {}],
     ids=["archived", "global", "neither"],
 )
 def test_a_plain_put_to_a_feed_writes_what_any_put_writes(

@@ -91,7 +91,7 @@ def test_a_full_descriptor_leaves_no_field_at_its_default() -> None:
         table_class_updated=NOW,
         change_under_way="STREAM",
         stream_tags=(("of", "stream"),),
-        archive_line="owner/line",
+        archive_timeline="owner/line",
         recovery_days=7,
         fill=Fill({"RestoreInProgress": True}),
         replication=Replication("west", (Peer("east", "e:1", "id"),), is_closed=True),

@@ -89,7 +89,7 @@ def without_record(
     gone = {pin.table.table_id for pin in at_deletion if asked is None or pin.moment.stamp <= asked}
     tables = [each.pin.table for each in ordered if not each.is_system]
     tables += (
-        each.table.changed(archive_line=each.name, recovery_days=each.days)
+        each.table.changed(archive_timeline=each.name, recovery_days=each.days)
         for each in sorted(timelines, key=lambda each: each.earliest)
         if each.days
     )
@@ -110,7 +110,7 @@ def plan(
         (window.latest, table.name)
         for table in record.tables
         for window in windows.get(table.table_id, ())
-        if window.timeline == table.archive_line
+        if window.timeline == table.archive_timeline
     )
     warnings = [] if record.stamp else [NO_RECORD]
     if not record.stamp:
@@ -153,7 +153,7 @@ def _of_table(
         if instant <= window.latest and (why := why_unsure(window, instant, name)):
             if not is_latest:
                 raise InvalidRestoreTimeException(why)
-            if window.timeline == table.archive_line and instant < window.latest:
+            if window.timeline == table.archive_timeline and instant < window.latest:
                 return TablePlan(name, window.timeline, window.latest, message=MISDATED)
     found = [TablePlan(name, w.timeline, min(max(instant, w.earliest), w.latest)) for w in windows]
     if exact := next((each for each in found if each.stamp == instant), None):

@@ -100,9 +100,9 @@ class ClusterPartitions:
         raise ServiceUnavailable(NO_LEADER)
 
     async def write_slice(self, table: Table, began: int, start: bytes) -> tuple[Slice, int]:
-        assert table.archive_line is not None
+        assert table.archive_timeline is not None
         checkpoint = await self._checkpoint(table, hash_of(start), began)
-        folder = objects.slices_of(table.archive_line, began)
+        folder = objects.slices_of(table.archive_timeline, began)
         body = orjson.dumps([folder, start.hex(), checkpoint["applied"], checkpoint["epoch"]])
         failure: Exception = ServiceUnavailable(NO_LEADER)
         for node_id in filter(self._view.links.is_up, checkpoint["nodes"]):
@@ -134,7 +134,7 @@ class ClusterPartitions:
         """The nodes go on by themselves."""
 
     async def _checkpoint(self, table: Table, place: int, above: int) -> Any:
-        code, body = OperationCode.ARCHIVE_CUT, orjson.dumps([table.archive_line, place, above])
+        code, body = OperationCode.ARCHIVE_CUT, orjson.dumps([table.archive_timeline, place, above])
         asked = self._partition_calls.send(
             table.identifier, [place], code, body, seconds=CHECKPOINT_SECONDS
         )

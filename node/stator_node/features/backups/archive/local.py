@@ -72,8 +72,8 @@ class LocalPartitions:
         return await self.archivers.settled_covers(set(timelines))
 
     async def write_slice(self, table: Table, began: int, start: bytes) -> tuple[Slice, int]:
-        assert table.archive_line is not None
-        folder = objects.slices_of(table.archive_line, began)
+        assert table.archive_timeline is not None
+        folder = objects.slices_of(table.archive_timeline, began)
         end = place_key(table.identifier, HASH_SPACE)
         reopenings = self.commit.reopenings
         try:

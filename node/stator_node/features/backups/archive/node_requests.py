@@ -81,7 +81,7 @@ class ArchiveRequests:
             requests.reported[ARCHIVE] = lambda: self._owner
             requests.reported[BUNDLES] = lambda: True
         wake = self.archivers.wake
-        node.led_partitions.watch(lambda table: table.archive_line, wake, outlasts_table=True)
+        node.led_partitions.watch(lambda table: table.archive_timeline, wake, outlasts_table=True)
         node.background.append(when_cancelled(tasks.cancel))
 
     async def _checkpoint(self, hosted: HostedReplica, body: bytes) -> bytes:

@@ -31,7 +31,7 @@ def test_golden_bytes():
 
 def test_a_record_has_its_tables_with_their_timelines():
     key = (KeyAttribute("pk", "S"),)
-    table = Table("Ann", 1, "id", "arn", KeySchema(key), key, 1.0, archive_line="ab/cd")
+    table = Table("Ann", 1, "id", "arn", KeySchema(key), key, 1.0, archive_timeline="ab/cd")
     record = PoolRecord("ab", 7, (table.changed(recovery_days=3),))
 
     assert pool_objects.read_record("ab", 7, pool_objects.encode_record(record)) == record

@@ -18,7 +18,7 @@ def at(seconds):
 
 
 def table(name, **changes):
-    made = Table(name, 1, name, "arn", KeySchema(KEY), KEY, 1.0, "ACTIVE", archive_line=name)
+    made = Table(name, 1, name, "arn", KeySchema(KEY), KEY, 1.0, "ACTIVE", archive_timeline=name)
     return made.changed(**changes)
 
 

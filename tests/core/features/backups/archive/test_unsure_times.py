@@ -110,8 +110,8 @@ def test_the_strict_lag_does_not_put_the_latest_state_at_an_unsure_time():
 
 
 def test_a_pool_is_refused_at_an_unsure_time_and_its_latest_state_has_all_writes():
-    ahead = music().changed(archive_line="o/a")
-    sound = music(2).changed(name="Sound", table_id="sound", archive_line="o/s")
+    ahead = music().changed(archive_timeline="o/a")
+    sound = music(2).changed(name="Sound", table_id="sound", archive_timeline="o/s")
     record = PoolRecord("o", 1, (ahead, sound))
     windows = {ahead.table_id: [AHEAD], "sound": [Window("o/s", at(1000), at(3000), 35)]}
 

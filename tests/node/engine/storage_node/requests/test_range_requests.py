@@ -90,7 +90,7 @@ async def test_an_archived_neighbour_is_taken_over_only_with_its_last_cursor(
 ):
     monkeypatch.setattr(range_requests, "has_delivered", lambda *_: is_delivered)
     pod.hosted.propose_change(
-        EntryKind.DESCRIBE, describe_body(TABLE.changed(archive_line=line), 0)
+        EntryKind.DESCRIBE, describe_body(TABLE.changed(archive_timeline=line), 0)
     )
     assert not is_refused(pod, OperationCode.SPLIT, {"at_hash": f"{HALF:x}", "child_id": 2})
     await asyncio.sleep(0.05)

@@ -25,7 +25,7 @@ def test_after_a_split_the_half_that_has_gone_gets_no_checkpoint_and_no_slice():
             it = ArchivedTable(cluster)
             await it.archive_manager.set_recovery(it.table, 1)
             await cluster.split_in_two()
-            timeline, first = it.table.archive_line, place_key(it.table.identifier, 0).hex()
+            timeline, first = it.table.archive_timeline, place_key(it.table.identifier, 0).hex()
 
             assert (
                 await ask(OperationCode.ARCHIVE_CUT, timeline, HALF, 0)

@@ -115,9 +115,9 @@ class ArchiveManager:
     def window(self, table: Table) -> Window | None:
         """Return the times to which the table can be restored, or None if recovery is off."""
         present = self._present(table)
-        if present is None or present.archive_line is None or not present.recovery_days:
+        if present is None or present.archive_timeline is None or not present.recovery_days:
             return None
-        timeline, days, now = present.archive_line, present.recovery_days, self.shared.now()
+        timeline, days, now = present.archive_timeline, present.recovery_days, self.shared.now()
         kept, work = self._record.timelines.get(timeline), self._works.get(timeline)
         if kept is None or not kept.began:
             return Window(timeline, now, now, days)
@@ -185,7 +185,7 @@ class ArchiveManager:
 
     async def before_deletion(self, table: Table) -> None:
         """Wait until no retained point needs the table's partitions, and end its timeline."""
-        while (present := self._present(table)) and (timeline := present.archive_line):
+        while (present := self._present(table)) and (timeline := present.archive_timeline):
             if waiting := self._points.waiting_on(timeline):
                 with suppress(NotRestorable):
                     await self.until_whole(waiting[0].name)
@@ -207,7 +207,7 @@ class ArchiveManager:
             "tables": {
                 table.name: {"lag_seconds": round(work.lag_seconds, 3)}
                 for table in self._catalog.tables.values()
-                if (work := self._works.get(table.archive_line or ""))
+                if (work := self._works.get(table.archive_timeline or ""))
             },
         }
 
@@ -231,7 +231,7 @@ class ArchiveManager:
             self._partitions.check_able()
         except ServiceUnavailable as unable:
             return unable.message
-        is_fed = any(each.archive_line for each in self._catalog.tables.values())
+        is_fed = any(each.archive_timeline for each in self._catalog.tables.values())
         return NOT_REPORTED if is_fed and not self._has_reports else None
 
     def families(self) -> Iterator[Family]:
@@ -255,7 +255,7 @@ class ArchiveManager:
         A loss shows when tables or storage nodes know an owner and the record has none.
         """
         if not self._record.owner:
-            timelines = (each.archive_line for each in self._catalog.tables.values())
+            timelines = (each.archive_timeline for each in self._catalog.tables.values())
             named = next(filter(None, timelines), "").partition("/")[0]
             if owner := named or self._partitions.known_owner():
                 self._record.save_owner(owner, is_lost=True)
@@ -275,7 +275,7 @@ class ArchiveManager:
         `ANSWER_SECONDS`.
         """
         self.check_found()
-        timeline = self._existing(table).archive_line
+        timeline = self._existing(table).archive_timeline
         if timeline is None or timeline not in self._record.timelines:
             self._partitions.check_able()
             timeline = self._open(self._existing(table))
@@ -324,7 +324,7 @@ class ArchiveManager:
         self._record.save_timeline(
             TimelineRecord(timeline, table.unarchived(), aged=self.shared.now())
         )
-        self._catalog.save(table.changed(archive_line=timeline))
+        self._catalog.save(table.changed(archive_timeline=timeline))
         return timeline
 
     def _end(self, table: Table, timeline: str) -> None:
@@ -410,9 +410,12 @@ class ArchiveManager:
     async def _round(self) -> float:
         """Collect the partitions' progress, and return the seconds until the next round."""
         for table in tuple(self._catalog.tables.values()):
-            if table.archive_line is not None and table.archive_line not in self._record.timelines:
+            if (
+                table.archive_timeline is not None
+                and table.archive_timeline not in self._record.timelines
+            ):
                 self._open(table)  # The record was lost before the store had the timeline.
-        timelines = (each.archive_line for each in self._catalog.tables.values())
+        timelines = (each.archive_timeline for each in self._catalog.tables.values())
         works = [self._work(timeline) for timeline in timelines if timeline is not None]
         # Only segments reveal a copy's changes, and nodes of older releases write no bundles.
         by_segments = bool(self._record.wary_seconds) or not self._partitions.all_bundle()

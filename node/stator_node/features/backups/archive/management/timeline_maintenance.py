@@ -121,7 +121,7 @@ class TimelineMaintenance:
     def table(self) -> Table | None:
         """Return the table, or None if it no longer feeds this timeline."""
         table = self._shared.catalog.tables.get(self.kept.table.name)
-        return table if table is not None and table.archive_line == self.name else None
+        return table if table is not None and table.archive_timeline == self.name else None
 
     def follow(self, table: Table) -> None:
         """Record the table's description, unless nothing has changed. Raises StorageFailed."""

@@ -88,7 +88,7 @@ class Archivers:
         if running is not None and running.feed.is_led():
             if source.is_frozen():  # A merge holds up clients until segments have all.
                 running.write_all()
-        elif (timeline := source.table().archive_line) is not None:
+        elif (timeline := source.table().archive_timeline) is not None:
             if (feed := TimelineFeed(source, timeline, self._clock)).is_led():
                 self._start(feed)
 

@@ -115,7 +115,7 @@ class Sources:
         _refuse_several(name, {t.table_id: recovery.times_of(w)[1] for t, w in fitting})
         if fitting:
             table, window = max(fitting, key=lambda each: each[1].latest)
-            if own is None or window.timeline != own.archive_line:
+            if own is None or window.timeline != own.archive_timeline:
                 return await self._checked(in_window(table, window, seconds))
             if seconds is None:  # It may be the empty successor of a table whose key is missing.
                 _refuse_unreadable(unreadable, f" This cluster's has SourceTableId {own.table_id}.")

@@ -280,7 +280,7 @@ def test_a_stream_shows_only_its_view_though_the_feed_has_both_images(view, imag
         await it.check_history()
         await it.archive_manager.set_recovery(it.table, 0)
         await asyncio.sleep(3)
-        assert it.table.archive_line is None
+        assert it.table.archive_timeline is None
         await it.put("a", "first")
         call = it.process.call
         arn = (await call("DescribeTable", TableName="Music"))["Table"]["LatestStreamArn"]
@@ -381,7 +381,7 @@ async def test_after_the_clock_is_set_back_a_window_ends_at_the_newest_stamp_and
 async def test_a_window_is_one_moment_until_partitions_have_reported():
     it = ScriptedArchive()
     now = it.shared.now()
-    it.save(it.table.changed(archive_line=LINE, recovery_days=1))
+    it.save(it.table.changed(archive_timeline=LINE, recovery_days=1))
     assert it.manager.window(it.table) == Window(LINE, now, now, 1)
     it.record.save_timeline(TimelineRecord(LINE, it.table))
     assert it.manager.window(it.table) == Window(LINE, now, now, 1)
@@ -402,7 +402,7 @@ async def test_a_deleted_table_is_not_taken_for_a_new_one_of_its_name():
 @in_virtual_time
 async def test_a_last_backup_closes_its_table_and_keeps_the_timeline_until_it_is_whole():
     it = await ScriptedArchive().start(days=1)
-    line, checkpoint = it.table.archive_line, it.checkpoint
+    line, checkpoint = it.table.archive_timeline, it.checkpoint
     assert it.closed == []
 
     async def slowly(*given):
@@ -418,7 +418,7 @@ async def test_a_last_backup_closes_its_table_and_keeps_the_timeline_until_it_is
 
     point = it.manager.retained_points["b"]
     assert point.whole_at and point.moment.timeline == line and it.closed == ["Music"]
-    assert (it.table.archive_line, it.record.timelines[line].days) == (None, 0)
+    assert (it.table.archive_timeline, it.record.timelines[line].days) == (None, 0)
 
 
 @in_virtual_time
@@ -428,12 +428,12 @@ async def test_a_new_timeline_lasts_while_its_request_waits_and_ends_when_that_t
     asking = asyncio.create_task(it.manager.retain_now("b", it.table, {}))
     it.shared.news.set()
     await asyncio.sleep(ANSWER_SECONDS - 0.1)
-    assert it.table.archive_line
+    assert it.table.archive_timeline
 
     with pytest.raises(ServiceUnavailable, match=NO_ANSWER):
         await asking
     await asyncio.sleep(0.01)
-    assert it.table.archive_line is None
+    assert it.table.archive_timeline is None
 
 
 @pytest.mark.parametrize("witness", ["the table", "the nodes"])
@@ -481,9 +481,9 @@ async def test_no_owner_is_picked_and_no_timeline_opened_while_a_node_is_silent(
 @in_virtual_time
 async def test_a_table_whose_timeline_is_not_on_record_gets_a_new_one(by_request):
     it = ScriptedArchive()
-    it.save(it.table.changed(archive_line=LINE, recovery_days=1))
+    it.save(it.table.changed(archive_timeline=LINE, recovery_days=1))
     await (it.manager.retain_now("b", it.table, {}) if by_request else it.start())
-    assert list(it.record.timelines) == [it.table.archive_line] != [LINE]
+    assert list(it.record.timelines) == [it.table.archive_timeline] != [LINE]
 
 
 @in_virtual_time
@@ -513,7 +513,7 @@ async def test_another_owners_point_is_checked_in_the_store_also_after_a_restart
 async def test_rounds_hurry_for_a_retained_point_unless_a_partition_has_trouble(trouble, rounds):
     it = await ScriptedArchive().start(days=1)
     it.reported, it.asked = {"watermark": 0, "trouble": trouble}, []
-    it.manager.retain("b", it.table, Moment(it.table.archive_line, it.shared.now()), {})
+    it.manager.retain("b", it.table, Moment(it.table.archive_timeline, it.shared.now()), {})
     await asyncio.sleep(ROUND_SECONDS - 0.01)
     assert (len(it.asked), it.manager.status()["trouble"]) == (rounds, trouble)
 
@@ -540,7 +540,7 @@ async def test_without_bundles_one_extra_round_tells_partitions_of_a_siblings_ch
 @in_virtual_time
 async def test_a_timeline_that_cannot_go_on_is_replaced(cause):
     it = await ScriptedArchive().start(days=1)
-    line = it.table.archive_line
+    line = it.table.archive_timeline
     await it.halt()
     if cause == "a partition gives up":
         it.progress = lambda *_: asyncio.sleep(0, [Progress.of_lost(line)])
@@ -549,7 +549,7 @@ async def test_a_timeline_that_cannot_go_on_is_replaced(cause):
     it.load()
     await it.start()
     await asyncio.sleep(ROUND_SECONDS)
-    assert it.table.archive_line != line and it.record.timelines[line].ended
+    assert it.table.archive_timeline != line and it.record.timelines[line].ended
 
 
 @in_virtual_time
@@ -557,7 +557,7 @@ async def test_a_released_points_copy_is_removed_at_once_and_its_timeline_with_i
     it = await ScriptedArchive().start()
     await it.manager.retain_now("b", it.table, {})
     await asyncio.sleep(0.3)
-    assert it.names("pins/") and it.table.archive_line is None
+    assert it.names("pins/") and it.table.archive_timeline is None
     it.manager.release("b")
     await asyncio.sleep(0.01)
     assert it.names("pins/") == it.names("data/") == []
@@ -573,4 +573,4 @@ async def test_idle_covers_are_asked_for_after_a_change_and_nothing_at_rest():
     requests, it.reported = requests_to(it.archive), {"moved": 7}
     await asyncio.sleep(10)
     assert (asked, requests) == ([7, 7], [])
-    assert it.asked[-1][it.table.archive_line].soon == 0
+    assert it.asked[-1][it.table.archive_timeline].soon == 0

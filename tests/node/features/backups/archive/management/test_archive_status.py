@@ -24,7 +24,7 @@ from support.virtual_hosts import in_virtual_time
 async def test_the_status_says_what_has_not_answered_yet_and_who_cannot_use_the_store():
     it = ScriptedArchive(probes=True)
     assert it.manager.status()["awaited"] == NOT_PROBED
-    it.save(it.table.changed(archive_line=LINE, recovery_days=1))
+    it.save(it.table.changed(archive_timeline=LINE, recovery_days=1))
     it.is_silent = True
     await it.start()
     assert it.manager.status()["awaited"] == NOT_REPORTED

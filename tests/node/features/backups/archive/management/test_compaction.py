@@ -190,7 +190,9 @@ async def test_a_pool_at_rest_makes_under_2000_requests_a_day_whatever_its_table
     probing.cancel()
 
     assert 60 < len(requests) <= 2_000 / 24
-    assert not any(it.archive_line in name for _, name in requests for it in pool.tables.values())
+    assert not any(
+        it.archive_timeline in name for _, name in requests for it in pool.tables.values()
+    )
 
 
 def compaction_of(it):

@@ -35,7 +35,7 @@ from support.engine.scripted_links import music
 from support.virtual_hosts import in_virtual_time
 
 LINE, HALF = "owner/line", HASH_SPACE // 2
-TABLE = music().changed(archive_line=LINE)
+TABLE = music().changed(archive_timeline=LINE)
 BEGAN = 1_000 * DAY
 
 
@@ -316,7 +316,7 @@ async def test_a_broken_timeline_is_left_as_it_is_until_its_table_has_another(it
     it.record.change_timeline(LINE, is_broken=True)
     await it.step(0, BEGAN)
     assert (it.archive.objects, it.needed) == ({}, [])
-    it.tables["Music"] = TABLE.changed(archive_line="owner/next")
+    it.tables["Music"] = TABLE.changed(archive_timeline="owner/next")
     await it.step(0, BEGAN)
     assert it.archive.objects and it.needed == [[(BEGAN, FOREVER)]]
 

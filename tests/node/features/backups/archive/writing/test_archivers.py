@@ -167,7 +167,7 @@ class Led:
 
     def __init__(self, partition_id, timeline=LINE):
         self.partition_id, self.work, self.feed = partition_id, f"work {partition_id}", self
-        self.timeline = self.archive_line = timeline
+        self.timeline = self.archive_timeline = timeline
         self.leads, self.frozen, self.is_busy, self.writes_all = True, False, False, False
         self.parts, self.waiting_bytes, self.seconds, self.cover = [], 0, 0, cover(0, 5)
         self.is_led, self.is_frozen = lambda: self.leads, lambda: self.frozen

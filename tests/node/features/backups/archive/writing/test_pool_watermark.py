@@ -48,7 +48,7 @@ async def test_a_change_that_the_store_lacks_is_never_passed_nor_is_the_window_c
     await asyncio.sleep(600)
     await pool.put("Busy", "second")
     await asyncio.sleep(8)
-    reached, timeline = await latest(pool, "Stuck"), pool.tables["Stuck"].archive_line
+    reached, timeline = await latest(pool, "Stuck"), pool.tables["Stuck"].archive_timeline
 
     async def hold(verb, name):
         if verb == "create" and timeline in name:

@@ -37,7 +37,7 @@ async def test_a_transaction_of_which_one_table_is_archived_is_in_neither():
         await old.call("TransactWriteItems", TransactItems=puts)
 
     async def hold_bob(verb, name):
-        if verb == "create" and old.tables["Bob"].archive_line in name:
+        if verb == "create" and old.tables["Bob"].archive_timeline in name:
             await asyncio.Event().wait()
 
     await both("whole")
@@ -144,7 +144,7 @@ async def test_a_failed_table_is_taken_up_at_the_same_instant_though_the_source_
     await asyncio.sleep(8)
     pool = ArchivedPool(old.process.object_store)
     begun = await pool.ask(ClientToken="one")
-    [name] = old.names(f"{old.tables['Bob'].archive_line}/slices/")
+    [name] = old.names(f"{old.tables['Bob'].archive_timeline}/slices/")
     content = old.archive.objects.pop(name)
     failed = await pool.restore_all()
     assert (failed["Status"], list(pool.tables)) == ("FAILED", ["Ann"])
