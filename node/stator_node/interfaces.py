@@ -87,6 +87,10 @@ class Caller:
     receipt: Receipt | None = field(default=None, compare=False)
 
 
+# Answers one of the API's operations: it gets the request's members, and gives the answer's JSON.
+ApiOperation = Callable[[dict[str, Any], Caller], bytes | Pending[bytes]]
+
+
 class ScalingCaller(Caller):
     """Auto scaling, which changes units as a client would. No server makes one."""
 

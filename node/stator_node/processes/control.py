@@ -9,7 +9,6 @@ from stator_core.engine.placement.types import Configuration
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import PartitionCalls
 from stator_node.engine.cluster_client.view import ClusterView
-from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.supervisor.pool_problems import of_ended_nodes
 from stator_node.engine.supervisor.requests import SupervisorRequests
 from stator_node.engine.supervisor.supervisor import Supervisor
@@ -21,7 +20,7 @@ from stator_node.engine.transport.tls_files import for_listening
 from stator_node.engine.transport.tls_renewal import Renewal
 from stator_node.engine.usage.delivery import PUSH_DELTAS
 from stator_node.features.operator_api.flags import OperatorSettings
-from stator_node.interfaces import Clock
+from stator_node.interfaces import ApiOperation, Clock
 from stator_node.processes.features import Features
 from stator_node.processes.tracing import trace_partition_calls
 from stator_node.roles.control import ClusterData, ControlRole, table_lifecycle
@@ -38,8 +37,8 @@ class ClusterControl:
     role: ControlRole
     data: ClusterData
     server: FrameServer
-    operations: dict[str, StreamOperation]
-    internal: dict[str, StreamOperation]
+    operations: dict[str, ApiOperation]
+    internal: dict[str, ApiOperation]
 
 
 def cluster_control(

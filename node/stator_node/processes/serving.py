@@ -15,9 +15,8 @@ from typing import TYPE_CHECKING
 
 from stator_node.api.http.clock_endpoint import extra_endpoints
 from stator_node.api.http.request import ExtraEndpoint
-from stator_node.engine.operations.streams import StreamOperation
 from stator_node.health import Health, HealthServer
-from stator_node.interfaces import Clock, Executor, ItemStore
+from stator_node.interfaces import ApiOperation, Clock, Executor, ItemStore
 from stator_node.printing import host_and_port
 from stator_node.processes import process
 from stator_node.processes.client_servers import DRAIN_SECONDS, ClientServers
@@ -32,7 +31,7 @@ if TYPE_CHECKING:
 
 logger = logging.getLogger(__name__)
 
-Operations = Mapping[str, StreamOperation]
+Operations = Mapping[str, ApiOperation]
 MakeRouter = Callable[[GatewayRole], Executor]  # It first lets the features add to the role.
 
 

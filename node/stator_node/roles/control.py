@@ -12,7 +12,6 @@ from stator_core.features.capacity.strict.rules import EASY, STRICT
 from stator_node.engine.commit.group_commit import GroupCommit
 from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.local.streams import LocalStreams
-from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.storage.pool_key import PoolKey, PoolKeyRefused
 from stator_node.engine.storage.volume import Volume
 from stator_node.engine.storage.worker.range_walks import Walker
@@ -21,7 +20,7 @@ from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle, TableWork
 from stator_node.engine.usage.deltas import Sinks, Sources
 from stator_node.engine.usage.meters import Meters
-from stator_node.interfaces import AskRegion, Caller, Clock, ItemStore, RegionListener
+from stator_node.interfaces import ApiOperation, AskRegion, Caller, Clock, ItemStore, RegionListener
 from stator_node.problems import Problems
 from stator_node.roles.archived_records import ArchivedRecords
 from stator_node.roles.deferred import DeferredParts
@@ -127,9 +126,9 @@ class ControlRole(Role):
             self.pool_key = PoolKey(settings.pool_key)
         self.caller = Caller(settings.caller_name, settings.account, settings.region)
         # Those that clients get. A feature may replace one with its own.
-        self.operations: dict[str, StreamOperation] = {**life.operations()}
+        self.operations: dict[str, ApiOperation] = {**life.operations()}
         self.deferred = DeferredParts(self, self.operations)
-        self.internal: dict[str, StreamOperation] = {}  # that only gateways ask
+        self.internal: dict[str, ApiOperation] = {}  # that only gateways ask
         self.requests: dict[int, Callable[[dict[str, Any]], bytes]] = {}  # by OperationCode
         # By kind: the resources of a name, as policies see them.
         self.finders: dict[str, Callable[[str], Iterable[Resource]]] = {}

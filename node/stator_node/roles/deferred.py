@@ -19,8 +19,7 @@ from functools import partial
 from typing import Any, Final
 
 from stator_core.errors import InternalServerError
-from stator_node.engine.operations.streams import StreamOperation
-from stator_node.interfaces import Caller
+from stator_node.interfaces import ApiOperation, Caller
 from stator_node.pending import Pending, Tasks, as_pending, wait
 from stator_node.roles.role import Role
 
@@ -32,7 +31,7 @@ NOT_LOADED: Final = "This operation could not be loaded. See the server's log, a
 class DeferredParts:
     """`operations` are those of the role."""
 
-    def __init__(self, role: Role, operations: dict[str, StreamOperation]) -> None:
+    def __init__(self, role: Role, operations: dict[str, ApiOperation]) -> None:
         self._role, self._operations = role, operations
         self._parts: list[Callable[[], object]] = []
         self._is_deferring = False
@@ -53,7 +52,7 @@ class DeferredParts:
         for name in operations:
             self._operations[name] = self.before(partial(self._attached, name))
 
-    def before(self, operation: StreamOperation) -> StreamOperation:
+    def before(self, operation: ApiOperation) -> ApiOperation:
         """The same operation, which first has all parts attached."""
 
         def answer(body: dict[str, Any], caller: Caller) -> bytes | Pending[bytes]:

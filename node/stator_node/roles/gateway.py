@@ -9,9 +9,8 @@ from typing import TYPE_CHECKING, Final, Protocol
 from stator_core.exposition import Family, one
 from stator_core.model.tables.table import Table
 from stator_node.engine.operations.request_metrics import CountedExecutor
-from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.usage.deltas import Sources
-from stator_node.interfaces import Clock, Executor, RefusalCallback, ignore_refusal
+from stator_node.interfaces import ApiOperation, Clock, Executor, RefusalCallback, ignore_refusal
 from stator_node.problems import Problems
 from stator_node.roles.role import Role
 from stator_node.roles.settings import GatewaySettings, LocalSettings
@@ -90,7 +89,7 @@ class FurtherPorts(Protocol):
 class ControlLink:
     """How a gateway reaches the control role. `remote` is None where that is in this process."""
 
-    operation: Callable[[str], StreamOperation]  # by name, the internal ones too
+    operation: Callable[[str], ApiOperation]  # by name, the internal ones too
     remote: RemoteTables | None = None
     seeks_supervisor: bool = False  # whether `remote` has been told where to look for one
 
@@ -103,7 +102,7 @@ class GatewayRole(Role):
         settings: LocalSettings | GatewaySettings,
         known: KnownTables,
         control: ControlLink,
-        operations: Mapping[str, StreamOperation],
+        operations: Mapping[str, ApiOperation],
         sources: Sources,
         clock: Clock,
         problems: Problems | None = None,

@@ -18,13 +18,13 @@ from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.commit.storage_errors import STORAGE_ERRORS, for_client
 from stator_node.engine.disk_reads.misses import NotInMemory
 from stator_node.engine.operations.items import Answer, ItemOperations
-from stator_node.engine.operations.streams import StreamOperation, StreamOperations
+from stator_node.engine.operations.streams import StreamOperations
 from stator_node.engine.operations.transactions import TransactionOperations
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle
 from stator_node.engine.transactions.deduplication import SINGLE_WRITES, Repeatable, call_of
 from stator_node.engine.transactions.one_process import OneProcess
-from stator_node.interfaces import Caller
+from stator_node.interfaces import ApiOperation, Caller
 from stator_node.pending import after
 
 
@@ -37,13 +37,13 @@ class Router:
         executor: ItemExecutor,
         tables: TableLifecycle,
         streams: StreamOperations,
-        of_control: Mapping[str, StreamOperation] | None = None,
+        of_control: Mapping[str, ApiOperation] | None = None,
     ) -> None:
         self._items = ItemOperations(catalog.serving, executor).by_name()
         self._serving = catalog.serving
         self._executor = executor
         self._engine = engine = OneProcess(executor)
-        self._others: dict[str, StreamOperation] = {
+        self._others: dict[str, ApiOperation] = {
             **tables.operations(),
             **streams.operations(),
             **(of_control or {}),

@@ -40,10 +40,8 @@ from stator_core.requests.streams.get_shard_iterator import Position, latest_pos
 from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.disk_reads.misses import Walk
 from stator_node.engine.operations.items import USUAL_ITEM_BYTES, Answer
-from stator_node.interfaces import Caller, Clock
+from stator_node.interfaces import ApiOperation, Caller, Clock
 from stator_node.pending import Tasks, as_pending, wait
-
-StreamOperation = Callable[[dict[str, Any], Caller], Answer]
 
 
 class StreamSource(Protocol):
@@ -86,7 +84,7 @@ class StreamOperations:
         self._readers = ShardReaders()
         self._numbers = HybridClock()  # numbers each reader by the time at which it began
 
-    def operations(self) -> dict[str, StreamOperation]:
+    def operations(self) -> dict[str, ApiOperation]:
         """The operations by DynamoDB's names."""
         return {
             "ListStreams": self._list_streams,

@@ -12,19 +12,18 @@ from functools import partial
 from typing import Any
 
 from stator_core.errors import ServiceUnavailable
-from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.routing.remote_tables import AGAIN_SECONDS, COMING_SECONDS_MAX
 from stator_node.engine.system_partition.client import StoreAway
-from stator_node.interfaces import Caller
+from stator_node.interfaces import ApiOperation, Caller
 from stator_node.pending import Pending, Tasks, as_pending, wait
 
 
-def waiting_for_store(operations: Mapping[str, StreamOperation]) -> dict[str, StreamOperation]:
+def waiting_for_store(operations: Mapping[str, ApiOperation]) -> dict[str, ApiOperation]:
     """Wrap operations from `Leadership.confirmed`, whose StoreAway always comes in a `Pending`."""
     tasks = Tasks()
 
     def answer(
-        operation: StreamOperation, body: dict[str, Any], caller: Caller
+        operation: ApiOperation, body: dict[str, Any], caller: Caller
     ) -> bytes | Pending[bytes]:
         first = operation(body, caller)
         if isinstance(first, bytes):

@@ -19,12 +19,11 @@ from stator_core.errors import InternalServerError, ResourceNotFoundException, S
 from stator_core.services import IAM
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import refused_error
-from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.tables.describing import READS, TableReading
 from stator_node.engine.tables.lifecycle import OPERATIONS, SETTLING_SECONDS_AFTER
 from stator_node.engine.transport.frame_format import Hello, Status
 from stator_node.engine.transport.links import Address, Answer, Links
-from stator_node.interfaces import Caller
+from stator_node.interfaces import ApiOperation, Caller
 from stator_node.pending import Pending, Tasks, wait
 
 REQUEST_SECONDS_MAX = 8.0
@@ -77,7 +76,7 @@ class RemoteTables:
         is_current = self._epoch >= self._known_epoch()
         return self._supervisor is not None and is_current and self._links.is_up(self._supervisor)
 
-    def operations(self, of_features: Iterable[str] = ()) -> dict[str, StreamOperation]:
+    def operations(self, of_features: Iterable[str] = ()) -> dict[str, ApiOperation]:
         """The operations by DynamoDB's names."""
         names = (*OPERATIONS, *of_features)
         return {name: self.operation(name) for name in names}

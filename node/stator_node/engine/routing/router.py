@@ -37,13 +37,12 @@ from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.operations.items import ParseWrite
 from stator_node.engine.operations.plain import is_plain_get, is_plain_put, put_body
 from stator_node.engine.operations.statements import StatementOperations
-from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.operations.transactions import TransactionOperations
 from stator_node.engine.routing.batches import Batches
 from stator_node.engine.routing.pages import ScanOverPartitions
 from stator_node.engine.transactions.coordinator import Coordinator
 from stator_node.engine.transactions.deduplication import SINGLE_WRITES, Repeatable, call_of
-from stator_node.interfaces import Caller
+from stator_node.interfaces import ApiOperation, Caller
 from stator_node.pending import Pending, Tasks, wait
 
 Body = dict[str, Any]
@@ -60,7 +59,7 @@ class ClusterRouter:
         self,
         view: ClusterView,
         partition_calls: PartitionCalls,
-        others: Mapping[str, StreamOperation],
+        others: Mapping[str, ApiOperation],
     ) -> None:
         """`others` are the operations on tables and streams by name."""
         self._view = view

@@ -27,7 +27,6 @@ from stator_core.errors import DynamoDBError, InternalServerError
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import refusal
 from stator_node.engine.cluster_client.view import ClusterView, NodeView
-from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.supervisor import status as cluster_status
 from stator_node.engine.supervisor.pool_problems import pool_problems
 from stator_node.engine.supervisor.supervisor import Supervisor
@@ -35,7 +34,7 @@ from stator_node.engine.system_partition.client import StoreAway
 from stator_node.engine.system_partition.leadership import Unconfirmed
 from stator_node.engine.transport.frame_format import Hello, Status
 from stator_node.engine.transport.server import Request
-from stator_node.interfaces import Caller, Clock, StorageFailed
+from stator_node.interfaces import ApiOperation, Caller, Clock, StorageFailed
 from stator_node.pending import answer_to
 
 logger = logging.getLogger(__name__)
@@ -60,7 +59,7 @@ class SupervisorRequests:
         view: ClusterView,
         supervisor: Supervisor,
         clock: Clock,
-        tables: Mapping[str, StreamOperation],
+        tables: Mapping[str, ApiOperation],
         account: Callable[[Members], bytes] | None = None,
     ) -> None:
         """`tables` and `account` (`AccountStore.tell`) answer the gateways of other processes."""

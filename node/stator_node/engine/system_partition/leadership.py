@@ -11,8 +11,7 @@ from collections.abc import Callable, Coroutine
 from typing import Any, Final
 
 from stator_core.errors import InternalServerError
-from stator_node.engine.operations.streams import StreamOperation
-from stator_node.interfaces import ItemStore
+from stator_node.interfaces import ApiOperation, ItemStore
 from stator_node.pending import Tasks
 
 LOOK_SECONDS: Final = 0.25
@@ -59,7 +58,7 @@ class Leadership:
     async def minutes_loaded(self) -> None:
         """Wait until the store has CloudWatch's minutes."""
 
-    def confirmed(self, operation: StreamOperation) -> StreamOperation:
+    def confirmed(self, operation: ApiOperation) -> ApiOperation:
         """Wrap an operation so that its answer waits for `confirm`. StoreAway: nothing was done."""
         return operation
 

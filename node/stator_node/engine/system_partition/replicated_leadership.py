@@ -11,10 +11,9 @@ import logging
 from typing import TYPE_CHECKING, Any, Final
 
 from stator_core.errors import DynamoDBError, InternalServerError
-from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.system_partition.client import StoreAway, SystemClient
 from stator_node.engine.system_partition.leadership import LOOK_SECONDS, Leadership, Unconfirmed
-from stator_node.interfaces import Caller, StorageFailed
+from stator_node.interfaces import ApiOperation, Caller, StorageFailed
 from stator_node.pending import Pending, Tasks, as_pending, failed, wait
 
 if TYPE_CHECKING:
@@ -68,7 +67,7 @@ class ReplicatedLeadership(Leadership):
     async def minutes_loaded(self) -> None:
         await self.store.has_minutes.wait()
 
-    def confirmed(self, operation: StreamOperation) -> StreamOperation:
+    def confirmed(self, operation: ApiOperation) -> ApiOperation:
         store = self.store
 
         def answer(body: dict[str, Any], caller: Caller) -> bytes | Pending[bytes]:

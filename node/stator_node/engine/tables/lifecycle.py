@@ -38,12 +38,11 @@ from stator_core.requests.tables import (
     time_to_live,
     update_table,
 )
-from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.tables import no_regions
 from stator_node.engine.tables.catalog import FIRST_IDENTIFIER, Catalog
 from stator_node.engine.tables.describing import READS, TableReading
 from stator_node.engine.tables.stale_counts import StaleCounts
-from stator_node.interfaces import Caller, Clock, StorageFailed
+from stator_node.interfaces import ApiOperation, Caller, Clock, StorageFailed
 from stator_node.pending import Pending, Tasks, as_pending, wait
 
 logger = logging.getLogger(__name__)
@@ -162,7 +161,7 @@ class TableLifecycle:
         self.statistics = work.statistics
         self.storage_failed = work.storage_failed
 
-    def operations(self) -> dict[str, StreamOperation]:
+    def operations(self) -> dict[str, ApiOperation]:
         """The operations by DynamoDB's names."""
 
         return {
@@ -172,9 +171,7 @@ class TableLifecycle:
             "DescribeTable": self._describe,
         }
 
-    def answered_when_done(
-        self, others: Mapping[str, StreamOperation]
-    ) -> dict[str, StreamOperation]:
+    def answered_when_done(self, others: Mapping[str, ApiOperation]) -> dict[str, ApiOperation]:
         """Return the `WITH_WORK` operations, changed to answer only when their work is done.
 
         This serves clients that do not wait for ACTIVE, and is off if there is a delay. The answer
@@ -192,7 +189,7 @@ class TableLifecycle:
                 await asyncio.wait([work], timeout=SETTLING_SECONDS_AFTER)
             return content
 
-        def held(operation: StreamOperation) -> StreamOperation:
+        def held(operation: ApiOperation) -> ApiOperation:
             return lambda body, caller: self._answers.start(
                 held_back(as_pending(operation(body, caller)))
             )

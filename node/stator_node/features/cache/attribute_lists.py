@@ -39,9 +39,8 @@ from stator_core.features.cache.dax.attribute_lists import (
     check_room,
     free_id,
 )
-from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.storage.records import Record, Records
-from stator_node.interfaces import Caller, Clock, StorageFailed
+from stator_node.interfaces import ApiOperation, Caller, Clock, StorageFailed
 from stator_node.pending import Tasks, answer_to
 from stator_node.roles.archived_records import ArchivedRecords, ByName
 from stator_node.scheduler import running_scheduler
@@ -243,7 +242,7 @@ class StoredLists:
 class RememberedLists:
     """A gateway's. `define` is the control role's operation."""
 
-    def __init__(self, define: StreamOperation, monotonic: Callable[[], float]) -> None:
+    def __init__(self, define: ApiOperation, monotonic: Callable[[], float]) -> None:
         self.known = Lists()
         self.unstored = Lists()  # that answers have named
         self._define = define

@@ -10,7 +10,6 @@ from http import HTTPStatus
 import orjson
 
 from stator_core.errors import BackupNotFoundException, DynamoDBError
-from stator_node.engine.operations.streams import StreamOperation
 from stator_node.features.backups.archive.management.archive_manager import ArchiveManager
 from stator_node.features.operator_api.http_messages import (
     Members,
@@ -19,7 +18,7 @@ from stator_node.features.operator_api.http_messages import (
     check_members,
     refusing,
 )
-from stator_node.interfaces import Caller
+from stator_node.interfaces import ApiOperation, Caller
 from stator_node.pending import Pending, answer_to
 
 
@@ -27,7 +26,7 @@ from stator_node.pending import Pending, answer_to
 class OperatorBackups:
     """`operations`: those of `jobs/service.py`. `archive_manager` None: the pool has no archive."""
 
-    operations: Mapping[str, StreamOperation]
+    operations: Mapping[str, ApiOperation]
     archive_manager: ArchiveManager | None
     caller: Caller
 

@@ -31,12 +31,11 @@ from stator_core.errors import (
 from stator_core.features.operator_api.specs import desired_table, settings
 from stator_core.limits import CONTROL_PLANE_OPERATIONS_MAX
 from stator_core.model.tables.status import IN_USE
-from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.storage.records import Records
 from stator_node.engine.tables.lifecycle import CHANGES, Change, TableLifecycle
 from stator_node.features.operator_api.creations import KIND, Creations
 from stator_node.features.operator_api.http_messages import Members
-from stator_node.interfaces import Caller, ItemStore, StorageFailed
+from stator_node.interfaces import ApiOperation, Caller, ItemStore, StorageFailed
 from stator_node.pending import Pending
 
 logger = logging.getLogger(__name__)
@@ -93,7 +92,7 @@ class ChangeRequests:
         self._asks: dict[str, ChangeRequest] = {}
         self._more = asyncio.Event()
 
-    def operations(self) -> dict[str, StreamOperation]:
+    def operations(self) -> dict[str, ApiOperation]:
         """The table operations by name; those that change tables wait where they must."""
         return {**self._operations, **{name: partial(self._ask, name) for name in CHANGES}}
 

@@ -33,13 +33,12 @@ from stator_core.features.operator_api.specs.desired_table import DesiredTable
 from stator_core.features.operator_api.specs.table_steps import Step, Waiting
 from stator_core.model.formats import log_format
 from stator_core.model.tables.table import Table
-from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle
 from stator_node.features.capacity.scaling.objects import ObjectScaling
 from stator_node.features.operator_api.change_requests import ChangeRequests
 from stator_node.features.operator_api.http_messages import Members, Refused, malformed
-from stator_node.interfaces import Caller, Clock, ItemStore, StorageFailed
+from stator_node.interfaces import ApiOperation, Caller, Clock, ItemStore, StorageFailed
 from stator_node.pending import Pending, as_pending
 
 logger = logging.getLogger(__name__)
@@ -87,7 +86,7 @@ class TableSpecs:
         clock: Clock,
         caller: Caller,
         asks: ChangeRequests,
-        backups: Mapping[str, StreamOperation] | None = None,
+        backups: Mapping[str, ApiOperation] | None = None,
     ) -> None:
         """Read what is on record. Raises log_format.LogDamaged.
 
@@ -95,7 +94,7 @@ class TableSpecs:
         """
         self._store = store
         self._catalog = catalog
-        self._operations: dict[str, StreamOperation] = {**tables.operations(), **(backups or {})}
+        self._operations: dict[str, ApiOperation] = {**tables.operations(), **(backups or {})}
         self._unanswered: dict[str, tuple[Step, Pending[bytes]]] = {}
         self._clock = clock
         self._caller = caller

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from stator_core.features.access.authorization.required import Readers
     from stator_core.model.tables.table import Table
     from stator_node.engine.cluster_client.partition_call import PartitionCalls
-    from stator_node.engine.operations.streams import StreamOperation
+    from stator_node.interfaces import ApiOperation
     from stator_node.roles.control import ClusterData, ControlRole, LocalData
     from stator_node.roles.gateway import GatewayRole
     from stator_node.roles.storage import StorageRole
@@ -34,8 +34,8 @@ OLDER_NODES: Final = "A vector index can be made once all storage nodes run this
 
 
 class Vectors(Feature):
-    _search: StreamOperation  # of `local_control`
-    _local: StreamOperation  # what `_search` asks, once it is attached
+    _search: ApiOperation  # of `local_control`
+    _local: ApiOperation  # what `_search` asks, once it is attached
 
     def __init__(self) -> None:
         self._memory: int | None = None  # `--memory`

@@ -40,10 +40,9 @@ from stator_core.features.access.accounts.entities import (
 )
 from stator_core.features.access.accounts.references import References
 from stator_core.features.access.accounts.rules import refused
-from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.storage.records import Record, Records
 from stator_node.features.access.accounts.account_cache import AccountCache, Use
-from stator_node.interfaces import Caller, Clock, ItemStore, StorageFailed
+from stator_node.interfaces import ApiOperation, Caller, Clock, ItemStore, StorageFailed
 from stator_node.roles.archived_records import ArchivedRecords, ByName
 
 logger = logging.getLogger(__name__)
@@ -130,7 +129,7 @@ class AccountStore:
         self._bytes = _size({name: self._records[name] for name in self._made})
         self._publish()
 
-    def operations(self) -> dict[str, StreamOperation]:
+    def operations(self) -> dict[str, ApiOperation]:
         return {name: partial(self._answer, name.partition(":")[2]) for name in OPERATIONS}
 
     def tell(self, asked: Members) -> bytes:

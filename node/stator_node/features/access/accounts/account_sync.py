@@ -27,12 +27,11 @@ from stator_core.features.access.accounts.account import Account
 from stator_core.features.access.accounts.actions import CHANGES
 from stator_core.features.access.accounts.entities import entity_of
 from stator_node.engine.cluster_client.operation_codes import OperationCode
-from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.links import Answer
 from stator_node.features.access.accounts.account_cache import AccountCache
 from stator_node.features.access.accounts.replica_account import ReplicaAccount
-from stator_node.interfaces import Caller, Clock
+from stator_node.interfaces import ApiOperation, Caller, Clock
 from stator_node.pending import Tasks, answer_to, wait_until_set
 
 logger = logging.getLogger(__name__)
@@ -80,7 +79,7 @@ class AccountSync:
         """Wait a moment for the first snapshot: a gateway starts without its supervisor too."""
         await wait_until_set(self._has_received, FIRST_SECONDS_MAX)
 
-    def following(self, operations: Mapping[str, StreamOperation]) -> dict[str, StreamOperation]:
+    def following(self, operations: Mapping[str, ApiOperation]) -> dict[str, ApiOperation]:
         """The same operations; a change of the account holds here when it is answered."""
 
         async def change(name: str, body: dict[str, Any], caller: Caller) -> bytes:
@@ -88,7 +87,7 @@ class AccountSync:
             await self.fetch()
             return answer
 
-        def followed(name: str) -> StreamOperation:
+        def followed(name: str) -> ApiOperation:
             return lambda body, caller: self._tasks.start(change(name, body, caller))
 
         return {**operations, **{name: followed(name) for name in operations if name in CHANGES}}

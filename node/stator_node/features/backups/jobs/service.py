@@ -20,7 +20,6 @@ from stator_core.model.tables.status import is_of_rehearsal
 from stator_node.engine.commit.storage_errors import for_client
 from stator_node.engine.ingestion.file_sinks import FileSink
 from stator_node.engine.object_store.bucket import Store, StoreFailed
-from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.storage.worker.range_walks import Walker
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle
@@ -36,6 +35,7 @@ from stator_node.features.backups.jobs.task_requests import reader_of, works
 from stator_node.features.backups.jobs.tasks import TaskContext, TaskRunner, Work
 from stator_node.features.backups.jobs.workers import Workers
 from stator_node.interfaces import (
+    ApiOperation,
     AskRegion,
     Caller,
     Clock,
@@ -64,7 +64,7 @@ class BackupService:
         archive_manager: ArchiveManager | None,
         store: Store | None,
         clock: Clock,
-        scan: StreamOperation,
+        scan: ApiOperation,
         scratch: Path | None = None,
         reserve_bytes: Callable[[], int] = int,
         *,
@@ -176,7 +176,7 @@ class BackupService:
 
         return receive
 
-    def operations(self) -> dict[str, StreamOperation]:
+    def operations(self) -> dict[str, ApiOperation]:
         return {name: partial(self._start, name) for name in self._operations}
 
     def billed_amounts(self, since: float) -> Mapping[str, Mapping[str, int]]:

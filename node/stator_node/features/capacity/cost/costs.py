@@ -26,12 +26,11 @@ from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.description import TableStatistics
 from stator_core.model.tables.table import Table
 from stator_node.engine.commit.storage_errors import for_client
-from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.usage.deltas import ROUND_SECONDS, MinuteHistory
 from stator_node.features.capacity.cost import price_file
 from stator_node.features.capacity.cost.watched import WATCHED
-from stator_node.interfaces import Caller, Clock, StorageFailed
+from stator_node.interfaces import ApiOperation, Caller, Clock, StorageFailed
 from stator_node.pending import Pending, Tasks
 from stator_node.roles.control import StorageNodes
 from stator_node.scheduler import running_scheduler
@@ -75,7 +74,7 @@ class Costs:
         self._worked = 0.0  # seconds
         self._metrics: list[tuple[Labels, float]] = []
 
-    def operations(self) -> dict[str, StreamOperation]:
+    def operations(self) -> dict[str, ApiOperation]:
         return {"StatorEstimateCost": self._start}
 
     def families(self) -> Iterable[Family]:

@@ -19,12 +19,11 @@ from stator_core.features.capacity.scaling.targets import Members, Target
 from stator_core.model.tables.status import check_changeable
 from stator_core.services import SCALING, ServiceError, named
 from stator_node.engine.commit.storage_errors import for_client
-from stator_node.engine.operations.streams import StreamOperation
 from stator_node.features.capacity.scaling.target_store import TargetStore
-from stator_node.interfaces import Caller, StorageFailed
+from stator_node.interfaces import ApiOperation, Caller, StorageFailed
 
 
-def operations(target_store: TargetStore) -> dict[str, StreamOperation]:
+def operations(target_store: TargetStore) -> dict[str, ApiOperation]:
     """By the names that an executor knows."""
     found: dict[str, Callable[[Members, Caller], Members]] = {
         "DescribeTableReplicaAutoScaling": partial(_describe_replicas, target_store),

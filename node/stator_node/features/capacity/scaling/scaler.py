@@ -18,10 +18,9 @@ from stator_core.features.capacity.scaling.targets import Change, Given, Key, Me
 from stator_core.features.capacity.scaling.tracking import MINUTE, Reading, Watch
 from stator_core.model import samples
 from stator_core.model.tables.table import Table, Throughput
-from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.usage.deltas import MinuteHistory
 from stator_node.features.capacity.scaling.target_store import TargetStore
-from stator_node.interfaces import ScalingCaller, StorageFailed
+from stator_node.interfaces import ApiOperation, ScalingCaller, StorageFailed
 from stator_node.movable_clock import MovableClock
 from stator_node.pending import Tasks, answer_to, rest
 from stator_node.scheduler import running_scheduler
@@ -49,7 +48,7 @@ class Scaler:
         self,
         target_store: TargetStore,
         past: MinuteHistory,
-        tables: Callable[[], Mapping[str, StreamOperation]],
+        tables: Callable[[], Mapping[str, ApiOperation]],
     ) -> None:
         """`tables` gives the table operations as clients reach them."""
         self.seen: dict[Key, Seen] = {}

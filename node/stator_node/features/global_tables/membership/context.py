@@ -18,13 +18,12 @@ from stator_core.model.tables.replication import Peer
 from stator_core.model.tables.status import not_found
 from stator_core.model.tables.table import Table
 from stator_node.engine.commit.storage_errors import for_client
-from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle
 from stator_node.features.global_tables.links.calls import RegionUnreachable
 from stator_node.features.global_tables.replication.progress import LinkState, ReplicationInterface
 from stator_node.features.global_tables.replication.region_log_client import RegionLogState
-from stator_node.interfaces import Caller, Clock, StorageFailed
+from stator_node.interfaces import ApiOperation, Caller, Clock, StorageFailed
 from stator_node.pending import answer_to
 
 logger = logging.getLogger(__name__)
@@ -93,7 +92,7 @@ class RegionsContext:
         self.replicating = replicating
         self.clock = clock
         self.caller = Caller("regions", lifecycle.account, region)
-        self.operations: Mapping[str, StreamOperation] = lifecycle.operations()
+        self.operations: Mapping[str, ApiOperation] = lifecycle.operations()
         self.contacts: dict[str, Contact] = {}
         self.links: dict[str, Link] = defaultdict(Link)  # by the member's key
         self.failures: dict[str, Problem] = {}  # why a table did not become strong, by TableId

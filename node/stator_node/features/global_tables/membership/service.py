@@ -16,7 +16,6 @@ from stator_core.errors import DynamoDBError, ValidationException
 from stator_core.exposition import Family
 from stator_core.model.samples import Sample, series, value
 from stator_core.requests.tables import update_table
-from stator_node.engine.operations.streams import StreamOperation
 from stator_node.features.global_tables.membership.context import (
     UNREADABLE,
     Contact,
@@ -32,7 +31,7 @@ from stator_node.features.global_tables.membership.replica_changes import Replic
 from stator_node.features.global_tables.membership.specs import GlobalTableSpecs
 from stator_node.features.global_tables.membership.stator_operations import StatorOperations
 from stator_node.features.global_tables.membership.strong_changes import StrongChanges
-from stator_node.interfaces import Caller, RegionListener
+from stator_node.interfaces import ApiOperation, Caller, RegionListener
 from stator_node.pending import Pending, Tasks, rest
 
 LOOK_SECONDS = 1.0
@@ -56,7 +55,7 @@ class GlobalTables:
         self._reported_minute = 0
         context.life.amend, context.life.follower = self._changes.amended, context.caller
 
-    def change_by(self, operations: Mapping[str, StreamOperation]) -> None:
+    def change_by(self, operations: Mapping[str, ApiOperation]) -> None:
         """Tables are changed through these, in place of those of `TableLifecycle`."""
         self._context.operations = operations
 
@@ -64,7 +63,7 @@ class GlobalTables:
         """Whether a `GlobalTable` object lists this table's Regions."""
         return bool(self._specs.regions(name)) or name in self._strong.specs
 
-    def operations(self) -> dict[str, StreamOperation]:
+    def operations(self) -> dict[str, ApiOperation]:
         """They replace others of the same names."""
         started = {name: partial(self._start, each) for name, each in self._operations.items()}
         return {**started, "UpdateTable": self._update_table}

@@ -17,13 +17,12 @@ from stator_core.features.monitoring.cloudwatch import metric_operations
 from stator_core.features.monitoring.cloudwatch.computing import Work
 from stator_core.features.monitoring.cloudwatch.members import Members
 from stator_core.services import MONITORING, ServiceError
-from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.storage.records import Records
 from stator_node.engine.usage.deltas import ROUND_SECONDS
 from stator_node.features.monitoring.cloudwatch.alarms import KIND, Alarms
 from stator_node.features.monitoring.cloudwatch.reading import done
 from stator_node.features.monitoring.usage.history import History
-from stator_node.interfaces import Caller, Clock, ItemStore, StorageFailed
+from stator_node.interfaces import ApiOperation, Caller, Clock, ItemStore, StorageFailed
 from stator_node.pending import Pending, Tasks
 
 READING_MAX: Final = 2
@@ -50,7 +49,7 @@ class Monitoring:
         self._turns = asyncio.Semaphore(READING_MAX)
         self._readers = 0
 
-    def operations(self) -> dict[str, StreamOperation]:
+    def operations(self) -> dict[str, ApiOperation]:
         alarms = self.alarms
         reading: dict[str, Reading] = {
             "GetMetricData": partial(self._compute, metric_operations.get_metric_data),
@@ -69,7 +68,7 @@ class Monitoring:
             "UntagResource": alarms.untag,
             "ListTagsForResource": alarms.list_tags,
         }
-        operations: dict[str, StreamOperation] = {
+        operations: dict[str, ApiOperation] = {
             **{name: partial(self._start, each) for name, each in reading.items()},
             **{name: partial(_answer, each) for name, each in at_once.items()},
         }

@@ -16,9 +16,8 @@ from stator_core.exposition import Family, Labels
 from stator_core.features.monitoring.insights import hot_keys, key_counter
 from stator_core.features.monitoring.insights.history import History
 from stator_core.features.monitoring.insights.key_counter import Subject, subjects_of
-from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.tables.catalog import Catalog
-from stator_node.interfaces import Caller, Clock
+from stator_node.interfaces import ApiOperation, Caller, Clock
 from stator_node.pending import Pending, Tasks
 from stator_node.scheduler import running_scheduler
 
@@ -50,7 +49,7 @@ class HotKeys:
         found = (it for table in self._catalog.selected(table_name) for it in subjects_of(table))
         return sorted(found, key=lambda each: each.name)
 
-    def operations(self) -> dict[str, StreamOperation]:
+    def operations(self) -> dict[str, ApiOperation]:
         return {"StatorListHotKeys": self._start}
 
     def families(self) -> Iterable[Family]:

@@ -21,10 +21,9 @@ from stator_core.features.monitoring.insights.report import Asked, Report
 from stator_core.features.monitoring.insights.rule_requests import DISABLED, ENABLED
 from stator_core.features.monitoring.insights.rules import Rule
 from stator_core.services import MONITORING
-from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.storage.records import Record, Records
 from stator_node.features.monitoring.insights.hot_keys import HotKeys
-from stator_node.interfaces import Caller
+from stator_node.interfaces import ApiOperation, Caller
 from stator_node.pending import Pending, Tasks
 from stator_node.scheduler import running_scheduler
 
@@ -37,8 +36,8 @@ class InsightRules:
         self._hot = hot
         self._tasks = Tasks()
 
-    def operations(self) -> dict[str, StreamOperation]:
-        operations: dict[str, StreamOperation] = {
+    def operations(self) -> dict[str, ApiOperation]:
+        operations: dict[str, ApiOperation] = {
             "PutInsightRule": self._put,
             "DescribeInsightRules": self._describe,
             "GetInsightRuleReport": self._start_report,

@@ -12,10 +12,9 @@ import orjson
 
 from stator_core.model.tables.table import Insight
 from stator_core.requests.tables import contributor_insights
-from stator_node.engine.operations.streams import StreamOperation
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.engine.tables.lifecycle import TableLifecycle
-from stator_node.interfaces import Caller, Clock
+from stator_node.interfaces import ApiOperation, Caller, Clock
 from stator_node.roles.control import StorageNodes
 
 FOLLOWERS_SECONDS: Final = 5.0  # They answer eventual reads, but one may be away.
@@ -30,7 +29,7 @@ class InsightSettings:
         self._view = view
         self._clock = clock
 
-    def operations(self) -> dict[str, StreamOperation]:
+    def operations(self) -> dict[str, ApiOperation]:
         return {
             "DescribeContributorInsights": self._describe,
             "ListContributorInsights": self._list,

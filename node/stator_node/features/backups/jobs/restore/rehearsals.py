@@ -28,14 +28,13 @@ from stator_core.model.tables.table import Table
 from stator_core.requests.members.shapes import check
 from stator_core.requests.tables.members import read_table_name
 from stator_node.engine.operations.items import OwnScan
-from stator_node.engine.operations.streams import StreamOperation
 from stator_node.features.backups.jobs.context import BackupContext, Members, Operation
 from stator_node.features.backups.jobs.facts import REHEARSAL, RehearsalFacts, RehearsalJob
 from stator_node.features.backups.jobs.jobs import FOR_TURN, with_retries
 from stator_node.features.backups.jobs.restore.comparison import Comparison, ComparisonCounts, Items
 from stator_node.features.backups.jobs.restore.restores import Restores, copied
 from stator_node.features.backups.jobs.stator_operations import OTHER_REQUEST, SHAPE, token_of
-from stator_node.interfaces import Caller
+from stator_node.interfaces import ApiOperation, Caller
 from stator_node.pending import answer_to
 
 logger = logging.getLogger(__name__)
@@ -46,7 +45,7 @@ PAGE_ITEMS = 1_000
 
 
 class Rehearsals:
-    def __init__(self, context: BackupContext, restores: Restores, scan: StreamOperation) -> None:
+    def __init__(self, context: BackupContext, restores: Restores, scan: ApiOperation) -> None:
         self._context = context
         self._archive_manager = context.archive_manager
         self._restores = restores
