@@ -63,6 +63,11 @@ def encode(key: bytes, payload: bytes, size: int, timestamp: int, origin_region:
     return xxh3_64_digest(key + checked) + checked
 
 
+def encode_record(key: bytes, payload: bytes) -> bytes:
+    """The stored form of JSON that is no item, such as a descriptor. `payload_of` reads it."""
+    return encode(key, payload, len(payload), 0)
+
+
 def payload_of(key: bytes, stored: bytes) -> bytes:
     """The JSON of a stored item. Raises Damaged."""
     if xxh3_64_digest(key + stored[_CHECKSUM_BYTES:]) != stored[:_CHECKSUM_BYTES]:

@@ -408,7 +408,7 @@ def feed_operation(feed: Feed) -> Operation:
             **({"followers": list(map(asdict, feed.cursors))} if feed.cursors else {}),
         }
     )
-    return "meta", key, item_format.encode(key, payload, len(payload), 0)
+    return "meta", key, item_format.encode_record(key, payload)
 
 
 def _key(feed: Feed) -> bytes:

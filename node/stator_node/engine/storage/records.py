@@ -79,4 +79,4 @@ class Records(Mapping[str, Record]):
         if record is None:
             return "meta", key, None
         payload = orjson.dumps({"version": self._version, "record": record})
-        return "meta", key, item_format.encode(key, payload, len(payload), 0)
+        return "meta", key, item_format.encode_record(key, payload)

@@ -216,7 +216,7 @@ class Catalog:
 
 def _stored(key: bytes, descriptor: Table) -> Operation:
     payload = orjson.dumps(table.to_json(descriptor))
-    return "meta", key, item_format.encode(key, payload, len(payload), 0)
+    return "meta", key, item_format.encode_record(key, payload)
 
 
 def _deleted_key(descriptor: Table) -> bytes:

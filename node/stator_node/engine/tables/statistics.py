@@ -186,7 +186,7 @@ class TableCounter:
 
     def _keep(self, table: Table, counted: _Counted) -> None:
         key, payload = _key(table), orjson.dumps(list(counted.walks.items()), default=list)
-        stored = item_format.encode(key, payload, len(payload), 0)
+        stored = item_format.encode_record(key, payload)
         self._store.write([("meta", key, stored)], sync=False)
 
     def _kept(self, table: Table) -> dict[int, Walk]:

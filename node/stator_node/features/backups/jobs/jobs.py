@@ -171,7 +171,7 @@ class Jobs:
     def save(self, job: AnyJob) -> None:
         """Raises StorageFailed."""
         payload = orjson.dumps({"version": VERSION, "job": job})
-        stored = item_format.encode(_key(job), payload, len(payload), 0)
+        stored = item_format.encode_record(_key(job), payload)
         self._write([(_key(job), stored)], sync=True)
         key, facts = _key(job), hash(orjson.dumps(job.facts))
         if self._saved.pop(key, None) != facts or job.ended is not None:
@@ -182,7 +182,7 @@ class Jobs:
     def save_part(self, job: AnyJob, name: str, part: object) -> None:
         """Store a part of a job. It is durable after the next `save`. Raises StorageFailed."""
         key, payload = _parts_of(job) + name.encode(), orjson.dumps(part)
-        self._write([(key, item_format.encode(key, payload, len(payload), 0))], sync=False)
+        self._write([(key, item_format.encode_record(key, payload))], sync=False)
 
     def part(self, job: AnyJob, name: str) -> Any:
         """Raises StorageFailed, Damaged."""

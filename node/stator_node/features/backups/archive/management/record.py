@@ -134,7 +134,7 @@ class ArchiveRecord:
         key, value = prefix + name.encode(), None
         if members is not None:
             payload = orjson.dumps({"version": VERSION, **members}, default=list)
-            value = item_format.encode(key, payload, len(payload), 0)
+            value = item_format.encode_record(key, payload)
         self._store.write([("meta", key, value)], sync=True)
 
 

@@ -205,7 +205,7 @@ class BundleWriter:
 
     async def _move_to(self, position: Position) -> None:
         payload = orjson.dumps({"version": VERSION, **position._asdict()})
-        await self._save(("meta", KEY, item_format.encode(KEY, payload, len(payload), 0)))
+        await self._save(("meta", KEY, item_format.encode_record(KEY, payload)))
         self._position = position
 
 
