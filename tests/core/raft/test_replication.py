@@ -50,6 +50,14 @@ def test_commits_and_reads_need_a_quorum_of_both_sets(peers, is_enough):
     assert it.tick(100)[0].read_context == (NO_CONTEXT if is_enough else context)
 
 
+def test_a_late_answer_confirms_no_read_that_began_after_its_heartbeat():
+    it = leading()
+    first = it.do("read_index", "first")[0].read_context
+    it.do("read_index", "second")  # By now another leader may have answered writes.
+    it.hear(HeartbeatResponse(2, 1, 2, 5, first))
+    assert it.reads == [ReadState("first", 2)]
+
+
 def test_an_acknowledgement_of_what_was_never_sent_is_refused():
     with pytest.raises(MessageRefused):
         leading().acknowledge(2, index=3)

@@ -363,3 +363,16 @@ def test_a_read_of_an_item_without_a_lock_reads_no_record():
     it.commit.applied_record = read.append
     it.steps.read(messages.keys_body([it.key]))
     assert read == []
+
+
+def test_an_absent_item_has_another_version_wherever_deletions_may_have_gone_uncounted():
+    def version(partition_id=1, range_epoch=1, term=1, deletions=0):
+        it = Replica()
+        it.partition_id, it.raft = partition_id, SimpleNamespace(term=term)
+        it.state.descriptor = SimpleNamespace(range_epoch=range_epoch)
+        it.commit.deletions_near = lambda _: deletions
+        return it.steps.read(messages.keys_body([it.key]))
+
+    assert version() == version()
+    for changed in ("partition_id", "range_epoch", "term", "deletions"):
+        assert version(**{changed: 2}) != version()

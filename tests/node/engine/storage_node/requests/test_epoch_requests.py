@@ -56,12 +56,13 @@ def test_an_earlier_epoch_and_none_are_refused_at_once_and_after_a_restart():
 
 def test_an_epoch_is_reported_only_once_it_is_durable():
     host = Host()
-    host.obeys(3)
-    assert host.epochs.report()["epoch"] == 0
+    for before, epoch in ((0, 3), (3, 4)):
+        host.obeys(epoch)
+        assert host.epochs.report()["epoch"] == before
 
-    host.make_durable()
+        host.make_durable()
 
-    assert host.epochs.report()["epoch"] == 3
+        assert host.epochs.report()["epoch"] == epoch
 
 
 def test_a_promise_is_answered_only_once_it_is_durable_and_holds_after_a_restart():

@@ -1,6 +1,7 @@
 """A step of a merge or a description that does not fit is refused before it enters the log."""
 
 import asyncio
+from dataclasses import astuple
 
 import pytest
 
@@ -39,6 +40,17 @@ async def test_only_a_whole_neighbour_that_is_frozen_for_it_is_taken_over(pod):
 
     assert status(pod.get(HIGH, 2)) is Status.REDIRECT
     assert status(pod.get(HIGH, 1)) is Status.RESULT
+
+
+@on_lone_pod
+async def test_a_partition_freezes_only_with_the_range_and_members_that_were_planned_for(pod):
+    await pod.split()
+    of_range, of_members = astuple(pod.partitions[2].state.descriptor.epochs)
+
+    for epochs in ([of_range - 1, of_members], [of_range, of_members - 1]):
+        assert is_refused(pod, OperationCode.FREEZE, left_of(pod) | {"epochs": epochs}, 2)
+    planned = left_of(pod) | {"epochs": [of_range, of_members]}
+    assert not is_refused(pod, OperationCode.FREEZE, planned, 2)
 
 
 @on_lone_pod
