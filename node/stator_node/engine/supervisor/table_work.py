@@ -93,8 +93,8 @@ class ClusterTableWork:
 
         await _until(lambda: index.identifier in ready or not is_wanted())
         await change(table_status.index_backfilling)
-        has_filled = self._supervisor.descriptions.has_filled
-        await _until(lambda: has_filled(table, index) or not is_wanted())
+        descriptions = self._supervisor.descriptions
+        await _until(lambda: descriptions.has_filled(table, index) or not is_wanted())
         await change(table_status.index_active)
 
     async def _change(self, name: str, change: Callable[[Table], Table | None]) -> None:
