@@ -9,6 +9,7 @@ from stator_core.model.formats.entry_format import EntryKind
 from stator_core.raft.messages import RequestVoteResponse, TimeoutNow
 from stator_core.raft.refusals import NotLeader
 from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.proposing import PROPOSED_MAX
 from stator_node.engine.storage.log_store import read_replica
 from stator_node.engine.transport.frame_format import Status
@@ -157,3 +158,30 @@ async def test_a_leader_takes_no_write_between_its_election_and_its_first_ready(
     await settled()
     pod.receive(RequestVoteResponse(2, 1, 4, True))
     assert pod.hosted.raft.leads and not pod.hosted.may_write
+
+
+@on_lone_pod
+async def test_a_replica_may_not_propose_in_the_turn_in_which_it_is_elected(pod, monkeypatch):
+    step, may_propose = HostedReplica.step, []
+
+    def watched(hosted, message):
+        step(hosted, message)
+        if isinstance(message, RequestVoteResponse) and hosted.raft.leads:
+            may_propose.append(hosted.may_propose)
+
+    pod.depose()
+    await settled()
+    monkeypatch.setattr(HostedReplica, "step", watched)
+    await asyncio.sleep(3)
+    assert may_propose == [False] and pod.hosted.may_propose
+
+
+@on_lone_pod
+async def test_the_leaders_own_sync_lets_a_write_be_answered_without_a_timer(pod, monkeypatch):
+    monkeypatch.setattr(HostedReplica, "deadline", lambda _: None)
+    pod.hold_syncs()
+    write = pod.put()
+    await asyncio.sleep(0.1)
+    assert not write.done
+    await pod.release_syncs()
+    assert status(write) is Status.RESULT

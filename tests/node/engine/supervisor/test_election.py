@@ -26,7 +26,7 @@ from stator_node.engine.supervisor.old_record import NotYet, RecordRefused
 from stator_node.engine.system_partition import folder_copy
 from stator_node.engine.system_partition.client import StoreAway
 from stator_node.engine.system_partition.epochs import STEERED_SECONDS, SupervisorLinks, with_epoch
-from stator_node.engine.system_partition.folder_copy import FolderState
+from stator_node.engine.system_partition.folder_copy import FolderCopy, FolderState
 from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import Links
 from stator_node.interfaces import StorageFailed
@@ -498,3 +498,12 @@ async def test_a_silent_member_is_waited_for_no_longer_than_the_patience(upgrade
     monkeypatch.setattr(Election, "_waited", lambda _: PATIENCE_SECONDS)
     upgraded.silent = "c"
     assert (await asyncio.wait_for(upgraded.begin(), 1)).epoch == 0
+
+
+@in_virtual_time
+async def test_a_key_that_is_refused_after_the_claim_is_no_fault_of_the_disk(led, monkeypatch):
+    monkeypatch.setattr(FolderCopy, "load", refusing(PoolKeyRefused("another key")))
+    led.system.is_free, health = True, Health()
+    led.begin(fitness=health)
+    await asyncio.sleep(0.2)
+    assert "release" in led.system.asked and "failed" not in health.told

@@ -155,3 +155,18 @@ async def test_nothing_is_sent_after_the_stop(is_away):
     system.asked.clear()
     await asyncio.sleep(2)
     assert system.asked == []
+
+
+@in_virtual_time
+async def test_the_lease_is_not_renewed_while_its_release_waits_for_an_answer():
+    system, leadership = await leading()
+    lease = system.lease
+
+    async def slow_release(*arguments, releases=False, **more):
+        answer = await lease(*arguments, releases=releases, **more)
+        await asyncio.sleep(1.5 if releases else 0)
+        return answer
+
+    system.lease = slow_release
+    await leadership.stop()
+    assert system.asked[-1] == "release"
