@@ -14,8 +14,14 @@ from stator_operator.resources.storage_pool import Pool
 
 OPERATOR_LABELS = {naming.NAME_LABEL: "stator", naming.COMPONENT_LABEL: "operator"}
 NAMESPACE_LABEL = "kubernetes.io/metadata.name"
+
+
+def tcp_port(port: int) -> Object:
+    return {"protocol": "TCP", "port": port}
+
+
 # Everybody may ask for metrics. What changes anything on that port is answered to the pod alone.
-METRICS_RULE = {"ports": [{"protocol": "TCP", "port": HEALTH_PORT}]}
+METRICS_RULE = {"ports": [tcp_port(HEALTH_PORT)]}
 
 
 def storage_policy(pool: Pool) -> Object:
@@ -47,10 +53,6 @@ def from_operator(pool: Pool, port: int) -> Object:
         "podSelector": {"matchLabels": OPERATOR_LABELS},
     }
     return {"from": [heard], "ports": [tcp_port(port)]}
-
-
-def tcp_port(port: int) -> Object:
-    return {"protocol": "TCP", "port": port}
 
 
 def policy(pool: Pool, name: str, component: str, *ingress: Object) -> Object:

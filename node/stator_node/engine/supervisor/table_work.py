@@ -131,8 +131,8 @@ class ClusterTableWork:
             await asyncio.sleep(LOOK_SECONDS)
 
     async def _tell_leaders(self, table: Table) -> None:
-        describe = self._supervisor.descriptions.describe
-        while not await describe(table):  # noqa: ASYNC110  # Each try sends it anew.
+        descriptions = self._supervisor.descriptions
+        while not await descriptions.describe(table):  # noqa: ASYNC110  # Each try sends it anew.
             await asyncio.sleep(LOOK_SECONDS)
 
     def statistics(self, table: Table) -> TableStatistics:
