@@ -26,6 +26,7 @@ from cluster.frames import FramePeer, OperationCode, Status
 from cluster.zones import ZONES
 from released import answers, features, migrations, releases, stores, story, surface, workloads
 from released.deployments import DEPLOYMENTS, OneProcess, Pool, Replicated
+from released.known_faults import stuck_partition
 from stator_node.processes import cluster_file
 
 # Its ports lie below those that tests and kernels give out.
@@ -183,6 +184,13 @@ def record_migrations(release, target):
         _pack(Path(scratch), migrations.write_folders(made, release), [made.data], target)
 
 
+def record_stuck_partition(release, target):
+    then, zones = time.time() - story.YEAR / 12, DEPLOYMENTS["three-zones"]
+    with tempfile.TemporaryDirectory() as scratch, zones(Path(scratch), then) as made:
+        found = stuck_partition.write_folders(made, release)
+        _pack(Path(scratch), found, stores.under(made.data), target)
+
+
 def _pack(scratch, found, paths, target):
     (scratch / "expected.json").write_text(json.dumps(found, indent=1))
     with tarfile.open(target, "w:gz") as packed:
@@ -207,6 +215,9 @@ def main(release):
                 record_workloads(release, name, target)
         if not (target := folder / "migrations.tar.gz").exists():
             record_migrations(release, target)
+    target = folder / "stuck-partition.tar.gz"
+    if release == stuck_partition.RELEASE and not target.exists():
+        record_stuck_partition(release, target)
     if not (target := folder / "surface.json").exists():
         lines = (f"{json.dumps(k)}: {json.dumps(v)}" for k, v in surface.of(release).items())
         target.write_text("{\n" + ",\n".join(lines) + "\n}\n")
