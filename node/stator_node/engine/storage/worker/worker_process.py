@@ -180,12 +180,14 @@ class _CoreShare:
 
 
 def _end_before(node_pid: int) -> None:
-    """Have the kernel kill this process when the node ends, and first when memory runs out."""
+    """Have the kernel kill this process when the node ends.
+
+    The worker keeps its node's `oom_score_adj`. Under cgroup v2, Kubernetes has the OOM killer end
+    all processes of a container together, so a higher score would make the node the first victim.
+    """
     if sys.platform == "linux":
         import ctypes  # A Python that lacks it must still run the node.
 
         ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)
-        with contextlib.suppress(OSError):
-            Path("/proc/self/oom_score_adj").write_text("1000")
     if os.getppid() != node_pid:
         os._exit(0)

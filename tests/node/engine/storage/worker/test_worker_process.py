@@ -34,12 +34,15 @@ def state_of(pid):
 
 @pytest.mark.long
 @pytest.mark.skipif(sys.platform != "linux", reason="elsewhere it ends at its next message")
-def test_a_worker_ends_with_a_node_that_is_killed(tmp_path):
+def test_a_worker_has_its_nodes_oom_score_and_ends_when_the_node_is_killed(tmp_path):
     pid_file, variables = tmp_path / "pid", os.environ | {"PYTHONPATH": os.pathsep.join(sys.path)}
     node = subprocess.Popen([sys.executable, "-c", NODE, tmp_path], env=variables)
     try:
         pid = wait_for(lambda: (pid_file.exists() and pid_file.read_text()) or None, "a worker", 90)
         wait_for(lambda: state_of(pid) == "T" or None, "the worker stops")
+        # Kubernetes has the kernel kill a whole container with the process that it chooses.
+        scores = [Path(f"/proc/{each}/oom_score_adj").read_text() for each in (pid, node.pid)]
+        assert scores[0] == scores[1]
     finally:
         node.kill()
         node.wait()
