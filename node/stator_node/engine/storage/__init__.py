@@ -2,6 +2,8 @@
 
 `folder.py` opens the folder, and `rocksdb.py` is the `ItemStore`. `log_store.py` keeps Raft's logs.
 
+On macOS a sync is no `F_FULLFSYNC`, so what follows holds there only for a crash of the process.
+
 The promise: after a crash or a power cut, the database opens with every synced batch, and with no
 batch whose predecessors are missing. Damage is reported, and never taken for the end of the data.
 The design is in docs/design/storage.md.
