@@ -73,8 +73,12 @@ class ChangedItems:
             weakref.finalize(self, self._database.close)
             self._database.executescript(_BEGIN)
 
-    def note(self, changes: Iterable[Change]) -> None:
-        rows = ((c.item_key, c.stamp, c.before, c.stamp, c.after) for c in self._fit(changes))
+    def note(self, changes: Iterable[Change], *, only_old: bool = False) -> None:
+        """With `only_old`, a change can be an item's first, and counts as stamp 0 for its last."""
+        rows = (
+            (c.item_key, c.stamp, c.before, 0 if only_old else c.stamp, c.after)
+            for c in self._fit(changes)
+        )
         with _as_os_error():
             self._database.executemany(_NOTE, rows)
 
@@ -110,10 +114,16 @@ class EncryptedChangedItems(ChangedItems):
             self._database.create_collation("opened", self._compare)
             self._database.executescript(_BEGIN_ENCRYPTED)
 
-    def note(self, changes: Iterable[Change]) -> None:
+    def note(self, changes: Iterable[Change], *, only_old: bool = False) -> None:
         encrypt = self._cipher.encrypt
         rows = (
-            (*self._encrypted(c.item_key), c.stamp, encrypt(c.before), c.stamp, encrypt(c.after))
+            (
+                *self._encrypted(c.item_key),
+                c.stamp,
+                encrypt(c.before),
+                0 if only_old else c.stamp,
+                encrypt(c.after),
+            )
             for c in self._fit(changes)
         )
         with _as_os_error():

@@ -25,7 +25,7 @@ from stator_core.engine.partitions.archive_coverage import ALL_HASHES, Cover, Ha
 from stator_core.features.backups.archive import objects, retention, unsure_times
 from stator_core.features.backups.archive.timelines import Moment, RetainedPoint, Timeline, Window
 from stator_core.features.backups.archive.unsure_times import Spans, SureUntil
-from stator_core.model.formats.change_format import Change, partition_of, stamp_of
+from stator_core.model.formats.change_format import Change, ChangeFlag, partition_of, stamp_of
 from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.keys.key_format import segment_bounds
 from stator_node.engine.object_store.bucket import ReadableObjects
@@ -164,14 +164,22 @@ class Reader:
 
     @asynccontextmanager
     async def changes(self, since: int, moment: Moment) -> AsyncIterator[Iterator[Changed]]:
-        """Yield each item written after `since` and up to the moment, even if it ends unchanged."""
-        with self._changed_items() as changed:
+        """Yield each item written after `since` and up to the moment, even if it ends unchanged.
+
+        A write from another Region may pass a transaction's lock, and is then replaced by the
+        transaction, whose commit time can be earlier than that write's stamp. Such a write counts
+        in the transaction's period, so that consecutive periods add up to the table.
+        """
+        with self._changed_items() as changed, self._changed_items() as earlier:
 
             def take(changes: list[Change]) -> None:
                 changed.note(each for each in changes if since < _time(each) <= moment.stamp)
+                earlier.note(each for each in changes if _time(each) <= since)
+                later = (each for each in changes if _time(each) > moment.stamp)
+                changed.note((it for it in later if it.flags & ChangeFlag.ARRIVED), only_old=True)
 
             await self._whole(moment, since, since, take)
-            yield changed.between(b"", b"\xff" * 5)
+            yield _following(*(each.between(b"", b"\xff" * 5) for each in (earlier, changed)))
 
     def scratch_file(self) -> IO[bytes]:
         """Return a temporary file, deleted on closing, for what a caller cannot hold in memory."""
@@ -238,6 +246,19 @@ class Reader:
                 else ChangedItems(file, self._reserve_bytes)
             )
             yield stack.enter_context(closing(items))
+
+
+def _following(earlier: Iterator[Changed], changed: Iterator[Changed]) -> Iterator[Changed]:
+    """Yield what has changed after the writes of an earlier period. Both are sorted by key."""
+    before = next(earlier, None)
+    for each in changed:
+        while before is not None and before.key < each.key:
+            before = next(earlier, None)
+        if before is not None and before.key == each.key:
+            if each.stamp > before.stamp:
+                yield each._replace(old=before.new)
+        elif each.stamp:  # Otherwise only writes of a later period were noted.
+            yield each
 
 
 def _time(change: Change) -> int:

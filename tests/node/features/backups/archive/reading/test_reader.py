@@ -119,6 +119,36 @@ def test_what_changed_between_two_moments(tmp_path):
     assert list(tmp_path.iterdir()) == []
 
 
+@pytest.mark.parametrize("committed", [b"transaction", b""])
+@pytest.mark.parametrize("border", range(11, 19))
+@in_virtual_time
+async def test_periods_add_up_although_replicated_writes_lost_to_a_transaction(border, committed):
+    """The transaction commits at 12 and writes at 16. Two replicated writes pass its lock."""
+    store, arrived = MemoryBucket(), change_format.ChangeFlag.ARRIVED
+    changes = [
+        (13, arrived, KEYS[0], b"first", b"loser", 0),
+        (14, arrived, KEYS[0], b"loser", b"other loser", 0),
+        (15, arrived, KEYS[1], b"first", b"loser", 0),
+        (16, 0, KEYS[0], b"other loser", committed, 12),
+        (17, 0, KEYS[1], b"loser", committed, 12),
+        (18, arrived, KEYS[1], committed, b"winner", 0),
+    ]
+    keyed = [(change_format.change_key(1, stamp), rest) for stamp, *rest in changes]
+    records = [(key, change_format.encode(key, *rest)) for key, rest in keyed]
+    name = objects.segment_name(LINE, 1, 10)
+    store.objects[name] = objects.encode_segment(name, [cover(10, 20)], records)
+
+    table, old_images_fit = dict.fromkeys(KEYS[:2], b"first"), True
+    for since, until in ((10, border), (border, 20)):
+        async with Reader(store).changes(since, Moment(LINE, until)) as changed:
+            for each in changed:
+                old_images_fit &= each.old == table[each.key]
+                table[each.key] = each.new
+
+    assert table == {KEYS[0]: committed, KEYS[1]: b"winner"}
+    assert old_images_fit
+
+
 def test_a_damaged_segment_and_a_missing_one_are_named_and_end_the_window():
     history, name = History(1), objects.segment_name(LINE, 1, 50)
     reader, timeline = Reader(history.store), Timeline(LINE, music(), 6, 35)
