@@ -103,6 +103,9 @@ class ScriptedArchive:
     def all_bundle(self):
         return True
 
+    def all_confirm(self):
+        return False
+
     async def close(self, table):
         self.closed.append(table.name)
 

@@ -94,6 +94,7 @@ class ArchiveCommand:
             for r in answer["Restores"]
         ]
         text = table_text("TABLE DAYS EARLIEST LATEST LAG", tables)
+        text += "".join(f"{each['Message']}\n" for each in answer.get("PendingTables", ()))
         text += table_text("RESTORE FROM STATUS PROGRESS", restores)
         jobs = [(j["Kind"], j["Id"], j.get("Message", "")) for j in answer.get("Jobs", ())]
         text += table_text("KIND JOB MESSAGE", [job for job in jobs if job[0] != "restore"])

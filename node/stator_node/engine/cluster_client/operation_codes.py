@@ -83,9 +83,10 @@ class OperationCode(IntEnum):
     SYSTEM_CLAIM = 85
     SYSTEM_WRITE = 86
     SYSTEM_READ = 87
-    ARCHIVE_COVERS = 96  # these three: `archive/node_requests.py`
+    ARCHIVE_COVERS = 96  # these four: `archive/node_requests.py`
     ARCHIVE_RELAY = 97
     ARCHIVE_SETTLE = 98
+    ARCHIVE_CONFIRM = 99
     RUN_TICKET = 100  # these three: `ingestion/file_sinks.py`
     RUN_STAGE = 101
     RUN_INGEST = 102

@@ -33,6 +33,7 @@ NUMBERS = {
     "ARCHIVE_COVERS": 96,
     "ARCHIVE_RELAY": 97,
     "ARCHIVE_SETTLE": 98,
+    "ARCHIVE_CONFIRM": 99,
     "PUT_ITEM": 1,
     "GET_ITEM": 2,
     "UPDATE_ITEM": 3,

@@ -56,10 +56,13 @@ def parse_update(body: Members) -> tuple[str, int]:
     return name, (days or RECOVERY_DAYS_MAX) if enabled else 0
 
 
-def answer(window: Window | None) -> Members:
+def answer(window: Window | None, days: int = 0) -> Members:
+    """With `days` but no window, recovery is on, and no time is known to be restorable yet."""
     recovery: Members = {"PointInTimeRecoveryStatus": "DISABLED"}
     if window is not None:
         recovery = {"PointInTimeRecoveryStatus": "ENABLED", **shown(window)}
+    elif days:
+        recovery = {"PointInTimeRecoveryStatus": "ENABLED", "RecoveryPeriodInDays": days}
     described = {"ContinuousBackupsStatus": "ENABLED", "PointInTimeRecoveryDescription": recovery}
     return {"ContinuousBackupsDescription": described}
 

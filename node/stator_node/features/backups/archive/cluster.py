@@ -19,6 +19,7 @@ from stator_node.engine.cluster_client.partition_call import NO_LEADER, Partitio
 from stator_node.engine.cluster_client.view import ClusterView, NodeView
 from stator_node.engine.object_store.bucket import StoreFailed
 from stator_node.features.backups.archive.partitions import (
+    CONFIRM_SECONDS,
     Checkpoint,
     CheckpointRequest,
     CoversByTimeline,
@@ -83,6 +84,14 @@ class ClusterPartitions:
 
     async def settled_covers(self, timelines: Sequence[str]) -> CoversByTimeline:
         told = await self._ask_all(OperationCode.ARCHIVE_SETTLE, timelines, SLICE_SECONDS)
+        return _together(filter(None, told.values()))
+
+    def all_confirm(self) -> bool:
+        return all("format_level" in node.report for node in self._view.fresh())
+
+    async def stored_covers(self, timelines: Sequence[str], above: int) -> CoversByTimeline:
+        code, seconds = OperationCode.ARCHIVE_CONFIRM, CONFIRM_SECONDS + ANSWER_SECONDS
+        told = await self._ask_all(code, [timelines, above], seconds)
         return _together(filter(None, told.values()))
 
     async def _checkpoints(self, table: Table, above: int) -> list[Any]:

@@ -71,6 +71,12 @@ class LocalPartitions:
     async def settled_covers(self, timelines: Sequence[str]) -> CoversByTimeline:
         return await self.archivers.settled_covers(set(timelines))
 
+    def all_confirm(self) -> bool:
+        return True
+
+    async def stored_covers(self, timelines: Sequence[str], above: int) -> CoversByTimeline:
+        return await self.archivers.stored_covers(set(timelines), above)
+
     async def write_slice(self, table: Table, began: int, start: bytes) -> tuple[Slice, int]:
         assert table.archive_timeline is not None
         folder = objects.slices_of(table.archive_timeline, began)

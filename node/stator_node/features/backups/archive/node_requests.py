@@ -7,6 +7,7 @@
     ARCHIVE_COVERS    [timelines, above]                [covers, those to ask again, if it is busy]
     ARCHIVE_RELAY     covers for its next bundle        true
     ARCHIVE_SETTLE    timelines                         idle covers that follow the segments
+    ARCHIVE_CONFIRM   [timelines, above]                idle covers that the store has
 
 The node keeps the owner for a supervisor whose record is lost.
 """
@@ -75,6 +76,7 @@ class ArchiveRequests:
                 OperationCode.ARCHIVE_COVERS: partial(self._answer, self._idle_covers),
                 OperationCode.ARCHIVE_RELAY: partial(self._answer, self._relay),
                 OperationCode.ARCHIVE_SETTLE: partial(self._answer, self._settled_covers),
+                OperationCode.ARCHIVE_CONFIRM: partial(self._answer, self._stored_covers),
             }
         )
         if archive is not None:
@@ -177,6 +179,9 @@ class ArchiveRequests:
 
     async def _settled_covers(self, timelines: list[str]) -> object:
         return pool_objects.to_json(await self.archivers.settled_covers(set(timelines)))
+
+    async def _stored_covers(self, asked: tuple[list[str], int]) -> object:
+        return pool_objects.to_json(await self.archivers.stored_covers(set(asked[0]), asked[1]))
 
     async def _save(self, operation: Operation) -> None:
         is_durable = asyncio.Event()

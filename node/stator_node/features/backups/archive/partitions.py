@@ -11,6 +11,7 @@ from stator_core.model.tables.table import Table
 from stator_node.features.backups.archive.problems import Problem
 
 CoversByTimeline = dict[str, list[Cover]]
+CONFIRM_SECONDS = 10.0  # how long `stored_covers` waits for the store
 
 
 class Checkpoint(NamedTuple):
@@ -80,6 +81,15 @@ class Partitions(Protocol):
 
     async def settled_covers(self, timelines: Sequence[str]) -> CoversByTimeline:
         """Have segments take all changes, and return the idle covers of those that answer."""
+
+    def all_confirm(self) -> bool:
+        """Return whether all nodes answer `stored_covers`. Those of older releases do not."""
+
+    async def stored_covers(self, timelines: Sequence[str], above: int) -> CoversByTimeline:
+        """Return new idle covers once the store has them and all changes before them.
+
+        The covers of partitions that fail or are slow are missing.
+        """
 
     async def write_slice(self, table: Table, began: int, start: bytes) -> tuple[Slice, int]:
         """Write a base's next slice. Return it with a stamp at or above all its changes.

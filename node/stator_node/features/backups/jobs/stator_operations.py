@@ -10,8 +10,10 @@ from stator_core.errors import (
     ServiceUnavailable,
     ValidationException,
 )
+from stator_core.features.backups.archive.timelines import RetainedPoint, Window
 from stator_core.features.backups.requests import backup, recovery, restore
 from stator_core.features.backups.requests.members import invalid, only
+from stator_core.model.tables.table import Table
 from stator_core.requests.members.constraints import Violations
 from stator_core.requests.members.shapes import BOOLEAN, STRING, Structure, check
 from stator_core.requests.tables.members import read_table_name
@@ -54,21 +56,22 @@ class StatorOperations:
         }
 
     async def _describe(self, _body: Members, _caller: Caller) -> Members:
-        archive_manager, jobs = self._context.archive_manager, self._context.jobs.of(RESTORE)
-        status = archive_manager.status()
-        tables = [
-            {
-                "TableName": name,
-                "TableId": table.table_id,
-                **recovery.shown(window),
-                "LagSeconds": status["tables"].get(name, {}).get("lag_seconds", 0.0),
-            }
-            for name, table in sorted(self._context.catalog.tables.items())
-            if (window := archive_manager.window(table)) is not None
-        ]
+        archive_manager = self._context.archive_manager
+        await archive_manager.refresh_windows(self._context.catalog.tables.values())
+        status, jobs = archive_manager.status(), self._context.jobs.of(RESTORE)
+        tables, pending = [], []
+        for name, table in sorted(self._context.catalog.tables.items()):
+            lag = status["tables"].get(name, {}).get("lag_seconds", 0.0)
+            named = {"TableName": name, "TableId": table.table_id, "LagSeconds": lag}
+            if window := archive_manager.stored_window(table):
+                tables.append(named | recovery.shown(window))
+            elif window := archive_manager.window(table):
+                pending.append(named | {"Message": archive_manager.why_not_stored(table, window)})
         ended = [job for job in jobs if job.ended is not None][-ENDED_SHOWN_MAX:]
         shown = [*ended, *(job for job in jobs if job.ended is None)]
         answer: Members = {"Configured": True, "Tables": tables}
+        if pending:
+            answer["PendingTables"] = pending
         answer["FailedBackups"] = [
             {"BackupArn": each.arn, "Message": why}
             for each in self._backups.all()
@@ -91,12 +94,12 @@ class StatorOperations:
     async def _list(self, body: Members, _: Caller) -> Members:
         check(body, SHAPE)
         name = read_table_name(body) if "TableName" in body else None
-        return await self._lookups.result(self._listed, name)
-
-    async def _listed(self, name: str | None) -> Members:
-        windows, unreadable = await self._sources.windows(name)
-        points, more = await self._context.reader.retained_points()
-        points.sort(key=lambda point: point.moment.stamp)
+        found, points, unreadable = await self._lookups.result(self._listed, name)
+        # A lookup's result may be minutes old, so this cluster's windows are taken afterwards.
+        manager, own = self._context.archive_manager, self._own_tables(name)
+        fed = {each.archive_timeline for each in own}
+        windows = [(each, window) for each in own if (window := manager.stored_window(each))]
+        windows += [(table, window) for table, window in found if window.timeline not in fed]
         return {
             "Tables": [
                 _owner(window.timeline)
@@ -109,8 +112,23 @@ class StatorOperations:
                     point for point in points if name in (None, point.table.name)
                 )
             ],
-            "Unreadable": unreadable + more,
+            "Unreadable": unreadable,
         }
+
+    def _own_tables(self, name: str | None) -> list[Table]:
+        return [each for each in self._context.catalog.tables.values() if name in (None, each.name)]
+
+    async def _listed(
+        self, name: str | None
+    ) -> tuple[list[tuple[Table, Window]], list[RetainedPoint], list[str]]:
+        manager = self._context.archive_manager
+        await manager.refresh_windows(self._own_tables(name))
+        windows, unreadable = await self._sources.windows(name)
+        for table in self._own_tables(name):
+            if (window := manager.window(table)) and manager.is_latest_forgotten(window):
+                unreadable.append(manager.why_not_stored(table, window))
+        points, more = await self._context.reader.retained_points()
+        return windows, sorted(points, key=lambda point: point.moment.stamp), unreadable + more
 
     async def _create_backup(self, body: Members, _: Caller) -> Members:
         names, token = backup.parse_create(body), token_of(body)
@@ -161,8 +179,10 @@ class StatorOperations:
         if "BackupArn" not in body:
             name, seconds = restore.parse_to_point(body, caller.account, caller.region)
             desired = name, body.get("SourceTableId"), seconds
-            remote = await self._restores.in_another_region(body, caller)
-            return remote or await self._lookups.result(self._sources.table_anywhere, *desired)
+            if remote := await self._restores.in_another_region(body, caller):
+                return remote
+            found = await self._lookups.result(self._sources.table_anywhere, *desired)
+            return self._sources.renewed(found) if seconds is None else found
         if any(body.get(name, False) is not False for name in restore.POINT):
             raise invalid("Give either BackupArn, or a source table and a time")
         arn = restore.parse_from_backup(body)

@@ -159,7 +159,22 @@ class TableBackups:
 
     async def _describe_recovery(self, body: Members, _: Caller) -> Members:
         table = source_table(self._tables, recovery.parse_describe(body))
-        return recovery.answer(self._context.window(table))
+        manager = self._archive_manager
+        await manager.refresh_windows([table])
+        # An outage of the store may last, and tools that only read the setting must keep working.
+        is_store_away = manager.shared.problems.outage.is_set()
+        window = manager.window(table)
+        if window and manager.is_latest_forgotten(window) and not is_store_away:
+            manager.check_latest_known(table, window)
+        return self._recovery_of(table)
+
+    def _recovery_of(self, table: Table, *, is_new: bool = False) -> Members:
+        """Describe a table's recovery. As in DynamoDB, a new window is a single moment."""
+        context, window = self._context, self._archive_manager.window(table)
+        if (stored := self._archive_manager.stored_window(table)) and is_new:
+            stored = stored._replace(latest=stored.earliest)
+        shown = context.life.rules.restorable(stored, context.clock.now())
+        return recovery.answer(shown, window.days if window else 0)
 
     async def _update_recovery(self, body: Members, _: Caller) -> Members:
         name, days = recovery.parse_update(body)
@@ -167,9 +182,10 @@ class TableBackups:
         if days:
             with self._holding(table):
                 await self._archive_manager.set_recovery(table, days)
+            await self._archive_manager.refresh_windows([table])
         else:
             await self._archive_manager.set_recovery(table, 0)
             # This also frees a deletion that waits for a store which is away.
             if (last := self._last_backup(table)) and not self.is_in_use(last.arn):
                 self._archive_manager.release(last.pin.name)
-        return recovery.answer(self._context.window(table))
+        return self._recovery_of(table, is_new=not table.recovery_days)

@@ -12,10 +12,11 @@ import asyncio
 import logging
 import uuid
 from collections import defaultdict
-from collections.abc import AsyncIterator, Callable, Iterator, Mapping
+from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Mapping
 from contextlib import asynccontextmanager, suppress
 from typing import Any
 
+from stator_core.clock import stamp_at
 from stator_core.errors import ServiceUnavailable
 from stator_core.exposition import Family
 from stator_core.features.backups.archive import unsure_times
@@ -31,6 +32,7 @@ from stator_node.features.backups.archive.management.record import ArchiveRecord
 from stator_node.features.backups.archive.management.record_recovery import find_all
 from stator_node.features.backups.archive.management.removal import CLAIM_SECONDS, Claims
 from stator_node.features.backups.archive.management.retained_points import RetainedPoints
+from stator_node.features.backups.archive.management.stored_windows import StoredWindows
 from stator_node.features.backups.archive.management.timeline_maintenance import (
     DAY,
     RETRY_SECONDS,
@@ -51,12 +53,16 @@ IDLE_SECONDS = 60.0
 PROBE_SECONDS = 300.0
 PROBE_BESIDE_CLAIMS_SECONDS = 3600.0  # Claims already test the store every minute.
 ANSWER_SECONDS = 3.5
+# DynamoDB's latest restorable time stays at the moment of switching on for this long.
+FIRST_MOMENT_AGE_MAX = stamp_at(300_000)
 PROBES = "probes/"
 OVERWRITES = "the store ignores If-None-Match: use one that can create an object only if absent"
 NO_ANSWER = "Not all partitions of the table have answered: try again."
 BEING_FOUND = "The record of backups is being read from the archive: try again."
 NOT_PROBED = "the object store has not answered the supervisor yet"
 NOT_REPORTED = "the storage nodes have not reported on the archive yet"
+NO_BASE = "the object store does not have the table's first full copy yet"
+UNCONFIRMED = "not all partitions have confirmed it since the server or supervisor started"
 GIVEN_UP = "the table's changes could not be kept for the archive without a gap"
 
 
@@ -93,6 +99,7 @@ class ArchiveManager:
         self._works: dict[str, TimelineMaintenance] = {}
         self.watermark = PoolWatermark(shared, self._works)
         self.compaction = Compaction(shared, self._works)
+        self._stored_windows = StoredWindows(shared, self.compaction, self._tasks)
         self._held: list[str] = []  # timelines that a request uses, which must not end
         self._passes_on = False  # an extra round tells partitions that a sibling has moved
         self._reported_problem: Problem | None = None
@@ -113,7 +120,10 @@ class ArchiveManager:
         return self._record.owner
 
     def window(self, table: Table) -> Window | None:
-        """Return the times to which the table can be restored, or None if recovery is off."""
+        """Return the times to which this cluster can restore the table; None if recovery is off.
+
+        Call `check_latest_known` before relying on its end. Clients are shown `stored_window`.
+        """
         present = self._present(table)
         if present is None or present.archive_timeline is None or not present.recovery_days:
             return None
@@ -122,12 +132,46 @@ class ArchiveManager:
         if kept is None or not kept.began:
             return Window(timeline, now, now, days)
         latest = max(kept.earliest, work.latest if work else 0)
+        if work and kept.whole_from:
+            latest = max(latest, work.stored)
         # The clock may have been set back since the last round.
         unsure = unsure_times.with_future(self._record.unsure.get(timeline, ()), latest, now)
         if work and any(each.is_open for each in unsure):
             latest = max(latest, work.newest)  # The least stamp would leave out writes of others.
         earliest = min(max(kept.earliest, now - days * DAY), latest)
         return Window(timeline, earliest, latest, days, unsure, now if latest > now else 0)
+
+    def stored_window(self, table: Table) -> Window | None:
+        """Return the part of the window that any cluster can restore, or None if none is known."""
+        window = self.window(table)
+        work = self._works.get(window.timeline) if window else None
+        if not (window and work and work.is_latest_known and work.has_beginning()):
+            return None
+        return window._replace(earliest=min(window.earliest, work.stored), latest=work.stored)
+
+    async def refresh_windows(self, tables: Iterable[Table], *, may_reuse: bool = True) -> None:
+        """Bring these tables' windows up to the present, if that takes only a few seconds."""
+        present = filter(None, map(self._present, tables))
+        timelines = (each.archive_timeline or "" for each in present if each.recovery_days)
+        works = [self._work(each) for each in timelines if each in self._record.timelines]
+        await self._stored_windows.refresh(works, may_reuse=may_reuse)
+
+    def is_latest_forgotten(self, window: Window) -> bool:
+        """Return whether an earlier process may have shown a later time than this window has."""
+        work = self._works.get(window.timeline)
+        return work is None or not work.is_latest_known
+
+    def why_not_stored(self, table: Table, window: Window) -> str:
+        """Explain why a table with this window has no `stored_window`."""
+        cause = UNCONFIRMED if self.is_latest_forgotten(window) else NO_BASE
+        more = f" ({trouble['message']})" if (trouble := self.trouble()) else ""
+        return f"The latest restorable time of table '{table.name}' is not known: {cause}{more}."
+
+    def check_latest_known(self, table: Table, window: Window) -> None:
+        """Raise ServiceUnavailable if the window's end would pass an old state for the latest."""
+        is_old = self.shared.now() - window.latest > FIRST_MOMENT_AGE_MAX
+        if self.is_latest_forgotten(window) or (is_old and self.stored_window(table) is None):
+            raise ServiceUnavailable(f"{self.why_not_stored(table, window)} Try again.")
 
     async def set_recovery(self, table: Table, days: int) -> None:
         """Set the window's length; 0 switches recovery off. `window` shows the change on return."""
@@ -200,9 +244,8 @@ class ArchiveManager:
         "awaited" says what has not answered yet. The archive is known to work only if both it and
         "trouble" are null.
         """
-        failed = next(iter(self.shared.problems.present.values()), self._reported_problem)
         return {
-            "trouble": failed or self._silent_store(),
+            "trouble": self.trouble(),
             "awaited": self._awaited_evidence(),
             "tables": {
                 table.name: {"lag_seconds": round(work.lag_seconds, 3)}
@@ -210,6 +253,10 @@ class ArchiveManager:
                 if (work := self._works.get(table.archive_timeline or ""))
             },
         }
+
+    def trouble(self) -> Problem | None:
+        failed = next(iter(self.shared.problems.present.values()), self._reported_problem)
+        return failed or self._silent_store()
 
     def _silent_store(self) -> Problem | None:
         """Return a problem if some process cannot use the store, though no work has failed yet."""
@@ -428,6 +475,7 @@ class ArchiveManager:
         self._has_reports |= all(by_timeline[work.name] for work in works)
         for work in works:
             self._look_after(work, by_timeline[work.name])
+        self._stored_windows.confirm_unknown(works)
         self._passes_on = not self._passes_on and any(
             len(by_timeline[each.name]) > 1
             and each.checkpoint(by_segments=by_segments) != requests[each.name]

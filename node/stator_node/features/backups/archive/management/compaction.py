@@ -103,6 +103,8 @@ class Compaction:
         for timeline in others:
             await write_missing_segments(shared.archive, shared.bundles(), timeline)
         await self._store_watermark(stored, settled)
+        for timeline in settled.keys() & self._works.keys():
+            self._works[timeline].confirm_covers(settled[timeline])
         await shared.archive.delete(names)
         fed.update(self._fed())
         self._ended.update(each for each in others if each not in fed)

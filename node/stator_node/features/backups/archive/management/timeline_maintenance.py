@@ -10,6 +10,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import math
+from collections.abc import Iterable
 from dataclasses import dataclass, field
 
 from stator_core.clock import stamp_at
@@ -90,7 +91,11 @@ class GrowingBase:
 class TimelineMaintenance:
     def __init__(self, name: str, shared: TimelineContext) -> None:
         self.name = name
-        self.latest = 0
+        self.latest = 0  # up to here this cluster can restore it, with the help of its partitions
+        self.confirmed = 0  # up to here the store alone can: see `stored_windows.py`
+        self.confirmed_at = -math.inf  # when the last successful confirmation began
+        self.is_overdue = False  # A request has waited in vain for the next one.
+        self.has_all_reports = False
         self.newest = 0  # the greatest stamp that any of its partitions has reported
         self.watermark = 0  # of its segments
         self.moved = 0  # the stamp up to which all its partitions should be archived
@@ -102,12 +107,14 @@ class TimelineMaintenance:
         self.is_untidy = True
         self._shared = shared
         self._record = shared.record
+        # Once there was a base, an earlier process may have shown times that this one lacks.
+        self.is_latest_known = not self.kept.whole_from
         self._weight = self.kept.weight
         self._base: GrowingBase | None = None
-        self._proved = 0  # Its segments must reach here before a base is stored.
+        self._proved = 0  # Its segments must reach here, for a base or a confirmation.
         self._base_due = asyncio.Event()
         self._copied: Timeline | None = None
-        self._aged_at = self._received_at = shared.clock.monotonic()
+        self._aged_at = self._received_at = self._started_at = shared.clock.monotonic()
         self._clock_watch = unsure_times.ClockWatch(shared.now(), self._aged_at)
         self._unsure_at = self._aged_at  # when a span without a beginning was last added
         self._has_read_window = False
@@ -122,6 +129,36 @@ class TimelineMaintenance:
         """Return the table, or None if it no longer feeds this timeline."""
         table = self._shared.catalog.tables.get(self.kept.table.name)
         return table if table is not None and table.archive_timeline == self.name else None
+
+    def has_recovery(self) -> bool:
+        table = self.table() if self.name in self._record.timelines else None
+        return table is not None and table.recovery_days > 0
+
+    def has_beginning(self) -> bool:
+        """Return whether the store alone can restore the first moment of the window."""
+        kept, is_listed = self.kept, self._copied is not None and self._copied.days > 0
+        has_base = kept.whole_from > 0 and not kept.is_broken
+        return is_listed and has_base and self.watermark >= max(kept.whole_from, kept.earliest)
+
+    def confirm(self, watermark: int, began: float = -math.inf) -> None:
+        """Note that the store has everything up to a checkpoint that was asked for at `began`."""
+        if watermark:
+            self.confirmed = max(self.confirmed, watermark)
+            self.confirmed_at = max(self.confirmed_at, began)
+            self.is_latest_known, self.is_overdue = True, False
+
+    def confirm_covers(self, covers: Iterable[Cover], began: float = -math.inf) -> None:
+        """Confirm the end of stored idle covers, unless the cover of some hashes is missing."""
+        self.confirm(reach([each._replace(after=0) for each in covers], 0).watermark, began)
+
+    @property
+    def stored(self) -> int:
+        """The stamp up to which the store is known to have all changes."""
+        return max(self.confirmed, self.watermark)
+
+    def ask_for_segments(self, watermark: int) -> None:
+        self._proved = max(self._proved, watermark)
+        self._shared.news.set()
 
     def follow(self, table: Table) -> None:
         """Record the table's description, unless nothing has changed. Raises StorageFailed."""
@@ -153,6 +190,7 @@ class TimelineMaintenance:
             [Cover(p.first, p.last + 1, 0, p.latest, p.watermark) for p in reports], 0
         )
         self.watermark = max(self.watermark, watermark)
+        self.has_all_reports = latest > 0
         if latest:
             self._received_at, self._has_read_window = now, False
         if kept.whole_from:
@@ -235,10 +273,9 @@ class TimelineMaintenance:
         if shared.clock.monotonic() - self._aged_at >= TIDY_SECONDS:
             self._age()
         await self._copy()
-        if (
-            self.table() is not None
-            and shared.clock.monotonic() - self._received_at > SILENT_SECONDS
-        ):
+        is_unknown = self.kept.days and not self.is_latest_known
+        heard_at = self._started_at if is_unknown else self._received_at
+        if self.table() is not None and shared.clock.monotonic() - heard_at > SILENT_SECONDS:
             await self._read_window()
         for point in shared.retained_points.waiting_on(self.name):
             first = self.kept.whole_from
@@ -265,6 +302,7 @@ class TimelineMaintenance:
             await write_missing_segments(archive, self._shared.bundles(), self.name)
             window = await Reader(archive, by_watermarks=False).window(self._copied)
             self.watermark = max(self.watermark, window.latest if window else 0)
+            self.is_latest_known = True
             if self._shared.clock.monotonic() - self._received_at > SILENT_SECONDS:
                 self.latest, self._has_read_window = self.watermark, True
 
@@ -357,7 +395,7 @@ class TimelineMaintenance:
             base.ended = max(base.ended, stamp)
         if self.kept.based and not await shared.claims.is_alone():
             # Only its own segments prove that the timeline has not gone on with another's changes.
-            self._proved = base.ended
+            self._proved = max(self._proved, base.ended)
             while self.watermark < base.ended:  # noqa: ASYNC110  # The partitions do it.
                 await asyncio.sleep(RETRY_SECONDS)
         if self.table() is None:  # A deletion may have removed items while the slices were read.

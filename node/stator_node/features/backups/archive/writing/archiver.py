@@ -144,6 +144,16 @@ class Archiver:
                 await asyncio.sleep(LOOK_SECONDS)
         return cover
 
+    async def until_stored(self, stamp: int) -> bool:
+        """Wait until the store has the change with this stamp. Return False if archiving fails."""
+        while self._stored() < stamp:
+            if self.work in self._problems.present:
+                return False
+            if not self.is_busy:
+                self._hurry()
+            await asyncio.sleep(LOOK_SECONDS)
+        return True
+
     def write_all(self) -> None:
         """Ask for segments with all changes so far, without waiting for them."""
         with suppress(StorageFailed):  # `take_turn` meets the failure too, and reports it.

@@ -26,8 +26,9 @@ from stator_core.features.backups.archive.bundles import Part
 from stator_core.features.backups.archive.schedule import BUNDLE_SECONDS
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.feeds.sources import Source
-from stator_node.engine.object_store.bucket import Objects
+from stator_node.engine.object_store.bucket import Objects, StoreFailed
 from stator_node.features.backups.archive.partitions import (
+    CONFIRM_SECONDS,
     CheckpointRequest,
     CoversByTimeline,
     Progress,
@@ -41,6 +42,7 @@ from stator_node.pending import Tasks, rest
 
 SEGMENTS_AT_ONCE = 16
 CHECKPOINT_SECONDS = 0.5  # The bundle does not wait longer for a slow partition.
+SLOW_CHECKPOINT_SECONDS = 2.0  # A confirmation is useless without its slowest partition.
 SETTLE_SECONDS = 100.0
 # Idle partitions checkpoint this often if no archive manager asks them.
 ALONE_SECONDS = 60.0
@@ -139,6 +141,27 @@ class Archivers:
     async def settled_covers(self, timelines: Collection[str]) -> CoversByTimeline:
         """Return idle covers once segments have all changes before them. Some may be missing."""
         return (await self._covers(timelines, Archiver.settled_cover, SETTLE_SECONDS))[0]
+
+    async def stored_covers(self, timelines: Collection[str], above: int) -> CoversByTimeline:
+        """Return idle covers once the store has them and all earlier changes. Some may be missing.
+
+        All checkpoints are passed before a cover is queued, so that the covers share one bundle.
+        """
+        taken: dict[Archiver, Cover | None] = {}
+
+        async def take(archiver: Archiver) -> None:
+            taken[archiver] = await archiver.idle_cover(above)
+
+        async def store(archiver: Archiver) -> Cover | None:
+            if (cover := taken.get(archiver)) is None:
+                return None
+            timeline = archiver.feed.timeline
+            self._hurry.set()
+            await self._writer.add(timeline, Part(timeline, cover), has_changes=False)
+            return cover if await archiver.until_stored(cover.after) else None
+
+        await self._covers(timelines, take, SLOW_CHECKPOINT_SECONDS)
+        return (await self._covers(timelines, store, CONFIRM_SECONDS - SLOW_CHECKPOINT_SECONDS))[0]
 
     def relay(self, covers: Mapping[str, Sequence[Cover]]) -> None:
         """Put these covers into the next bundle. They may be of other nodes' partitions."""
@@ -242,7 +265,7 @@ class Archivers:
                 async with asyncio.timeout(seconds):
                     if (cover := await ask(archiver)) is not None:
                         found.setdefault(archiver.feed.timeline, []).append(cover)
-            except (NotLeading, DynamoDBError, StorageFailed, TimeoutError):
+            except (NotLeading, DynamoDBError, StorageFailed, StoreFailed, TimeoutError):
                 failed.append(archiver.feed.timeline)
 
         lost = self._writer.lost

@@ -10,6 +10,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass
+from functools import partial
 
 from stator_core.clock import last_stamp_at
 from stator_core.errors import BackupNotFoundException, TableNotFoundException, ValidationException
@@ -23,6 +24,7 @@ from stator_node.engine.object_store.bucket import KeyMissing, StoreFailed
 from stator_node.features.backups.jobs.context import BackupContext
 
 KEYS_SECONDS = 2.0  # for trying the keys on a source of this cluster
+KEYS_SECONDS_MIN = 0.4  # if the request has already waited for the window
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,13 +57,13 @@ class Sources:
         self._context = context
         self._reader = context.reader
 
-    async def own(self, find: Callable[[], Source]) -> Source:
+    async def own(self, find: Callable[[], Source], waited: float = 0.0) -> Source:
         """Return what `find` finds in this cluster, unless a key to read it is missing.
 
         No other failure refuses the source, because a job can wait for the store or for a base.
         """
         try:
-            async with asyncio.timeout(KEYS_SECONDS):
+            async with asyncio.timeout(max(KEYS_SECONDS_MIN, KEYS_SECONDS - waited)):
                 await self._reader.check(find().moment)
         except (NotRestorable, StoreFailed, TimeoutError) as error:
             if isinstance(error.__cause__, KeyMissing):
@@ -73,7 +75,25 @@ class Sources:
 
         `by_rules` applies the lag of `--strict`: DynamoDB's operations do, and Stator's do not.
         """
-        return await self.own(lambda: self._in_own_window(name, seconds, by_rules))
+        began = self._context.clock.monotonic()
+        await self._refresh(source_table(self._context.catalog.tables, name), seconds)
+        waited = self._context.clock.monotonic() - began
+        return await self.own(lambda: self._in_own_window(name, seconds, by_rules), waited)
+
+    async def _refresh(self, table: Table, seconds: float | None) -> None:
+        """Bring the end of a table's window up to date, if the answer depends on it."""
+        manager = self._context.archive_manager
+        if _needs_end(manager.window(table), seconds):
+            await manager.refresh_windows([table], may_reuse=False)
+        if (window := manager.window(table)) and _needs_end(window, seconds):
+            manager.check_latest_known(table, window)
+
+    def renewed(self, source: Source) -> Source:
+        """Return the present latest state, if `source` was that of a table of this cluster."""
+        window = self._context.archive_manager.window(source.table)
+        if source.backup_arn or window is None or window.timeline != source.moment.timeline:
+            return source
+        return in_window(source.table, window, None)
 
     def _in_own_window(self, name: str, seconds: float | None, by_rules: bool) -> Source:
         table = source_table(self._context.catalog.tables, name)
@@ -104,12 +124,15 @@ class Sources:
     async def table_anywhere(
         self, name: str, table_id: str | None, seconds: float | None
     ) -> Source:
-        own = self._context.catalog.tables.get(name)
+        own, began = self._context.catalog.tables.get(name), self._context.clock.monotonic()
+        if own is not None and table_id in (None, own.table_id):
+            await self._refresh(own, seconds)
+        find_own = partial(self._in_own_window, name, seconds, by_rules=False)
         live = None if own is None else self._context.archive_manager.window(own)
         if own is not None and own.table_id == table_id:
             # An earlier time may be in a timeline from before a gap.
             if live is None or seconds is None or recovery.holds(live, seconds):
-                return await self.of_table(name, seconds)
+                return await self.own(find_own, self._context.clock.monotonic() - began)
         found, unreadable = await self.windows(name, table_id, seconds)
         fitting = [each for each in found if seconds is None or recovery.holds(each[1], seconds)]
         _refuse_several(name, {t.table_id: recovery.times_of(w)[1] for t, w in fitting})
@@ -119,12 +142,12 @@ class Sources:
                 return await self._checked(in_window(table, window, seconds))
             if seconds is None:  # It may be the empty successor of a table whose key is missing.
                 _refuse_unreadable(unreadable, f" This cluster's has SourceTableId {own.table_id}.")
-            return await self.of_table(name, seconds)
+            return await self.own(find_own)
         _refuse_unreadable(unreadable)
         if found:
             return in_window(*max(found, key=lambda each: each[1].latest), seconds)  # Refuses it.
         if own is not None and table_id is None:
-            return await self.of_table(name, seconds)
+            return await self.own(find_own)
         return await self._deleted(name, table_id, seconds)
 
     async def windows(
@@ -172,6 +195,12 @@ class Sources:
                 f"Table not found: {name}. The archive has only backups of it, such as {newest.arn}"
             )
         _refuse_unreadable(unreadable)
+        timelines, _ = await self._reader.timelines()
+        if any(each.days and _is_meant(each.table, name, table_id) for each in timelines):
+            raise TableNotFoundException(
+                f"Table not found: {name}. Its recovery is on, but the archive has no full copy of "
+                "it yet. If its cluster still runs, wait until that shows a restorable time"
+            )
         raise TableNotFoundException(f"Table not found: {name}")
 
     async def _checked(self, source: Source) -> Source:
@@ -180,6 +209,10 @@ class Sources:
         except NotRestorable as error:
             _refuse_unreadable([str(error)])
         return source
+
+
+def _needs_end(window: Window | None, seconds: float | None) -> bool:
+    return window is not None and (seconds is None or seconds > recovery.times_of(window)[1])
 
 
 def _is_meant(table: Table, name: str | None, table_id: str | None) -> bool:

@@ -197,7 +197,8 @@ async def test_a_pool_at_rest_makes_under_2000_requests_a_day_whatever_its_table
 
 def compaction_of(it):
     """Of one timeline, which is fed while there are tables."""
-    return Compaction(it.shared, {LINE: SimpleNamespace(table=lambda: it.tables)})
+    work = SimpleNamespace(table=lambda: it.tables, confirm_covers=lambda _: None)
+    return Compaction(it.shared, {LINE: work})
 
 
 @in_virtual_time

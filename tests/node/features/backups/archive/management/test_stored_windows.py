@@ -1,0 +1,219 @@
+"""The latest restorable time never falls, and any cluster can restore what a client is shown."""
+
+import asyncio
+from contextlib import asynccontextmanager, suppress
+
+import pytest
+
+from stator_core.errors import ServiceUnavailable
+from stator_node.features.backups.archive.management.stored_windows import REUSE_SECONDS
+from stator_node.features.backups.archive.management.timeline_maintenance import SILENT_SECONDS
+from support.backups.archived_pool import ArchivedPool
+from support.backups.archived_table import away
+from support.backups.memory_store import MemoryStore, at_once, requests_to
+from support.backups.restoring import LATEST, Restoring
+from support.one_node import item
+from support.small_cluster import QuietCluster
+from support.virtual_hosts import in_virtual_time
+
+TIME = "LatestRestorableDateTime"
+WITHOUT_TIMES = {"PointInTimeRecoveryStatus": "ENABLED", "RecoveryPeriodInDays": 35}
+RESTORE = "RestoreTableToPointInTime"
+KEYS = list("abcdefgh")
+
+
+def recovery_in(answer):
+    return answer["ContinuousBackupsDescription"]["PointInTimeRecoveryDescription"]
+
+
+async def described(pool):
+    return recovery_in(await pool.call("DescribeContinuousBackups", TableName="Music"))
+
+
+async def shown_after_writing(pool, keys):
+    """Write the keys, and return the first latest restorable time that includes them."""
+    for key in keys:
+        await pool.call("PutItem", TableName="Music", Item=item(key))
+    written = pool.process.clock.now() + 0.002
+    async with asyncio.timeout(5):
+        while (latest := (await described(pool))[TIME]) < written:  # noqa: ASYNC110
+            await asyncio.sleep(0.1)
+    return latest
+
+
+def heir_of(pool):
+    """Return another cluster, which has only what the pool's archive holds at this moment."""
+    store = MemoryStore()
+    store.archive.objects = dict(pool.archive.objects)
+    return ArchivedPool(store)
+
+
+async def restored_elsewhere(pool, seconds):
+    heir = heir_of(pool)
+    await heir.restore(SourceTableName="Music", RestoreDateTime=seconds)
+    await heir.ended()
+    return await heir.keys("Copy")
+
+
+def hold_bases(pool):
+    released = asyncio.Event()
+
+    async def before(verb, name):
+        if verb == "put" and "/slices/" in name:
+            await released.wait()
+
+    pool.archive.before = before
+    return released
+
+
+@asynccontextmanager
+async def two_partitions(*, of_older_release=False):
+    async with QuietCluster() as cluster:
+        for pod in cluster.pods:
+            pod.node.requests.reported["format_level"] = lambda: 2
+        if of_older_release:
+            cluster.archive_manager.shared.partitions.all_confirm = lambda: False
+        await cluster.create_table()
+        await cluster.split_in_two(9)
+        pool = Restoring(cluster)
+        await pool.set_recovery(True)
+        await asyncio.sleep(3)
+        yield cluster, pool
+
+
+@pytest.mark.parametrize("operation", [RESTORE, "StatorRestore"])
+@pytest.mark.parametrize("by_time", [False, True])
+@in_virtual_time
+async def test_a_restore_just_after_a_crash_has_what_only_bundles_hold(operation, by_time):
+    pool = await ArchivedPool().make("Music")
+    await asyncio.sleep(3)
+    shown = await shown_after_writing(pool, KEYS)
+    await pool.restart()
+
+    source = {"SourceTableName": "Music", "RestoreDateTime": shown} if by_time else LATEST
+    await pool.call(operation, TargetTableName="Copy", **source)
+
+    await pool.ended()
+    assert await pool.keys("Copy") == sorted([*KEYS, "first"])
+
+
+@pytest.mark.parametrize("operation", ["StatorDescribeArchive", "StatorListArchive", None])
+@in_virtual_time
+async def test_no_answer_just_after_a_crash_shows_an_earlier_time(operation):
+    pool = await ArchivedPool().make("Music")
+    await asyncio.sleep(30)
+    shown = (await described(pool))[TIME]
+    await pool.restart()
+
+    again = (await pool.call(operation))["Tables"][0] if operation else await described(pool)
+
+    assert again[TIME] >= shown
+
+
+@pytest.mark.parametrize("restarts", [True, pytest.param(False, marks=pytest.mark.long)])
+@in_virtual_time
+async def test_the_time_does_not_fall_while_partitions_have_no_leader(restarts):
+    async with two_partitions() as (cluster, pool):
+        await shown_after_writing(pool, KEYS)
+        await asyncio.sleep(6)
+        times = [(await described(pool))[TIME]]
+        for pod in cluster.pods:
+            await pod.kill()
+        if restarts:
+            await cluster.begin_supervisor_anew()
+            refusal = await pool.refusal(RESTORE, TargetTableName="Copy", **LATEST)
+            assert refusal.startswith("ServiceUnavailable: The latest restorable time of table")
+
+        for _ in range(int(SILENT_SECONDS) + 2):
+            with suppress(ServiceUnavailable):
+                times.append((await described(pool))[TIME])
+            await asyncio.sleep(1)
+
+        assert len(times) > 1 and times == sorted(times)
+        assert await restored_elsewhere(pool, times[-1]) == KEYS
+
+
+@pytest.mark.parametrize("of_older_release", [False, pytest.param(True, marks=pytest.mark.long)])
+@in_virtual_time
+async def test_another_cluster_restores_a_shown_time_although_a_partition_is_idle(of_older_release):
+    async with two_partitions(of_older_release=of_older_release) as (_, pool):
+        assert await restored_elsewhere(pool, await shown_after_writing(pool, "a")) == ["a"]
+        await asyncio.sleep(8)
+        latest = (await described(pool))[TIME]
+        assert latest > pool.process.clock.now() - 2
+        assert await restored_elsewhere(pool, latest) == ["a"]
+
+
+@in_virtual_time
+async def test_another_cluster_restores_the_time_that_switching_on_has_shown():
+    pool = await ArchivedPool().make("Music", recovery=False)
+    pool.archive.before = lambda *_: asyncio.sleep(0.05)
+
+    shown = recovery_in(await pool.set_recovery(True))
+
+    assert shown[TIME] == shown["EarliestRestorableDateTime"]
+    assert await restored_elsewhere(pool, shown[TIME]) == ["first"]
+
+
+@in_virtual_time
+async def test_no_time_is_shown_until_the_first_base_is_stored():
+    pool = await ArchivedPool().make("Music", recovery=False)
+    released = hold_bases(pool)
+
+    assert recovery_in(await pool.set_recovery(True)) == WITHOUT_TIMES
+    async with asyncio.timeout(0.5):  # Only the first request waits long.
+        assert await described(pool) == WITHOUT_TIMES
+    status = await pool.call("StatorDescribeArchive")
+    assert status["Tables"] == (await pool.call("StatorListArchive"))["Tables"] == []
+    assert "first full copy" in status["PendingTables"][0]["Message"]
+    asked = {"TargetTableName": "Copy", **LATEST}
+    assert "no full copy of it yet" in await heir_of(pool).refusal("StatorRestore", **asked)
+    pool.process.clock.ahead = 301
+    assert "first full copy" in await pool.refusal(RESTORE, **asked)
+
+    released.set()
+    await asyncio.sleep(1)
+    assert TIME in await described(pool)
+
+
+@in_virtual_time
+async def test_a_start_without_the_store_shows_the_setting_but_restores_no_old_state():
+    pool = await ArchivedPool().make("Music")
+    shown = await shown_after_writing(pool, KEYS)
+    pool.archive.before = away
+    await pool.restart()
+
+    assert await described(pool) == WITHOUT_TIMES
+    refusal = await pool.refusal(RESTORE, TargetTableName="Copy", **LATEST)
+    assert refusal.startswith("ServiceUnavailable") and "the store does not answer" in refusal
+
+    pool.archive.before = at_once
+    await asyncio.sleep(5)
+    assert (await described(pool))[TIME] >= shown
+
+
+@in_virtual_time
+async def test_the_result_of_an_abandoned_lookup_is_not_taken_for_the_latest_state():
+    pool = await ArchivedPool().make("Music")
+    pool.archive.before = lambda verb, _: asyncio.sleep(1.9 if verb in ("get", "list") else 0)
+    assert "ask again" in await pool.refusal("StatorRestore", TargetTableName="Copy", **LATEST)
+    pool.archive.before = at_once
+    await asyncio.sleep(10)
+    await shown_after_writing(pool, ["later"])
+
+    await pool.restore(**LATEST)
+
+    await pool.ended()
+    assert await pool.keys("Copy") == ["first", "later"]
+
+
+@in_virtual_time
+async def test_a_client_that_polls_causes_few_bundles_and_nothing_that_lasts():
+    pool = await ArchivedPool().make("Music")
+    await asyncio.sleep(10)
+    requests, began = requests_to(pool.archive), pool.now()
+    while pool.now() - began < 10 * REUSE_SECONDS:
+        await described(pool)
+        await asyncio.sleep(0.1)
+
+    assert len(requests) <= 10 and all(name.startswith("bundles/") for _, name in requests)
