@@ -27,6 +27,7 @@ from stator_node.engine.local.router import Router
 from stator_node.engine.local.streams import LocalStreams
 from stator_node.engine.local.table_work import LocalTableWork
 from stator_node.engine.operations.streams import StreamOperations
+from stator_node.engine.storage import housekeeping
 from stator_node.engine.storage.folder import DataFolder, FolderRefused
 from stator_node.engine.storage.memory_budget import MemoryBudget, allowance
 from stator_node.engine.storage.rocks_misses import RocksMisses
@@ -95,6 +96,7 @@ async def _serve(settings: LocalSettings) -> int:
         watch = SpaceWatch(data.volume, below, control.problems, tell)
         watch.look()
         control.run(watch.run)
+        control.run(partial(housekeeping.run, below))
         gateway = gateway_beside(
             settings, control, control.operations, control.internal, SystemClock()
         )

@@ -28,7 +28,7 @@ from stator_node.engine.cluster_client.view import RESOURCES
 from stator_node.engine.disk_reads.waiting import ThreadedReads
 from stator_node.engine.object_store.bucket import Store
 from stator_node.engine.object_store.store import open_store
-from stator_node.engine.storage import node_identity
+from stator_node.engine.storage import housekeeping, node_identity
 from stator_node.engine.storage.folder import DataFolder, FolderRefused
 from stator_node.engine.storage.memory_budget import MemoryBudget, node_budget
 from stator_node.engine.storage.node_identity import NodeIdentity
@@ -285,6 +285,7 @@ def _watch_space(node: Node, volume: Volume, database: RocksItemStore) -> None:
     watch = SpaceWatch(volume, database, node.host.problems, spaces.measured, spaces.shorten_logs)
     node.reserve_bytes = node.requests.reported["reserve_bytes"] = lambda: watch.reserve_bytes
     node.run(watch.run())
+    node.run(housekeeping.run(database))
 
 
 async def _sync_leftovers(store: QueuedStore, node: Node) -> None:

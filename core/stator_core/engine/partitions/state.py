@@ -156,6 +156,20 @@ class PartitionState:
             forgotten += [each for each in self._ranges(0) if each[0] != "changes"]
         return forgotten
 
+    def forgotten_since(self, before: PartitionState) -> list[OwnedRange]:
+        """Return what `forgotten_ranges` has gained since an earlier state.
+
+        A trim's range begins where the last one ended. If each began at the feed's start, RocksDB
+        would cut n of them into n²/2 fragments.
+        """
+        known = before.forgotten_ranges()
+        last_trim = change_format.change_key(self.descriptor.partition_id, before.trimmed)
+        return [
+            (family, last_trim if family == "changes" else start, end)
+            for family, start, end in self.forgotten_ranges()
+            if (family, start, end) not in known
+        ]
+
     def item_bounds(self) -> tuple[bytes, bytes]:
         """Return [start, end) of its items' stored keys."""
         held, identifier = self.descriptor.range, self.descriptor.table_identifier

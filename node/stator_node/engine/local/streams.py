@@ -123,6 +123,7 @@ class LocalStreams:
         self._commit = commit
         self._store = commit.store
         self._clock = clock
+        self._deleted_below: dict[int, int] = {}  # by table: where this process's last trim ended
         self.feeds = {feed.table.identifier: feed for feed in read_feeds(self._store)}
         self._watchers: list[Callable[[int], None]] = []
         catalog.feeds = self
@@ -330,12 +331,16 @@ class LocalStreams:
         self._delete_trimmed(trimmed)
         if is_over:
             self._store.write([("meta", _key(trimmed), None)], sync=True)
-            del self.feeds[trimmed.table.identifier]
+            del self.feeds[trimmed.table.identifier], self._deleted_below[trimmed.table.identifier]
 
     def _delete_trimmed(self, feed: Feed) -> None:
-        bounds = change_format.feed_bounds(feed.table.identifier, until=feed.trimmed)
-        if self._store.cursor("changes", *bounds).take(1):
+        """Delete from where the last deletion ended, because nested ranges slow RocksDB down."""
+        identifier = feed.table.identifier
+        after = self._deleted_below.get(identifier, 0) - 1
+        if first_stamp(self._store, identifier, after, feed.trimmed) is not None:
+            bounds = change_format.feed_bounds(identifier, after, feed.trimmed)
             self._store.delete_range("changes", *bounds)
+        self._deleted_below[identifier] = feed.trimmed
 
     def _next_stamp(self) -> int:
         return self._commit.stamps.next(self._milliseconds())

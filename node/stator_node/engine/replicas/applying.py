@@ -233,10 +233,8 @@ class Applying(Generic[Hosted]):
         hosted = self._hosted
         assert hosted.state is not None
         # Delete without checking that they hold anything, because a read would wait for the disk.
-        forgotten_before = before.forgotten_ranges()
-        for each in hosted.state.forgotten_ranges():
-            if each not in forgotten_before:
-                self._context.store.delete_range(*each)
+        for each in hosted.state.forgotten_since(before):
+            self._context.store.delete_range(*each)
         if hosted.state.descriptor.range_epoch != before.descriptor.range_epoch:
             hosted.range_since = self._context.now()
         if hosted.state.frozen_for is not None and before.frozen_for is None:

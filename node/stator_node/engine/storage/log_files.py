@@ -19,10 +19,13 @@ middle one, 4 the last. Others are not written with the options of `rocksdb.py`.
 
 from __future__ import annotations
 
+import contextlib
 import re
 from collections.abc import Iterator
 from pathlib import Path
 from struct import Struct
+
+from stator_node.interfaces import StorageFailed
 
 BLOCK_BYTES = 32 * 1024
 HEADER = Struct("<IHB")
@@ -83,6 +86,19 @@ def damage_of(path: Path, *, thorough: bool = False) -> str | None:
                     return f"the checksum of {where} does not match"
             position = end
     return None
+
+
+def log_sizes(path: Path) -> dict[str, int]:
+    """Return the sizes of a database's write-ahead logs, by name. Raises StorageFailed."""
+    sizes = {}
+    try:
+        for each in path.iterdir():
+            if each.suffix == ".log":
+                with contextlib.suppress(FileNotFoundError):
+                    sizes[each.name] = each.stat().st_size
+    except OSError as error:
+        raise StorageFailed(str(error)) from error
+    return sizes
 
 
 def record_heads(path: Path, size: int) -> Iterator[bytes]:

@@ -5,12 +5,15 @@ from __future__ import annotations
 import asyncio
 from typing import Any
 
+from stator_core.engine.partitions.changes import trim_body
 from stator_core.engine.partitions.state import PartitionState
+from stator_core.model.formats.entry_format import EntryKind
 from stator_node.engine.feeds.feed_maintenance import FeedMaintenance
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from support import virtual_hosts
 from support.engine.scripted_links import LoopClock
 from support.small_cluster import SmallCluster
+from support.storage.noted_ranges import RangeNotingStore
 from support.table_bodies import attributes, index
 
 HOUR = 3600.0
@@ -96,5 +99,21 @@ def test_a_feed_that_indexes_alone_follow_is_trimmed_as_soon_as_they_have_it() -
                 return max(records(cluster)) < 5  # The rest goes with the next step.
 
             await cluster.until(is_trimmed)
+
+    virtual_hosts.run(run())
+
+
+def test_each_trim_deletes_from_where_the_last_one_ended() -> None:
+    async def run() -> None:
+        cluster = SmallCluster()
+        for pod in cluster.pods:
+            pod.store = RangeNotingStore()
+        async with cluster:
+            await cluster.create_table(StreamSpecification=STREAM)
+            for until in (10, 20, 30):
+                cluster.leader().partitions[1].propose_change(EntryKind.TRIM, trim_body(until))
+                await asyncio.sleep(1)
+            for pod in cluster.pods:
+                pod.store.assert_trims_adjoin(3)
 
     virtual_hosts.run(run())

@@ -21,6 +21,7 @@ from stator_node.engine.local.streams import STREAM_END, STREAM_PREFIX, read_fee
 from stator_node.interfaces import StorageFailed
 from stator_node.pending import Pending, wait
 from support.one_node import Node, item, key, table_body
+from support.storage.noted_ranges import RangeNotingStore
 from support.storage.slow_disk import SlowDisk
 from support.virtual_time import run
 
@@ -452,5 +453,19 @@ def test_a_write_that_changes_nothing_leaves_no_record() -> None:
         assert stream_shards.partition_of(present.shard_id) == feed.table.identifier
         ((stored_key, _),) = list(node.store.cursor("changes", b"", b"\xff"))
         assert change_format.stamp_of(stored_key) > present.start
+
+    run(story())
+
+
+def test_each_trim_deletes_from_where_the_last_one_ended() -> None:
+    async def story() -> None:
+        node = Node(store := RangeNotingStore())
+        await node.create({**table_body(), **STREAM})
+        for day in range(3):
+            await put(node, day)
+            node.clock.advance(25 * HOUR)
+            node.streams.keep()
+        store.assert_trims_adjoin(3)
+        assert list(store.cursor("changes", b"", b"\xff")) == []
 
     run(story())

@@ -12,12 +12,12 @@ database opens whatever a kill leaves of that file.
 
 from __future__ import annotations
 
-import contextlib
 import shutil
 from pathlib import Path
 
 from rocksdict import AccessType
 
+from stator_node.engine.storage.log_files import log_sizes
 from stator_node.engine.storage.memory_budget import MIB, MemoryBudget
 from stator_node.engine.storage.rocksdb import RocksItemStore
 from stator_node.interfaces import StorageFailed
@@ -46,16 +46,3 @@ class StillView(RocksItemStore):
 
     def _check_logs(self) -> None:
         """Skip the check: the owner has made it, and the last log may end in mid-write."""
-
-
-def log_sizes(path: Path) -> dict[str, int]:
-    """The logs that opening a view reads, by name. Raises StorageFailed."""
-    sizes = {}
-    try:
-        for each in path.iterdir():
-            if each.suffix == ".log":
-                with contextlib.suppress(FileNotFoundError):
-                    sizes[each.name] = each.stat().st_size
-    except OSError as error:
-        raise StorageFailed(str(error)) from error
-    return sizes

@@ -27,6 +27,7 @@ from pathlib import Path
 from typing import Any, Final, TypeVar
 
 from stator_core.engine.scheduling import WORKER_SHARE, Clients, WorkClass, worker_share
+from stator_node.engine.storage.log_files import log_sizes
 from stator_node.engine.storage.memory_budget import MIB, MemoryBudget, bytes_below_limit
 from stator_node.engine.storage.rocksdb import RocksItemStore
 from stator_node.engine.storage.worker.overwritten import Overwritten, WatchedItemStore
@@ -38,7 +39,6 @@ from stator_node.engine.storage.worker.range_walks import (
     applied_index,
     fold_in_slices,
 )
-from stator_node.engine.storage.worker.still_view import log_sizes
 from stator_node.engine.storage.worker.worker_process import (
     COMMAND,
     Call,
