@@ -39,13 +39,12 @@ PYTEST := $(BIN)/python -m pytest $(PYTEST_OPTIONS) -p xdist
 # A file stays with one worker, which has a server of its own.
 WORKERS ?= $(shell echo $$(($$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN) + 1)))
 PARALLEL = -n $(WORKERS) --dist loadfile
-# Of the tests marked `thorough`: 1 runs all, 0 none, and `turn` this commit's share, as CI does.
+# Of the tests marked `thorough`: 1 runs all, and 0 none, as CI does for a commit.
 THOROUGH ?= 1
-TURN ?= $(shell git rev-list --count HEAD)
-SHARE = $(if $(filter turn,$(THOROUGH)),--turn=$(TURN),$(if $(filter 0,$(THOROUGH)),--turn=none))
+ALL = $(filter 1,$(THOROUGH))
 # What `make test` leaves out, and the properties of which it tries few examples.
-LONG := -m "long or hypothesis"
-LONG_PROCESSES := $(if $(filter 1,$(THOROUGH)),$(LONG),-m long)
+LONG := -m "(long or hypothesis)$(if $(ALL),, and not thorough)"
+LONG_PROCESSES := $(if $(ALL),$(LONG),-m "long and not thorough")
 # Folders whose long tests need the processor alone. They wait for nothing real, so CI may starve them.
 SEEDED := tests/simulation tests/core tests/fuzz
 # Tests start hundreds of processes; without bytecode each would compile the product again.
@@ -53,7 +52,7 @@ unexport PYTHONDONTWRITEBYTECODE
 
 .DEFAULT_GOAL := help
 .PHONY: help run kind kind-down setup packages-by-uv test test-kind test-kubernetes test-regions kubernetes-packages check conformance conformance-zones conformance-cache guides faults \
-	test-long test-long-seeds test-long-processes kubernetes-programs simulate differential fuzz mutate bench \
+	test-long test-long-seeds test-long-processes test-thorough kubernetes-programs simulate differential fuzz mutate bench \
 	bench-quick bench-headline-quick bench-disk-quick bench-against etcd format screenshot profile proto crds peers version clean
 
 help: ## list what can be made
@@ -95,18 +94,22 @@ test: setup ## the tests that take minutes and need Python alone
 	EXAMPLES=$(or $(EXAMPLES),20) $(BIN)/python -P tests/support/shards.py $(WORKERS) $(PYTEST_OPTIONS) \
 		-m "not long" tests --ignore=tests/cluster --ignore=tests/differential --ignore=tests/test_tidy.py
 
-test-long: test-long-seeds test-long-processes ## what `test` leaves out: the next two (THOROUGH=turn: what CI runs of them)
+test-long: test-long-seeds test-long-processes ## what `test` leaves out: the next two (THOROUGH=0: what CI runs of them)
 
 test-long-seeds: setup ## the simulator (SEEDS=500), properties with all their examples
-	$(PYTEST) -n $(WORKERS) $(LONG) $(SHARE) --timeout 900 $(SEEDED) $(if $(SEEDS),--seeds $(SEEDS))
+	$(PYTEST) -n $(WORKERS) $(LONG) --timeout 900 $(SEEDED) $(if $(SEEDS),--seeds $(SEEDS))
 
 # These mostly wait, so they have more workers.
 test-long-processes: setup ## clusters of processes, kills by the dozen, Java clients, every page's commands
-	$(PYTEST) -n $$(($(WORKERS) + 1)) --dist loadfile --no-loadscope-reorder --timeout 400 $(LONG_PROCESSES) $(SHARE) \
+	$(PYTEST) -n $$(($(WORKERS) + 1)) --dist loadfile --no-loadscope-reorder --timeout 400 $(LONG_PROCESSES) \
 		tests $(addprefix --ignore=,tests/differential $(SEEDED))
 
-test-kubernetes: setup kubernetes-packages ## what needs Kubernetes: an API server, a cluster of three zones (THOROUGH=turn)
-	$(PYTEST) -n auto --dist loadgroup $(SHARE) tests/kubernetes
+test-kubernetes: setup kubernetes-packages ## what needs Kubernetes: an API server, a cluster of three zones (THOROUGH=0)
+	$(PYTEST) -n auto --dist loadgroup $(if $(ALL),,-m "not thorough") tests/kubernetes
+
+test-thorough: setup $(if $(findstring kubernetes,$(AREA)),kubernetes-packages) ## the thorough tests of an area: AREA=cluster/engine, a directory of tests/; or AREA=archive, a word of their paths or names
+	$(PYTEST) $(if $(findstring kubernetes,$(AREA)),-n auto --dist loadgroup,$(PARALLEL)) --timeout 900 -m thorough \
+		$(or $(wildcard tests/$(AREA)),-k "$(AREA)" tests)
 
 test-kind: setup ## `docker run`, the Compose files and `make kind` in a Docker engine
 	$(PYTEST) tests/containers

@@ -5,22 +5,22 @@ on:
     branches: [main]
   pull_request:
   schedule:
-    - cron: "17 3 * * 1" # all thorough tests at once; a commit runs one share of them
+    - cron: "17 3 * * *" # nightly, with the thorough tests
 
 permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }} # A push spares the nightly run.
   cancel-in-progress: true
 
 jobs:
   ci:
     runs-on: ubuntu-latest
-    timeout-minutes: 150
+    timeout-minutes: ${{ github.event_name == 'schedule' && 300 || 90 }}
     env:
       STATOR_CACHE: /var/tmp/stator
-      THOROUGH: ${{ github.event_name == 'schedule' && '1' || 'turn' }}
+      THOROUGH: ${{ github.event_name == 'schedule' && '1' || '0' }}
     steps:
       - uses: actions/checkout@v4
         with:
