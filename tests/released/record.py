@@ -25,8 +25,8 @@ from pathlib import Path
 from cluster.frames import FramePeer, OperationCode, Status
 from cluster.zones import ZONES
 from released import answers, features, migrations, releases, stores, story, surface, workloads
-from released.deployments import DEPLOYMENTS, OneProcess, Pool, Replicated
-from released.known_faults import stuck_partition
+from released.deployments import DEPLOYMENTS, Pool, Replicated
+from released.known_faults import aged_directory, stuck_partition
 from stator_node.processes import cluster_file
 
 # Its ports lie below those that tests and kernels give out.
@@ -51,6 +51,13 @@ KINDS = {
     "one-process": [*EVERYWHERE, "meta stamps", "meta stream", "meta expiries"],
     "three-zones": [*EVERYWHERE, *REPLICATED],
     "pool": [*EVERYWHERE, *REPLICATED, "meta wanted"],
+}
+# By release: the file, the deployment and the story of what its faults leave behind.
+KNOWN_FAULTS = {
+    "0c4d3587": [
+        ("aged-directory", "one-process", aged_directory),
+        ("stuck-partition", "three-zones", stuck_partition),
+    ]
 }
 HALF_DONE = ["table CREATING", "table UPDATING", "table DELETING"]
 OF_FEATURES = ("account", "alarm", "scaling", "memo", "tombstone", "journal")
@@ -178,16 +185,11 @@ def record_workloads(release, name, target):
         _pack(scratch, found, paths, target)
 
 
-def record_migrations(release, target):
+def record_story(release, name, module, target):
+    """Have the deployment of this name go through a module's `write_folders`."""
     then = time.time() - story.YEAR / 12
-    with tempfile.TemporaryDirectory() as scratch, OneProcess(Path(scratch), then) as made:
-        _pack(Path(scratch), migrations.write_folders(made, release), [made.data], target)
-
-
-def record_stuck_partition(release, target):
-    then, zones = time.time() - story.YEAR / 12, DEPLOYMENTS["three-zones"]
-    with tempfile.TemporaryDirectory() as scratch, zones(Path(scratch), then) as made:
-        found = stuck_partition.write_folders(made, release)
+    with tempfile.TemporaryDirectory() as scratch, DEPLOYMENTS[name](Path(scratch), then) as made:
+        found = module.write_folders(made, release)
         _pack(Path(scratch), found, stores.under(made.data), target)
 
 
@@ -214,10 +216,11 @@ def main(release):
             if not (target := folder / f"workloads-{name}.tar.gz").exists():
                 record_workloads(release, name, target)
         if not (target := folder / "migrations.tar.gz").exists():
-            record_migrations(release, target)
+            record_story(release, "one-process", migrations, target)
     target = folder / "stuck-partition.tar.gz"
-    if release == stuck_partition.RELEASE and not target.exists():
-        record_stuck_partition(release, target)
+    for file, name, module in KNOWN_FAULTS.get(release, ()):
+        if not (target := folder / f"{file}.tar.gz").exists():
+            record_story(release, name, module, target)
     if not (target := folder / "surface.json").exists():
         lines = (f"{json.dumps(k)}: {json.dumps(v)}" for k, v in surface.of(release).items())
         target.write_text("{\n" + ",\n".join(lines) + "\n}\n")

@@ -22,7 +22,8 @@ from support.blackbox import CACHE, ROOT
 HERE = Path(__file__).resolve().parent
 FIRST = "e30f333"  # It has items, indexes, streams and time to live, and no other feature.
 SECOND = "5cc1aab"
-RELEASES = [FIRST, SECOND, "a8fa3c1b"]  # The oldest comes first.
+THIRD = "a8fa3c1b"  # It lacks account policies, and snapshots by files.
+RELEASES = [FIRST, SECOND, THIRD, "0c4d3587"]  # The oldest comes first.
 LATEST = RELEASES[-1]
 # These keep the control store in the supervisor's folder. They also lack bundles, triggers, the
 # cache, bulk puts, vectors and `stator migrate`.

@@ -16,7 +16,7 @@ import pytest
 from cluster.zones import TABLE, ZONES
 from released import answers, stores, story
 from released.deployments import Pool
-from released.releases import FIRST, RELEASES
+from released.releases import FIRST, RELEASES, THIRD
 from support.blackbox import Connection
 from support.history_clients import HttpApiClient
 from support.history_load import judged_load
@@ -86,7 +86,7 @@ def test_two_versions_share_logs_snapshots_and_requests(release, tmp_path):
 def test_a_large_partition_goes_by_files_only_between_nodes_that_know_them(tmp_path):
     old, new, other = ZONES
     with Pool(tmp_path, time.time()) as pool:
-        pool.start(RELEASES[-1])
+        pool.start(THIRD)
         make_table(pool, TABLE)
         with contextlib.closing(Connection(pool.server.url)) as connection:
             for number in range(20):

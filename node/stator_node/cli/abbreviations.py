@@ -25,6 +25,7 @@ RELEASED: Final[dict[str, tuple[str, ...]]] = {
     "kubectl stator status": ("context kubeconfig namespace output pool",),
     "kubectl stator transfer": ("context kubeconfig namespace pool",),
     "stator access explain": ("context endpoint-url output request resource role user",),
+    "stator apply": ("account dry-run endpoint endpoint-url output parameter pool region regions",),
     "stator archive cancel": ("endpoint-url output",),
     "stator archive list": ("endpoint-url output table",),
     "stator archive restore": (
@@ -54,6 +55,7 @@ RELEASED: Final[dict[str, tuple[str, ...]]] = {
         regions trace-sample-ratio""",
         """cache-item-ttl-seconds cache-memory cache-name cache-port cache-query-ttl-seconds
         cache-staleness dax-address dax-port pool-key""",
+        "cors-origins",
     ),
     "stator hot": ("endpoint-url minutes output top",),
     "stator local": (
@@ -68,6 +70,8 @@ RELEASED: Final[dict[str, tuple[str, ...]]] = {
         cache-staleness console-port dax-address dax-port function function-concurrency
         function-timeout kinesis-credentials kinesis-endpoint old-kms-socket pool-key
         split-operations store-buckets""",
+        """cors-origins disk-reserve function-maximum-concurrency in-memory parameter preload
+        run-functions seed seed-option template""",
     ),
     "stator migrate compare": (
         """quiet-seconds read-units report-seconds share source-endpoint-url source-profile
@@ -89,11 +93,14 @@ RELEASED: Final[dict[str, tuple[str, ...]]] = {
         own-region region-tls store-credentials store-endpoint store-region
         trace-sample-ratio""",
         "old-kms-socket store-buckets",
+        "disk-reserve memory-request move-bytes-per-second",
     ),
     "stator regions compare": ("endpoint-url output table",),
     "stator regions conflicts": ("endpoint-url output",),
+    "stator regions evacuate": ("endpoint-url output",),
     "stator regions give-up": ("accept-loss endpoint-url output table",),
     "stator regions pause": ("endpoint-url output table",),
+    "stator regions readmit": ("endpoint-url output",),
     "stator regions resume": ("endpoint-url output table",),
     "stator regions status": ("endpoint-url output table",),
     "stator rehearse": ("endpoint-url every output",),
@@ -106,6 +113,7 @@ RELEASED: Final[dict[str, tuple[str, ...]]] = {
         trace-sample-ratio""",
         """function function-concurrency function-timeout kinesis-credentials kinesis-endpoint
         old-kms-socket pool-key store-buckets""",
+        "function-maximum-concurrency moves-per-pod",
     ),
     "stator triggers": ("endpoint-url output",),
     "stator triggers dead-letters": ("endpoint-url output",),

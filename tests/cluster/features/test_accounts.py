@@ -110,16 +110,15 @@ def test_a_key_stops_on_all_gateways_and_nothing_else_does(tmp_path, stack) -> N
 
 
 @pytest.mark.thorough
-def test_an_account_policy_outlives_a_zone_and_closes_a_gateway_of_the_last_release(
-    tmp_path, stack
-):
+def test_an_account_policy_outlives_a_zone_and_closes_a_gateway_that_knows_none(tmp_path, stack):
     stack.callback((pods := Pods(tmp_path)).end)
     keys = pods.environment = {"STATOR_ACCESS_KEYS": "key:secret"}
     nodes = [pods.start_node(zone) for zone in ZONES]
+    # The old gateway comes first, or the new cluster would begin at a level that shuts it out.
+    pods.environment = keys | releases.environment(releases.THIRD)
+    old, pods.environment = pods.start_gateway(), keys
     pods.start_supervisor()
     new = pods.start_gateway()
-    pods.environment = keys | releases.environment(releases.LATEST)
-    old, pods.environment = pods.start_gateway(), keys
     kept = lambda client: stack.enter_context(closing(client))
     iam = kept(client_of("iam", new.url, "query"))
     surely(iam.list_users)
