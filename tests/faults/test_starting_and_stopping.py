@@ -71,7 +71,7 @@ def test_a_folder_of_a_newer_format_is_refused_and_left_alone(
     path = tmp_path / "data" / "FORMAT"
     content = json.loads(path.read_text())
     del content["crc32"]
-    content["format"] = 4  # An encrypted folder has 2, and a supervisor's 3.
+    content["format"] += 1
     checksum = zlib.crc32(json.dumps(content, sort_keys=True).encode())
     path.write_text(json.dumps(content | {"crc32": checksum}))
     before = path.read_text()

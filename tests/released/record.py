@@ -217,7 +217,6 @@ def main(release):
                 record_workloads(release, name, target)
         if not (target := folder / "migrations.tar.gz").exists():
             record_story(release, "one-process", migrations, target)
-    target = folder / "stuck-partition.tar.gz"
     for file, name, module in KNOWN_FAULTS.get(release, ()):
         if not (target := folder / f"{file}.tar.gz").exists():
             record_story(release, name, module, target)

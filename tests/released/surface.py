@@ -56,6 +56,7 @@ OWN_OPERATIONS = (
     *("StatorExplainAccess", "StatorRestoreAll", "StatorDescribeOwners", "StatorDescribePool"),
     *("StatorCancelExport", "StatorCancelImport", "StatorCancelRehearsal", "StatorListTriggers"),
     *("StatorListDeadLetters", "StatorRedriveDeadLetters", "StatorDeleteDeadLetters"),
+    *("StatorDescribeUpgrade", "StatorFinalizeUpgrade"),
 )
 UNKNOWN_ROUTE = {"method": "POST", "requestUri": "/2015-03-31/nothing"}
 PLAIN = (str, int, float, bool, type(None))

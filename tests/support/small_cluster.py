@@ -80,6 +80,7 @@ class Pod:
     call: Any = None  # of triggers
     enforces: bool = False
     keys: Any = None  # the steward, where `store` is sealed
+    level: Any = None  # the `StoredLevel` of its directory
 
     async def start(self) -> None:
         hello = Hello(CLUSTER, self.node_id, "node", self.zone)
@@ -92,6 +93,7 @@ class Pod:
             ttl_round_seconds=TTL_ROUND_SECONDS,
             enforce_capacity=self.enforces,
             thread=ExecutorSyncs,
+            level=self.level,
         )
         features = Features()
         features.triggers.call = self.call

@@ -18,6 +18,7 @@ from stator_node.cli import options, seed_flags
 from stator_node.cli.command import settings_from
 from stator_node.cli.settings import VerifySettings
 from stator_node.cli.templates import arguments as template_flags
+from stator_node.cli.upgrade.arguments import FINALIZE_PURPOSE
 from stator_node.cli.usage import arguments as usage
 from stator_node.engine.storage.memory_budget import PROCESS_BYTES
 from stator_node.features.encryption import flags as key_flags
@@ -314,6 +315,7 @@ def add_cluster(parser: argparse.ArgumentParser) -> None:
     )
     transfer.add_argument("subject", metavar="PARTITION", type=_partition, help=PARTITION_NAMES)
     transfer.add_argument("node", metavar="NODE", help=NODE_NAMES)
+    actions.add_parser("finalize", help=FINALIZE_PURPOSE)
     for action in actions.choices.values():
         action.add_argument(
             "--folder", type=Path, default=Path("data"), help="the cluster's folder (./data)"

@@ -19,9 +19,11 @@ from typing import Any, NamedTuple
 
 import orjson
 
+from stator_core.format_level import summary
 from stator_core.problems import PartProblem
 from stator_node.cli.backups.listing import full_listing
 from stator_node.cli.settings import ClusterSettings
+from stator_node.cli.upgrade.actions import finalized
 from stator_node.cli.usage.listing import hot_listing
 from stator_node.clock import SystemClock
 from stator_node.engine.cluster_client.operation_codes import OperationCode
@@ -147,6 +149,7 @@ ACTIONS = {
     "status": Action(OperationCode.CLUSTER_STATUS, lambda _, answer: status_tables(answer)),
     "backups": Action(OperationCode.CLUSTER_BACKUPS, lambda _, answer: full_listing(answer)),
     "hot": Action(OperationCode.CLUSTER_HOT, lambda _, answer: hot_listing(answer)),
+    "finalize": Action(OperationCode.CLUSTER_FINALIZE, lambda _, answer: finalized(answer)),
     "drain": Action(OperationCode.CLUSTER_DRAIN, _drained),
     "remove": Action(
         OperationCode.CLUSTER_REMOVE,
@@ -179,7 +182,8 @@ def status_tables(status: Any, place: str = "ADDRESS") -> str:
     """Nodes, partitions, and why nothing more is done. `place`: what nodes' addresses are."""
     reasons = "".join(f"{reason}\n" for reason in status["reasons"])
     parts = [f"Cluster {status['cluster_id']}\n", _problems(status), _nodes(status, place)]
-    parts += [partition_tables(status), _system(status), _lacking(status), _moves(status), reasons]
+    parts += [partition_tables(status), _system(status) + _format_level(status)]
+    parts += [_lacking(status), _moves(status), reasons]
     return "\n".join(part for part in parts if part)
 
 
@@ -227,6 +231,13 @@ def _system(status: Any) -> str:
     leader = zones.get(system["leader"], system["leader"] or "nobody")
     members = ", ".join(map(_member, system["replicas"]))
     return f"Control store: epoch {status['epoch']}, led by {leader}; replicas (lag): {members}\n"
+
+
+def _format_level(status: Any) -> str:
+    """Empty for an older supervisor, which reports none."""
+    if "format_level" not in status:
+        return ""
+    return summary(status["format_level"], status["newest_format_level"]) + "\n"
 
 
 def _lacking(status: Any) -> str:

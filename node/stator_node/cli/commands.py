@@ -20,6 +20,7 @@ from stator_node.cli.migration.arguments import MIGRATE
 from stator_node.cli.settings import ClusterSettings, DrainSettings, VerifySettings
 from stator_node.cli.templates.arguments import APPLY
 from stator_node.cli.triggers.arguments import TRIGGERS
+from stator_node.cli.upgrade.arguments import UPGRADE
 from stator_node.cli.usage.arguments import COST, HOT
 
 
@@ -125,6 +126,7 @@ COMMANDS = {
         unchecked(ClusterSettings),
         run_of("stator_node.cli.cluster"),
     ),
+    "upgrade": UPGRADE,
     "archive": ARCHIVE,
     "rehearse": REHEARSE,
     "regions": REGIONS,

@@ -22,6 +22,7 @@ FEATURES: Final = {
     "encryption": "EncryptionAtRest",
     "triggers": "Triggers",
     "vectors": "Vectors",
+    "upgrade": "Upgrade",
     "access": "Access",
     "cache": "Cache",
     "operator_api": "OperatorApi",

@@ -71,7 +71,9 @@ def cluster_control(
     )
     work = ClusterTableWork(catalog, view, supervisor, other_gateways=is_pod)
     life = table_lifecycle(settings, catalog, work, clock)
-    role = ControlRole(settings, store, catalog, life, clock, view, leadership, view.problems)
+    role = ControlRole(
+        settings, store, catalog, life, clock, view, leadership, view.problems, supervisor.level
+    )
     for feature in features.all:
         feature.cluster_control(role, data)
     of_clients, internal = (

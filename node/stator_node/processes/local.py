@@ -15,6 +15,7 @@ import logging
 from functools import partial
 
 from stator_core.engine.scheduling import Clients
+from stator_core.format_level import NEWEST
 from stator_core.model.formats.item_format import Damaged
 from stator_node.clock import SystemClock
 from stator_node.engine.commit import sync_watch
@@ -34,6 +35,7 @@ from stator_node.engine.storage.rocks_misses import RocksMisses
 from stator_node.engine.storage.rocksdb import RocksItemStore
 from stator_node.engine.storage.space_watch import SpaceWatch
 from stator_node.engine.storage.staged_files.folder_staging import FolderStaging
+from stator_node.engine.storage.stored_level import StoredLevel
 from stator_node.engine.storage.volume import Volume
 from stator_node.engine.storage.worker.range_walks import Walker
 from stator_node.engine.storage.worker.worker_walks import WorkerWalker
@@ -69,7 +71,7 @@ async def _serve(settings: LocalSettings) -> int:
         importlib.import_module("stator_node.engine.operations.statements")
     verify = f"\nRun `stator verify {settings.folder}` to see what is damaged."
     with cannot_start(FolderRefused):
-        folder = DataFolder(settings.folder, create=True, now=SystemClock().now())
+        folder = DataFolder(settings.folder, create=True, now=SystemClock().now(), level=NEWEST)
     try:
         budget = MemoryBudget.of(allowance(settings.memory))
         encryption, settings = features.encryption.open_local(folder, settings)
@@ -85,7 +87,8 @@ async def _serve(settings: LocalSettings) -> int:
     walker.staging = staging = FolderStaging(store, below, encryption.for_staging())
     try:
         try:
-            control, data = local_control(settings, features, store, walker)
+            level = StoredLevel(folder.level, folder.mark_level)
+            control, data = local_control(settings, features, store, walker, level)
         except (Damaged, ValueError, StorageFailed) as error:
             raise CannotStart(f"the catalog of tables cannot be read: {error}{verify}") from error
         below.failures.on_damage = damaged_files.DamageWatch(
@@ -115,7 +118,11 @@ async def _serve(settings: LocalSettings) -> int:
 
 
 def local_control(
-    settings: LocalSettings, features: Features, store: DiskStore, walker: Walker | None = None
+    settings: LocalSettings,
+    features: Features,
+    store: DiskStore,
+    walker: Walker | None = None,
+    level: StoredLevel | None = None,
 ) -> tuple[ControlRole, LocalData]:
     """The control role, which here also runs the background work on items."""
     loop, clock = asyncio.get_running_loop(), SystemClock()
@@ -131,7 +138,7 @@ def local_control(
     work = LocalTableWork(catalog, executor, counter)
     life = table_lifecycle(settings, catalog, work, of_tables)
     role = ControlRole(
-        settings, store, catalog, life, of_tables, NoStorageNodes(), Leadership(store)
+        settings, store, catalog, life, of_tables, NoStorageNodes(), Leadership(store), level=level
     )
     if not must_preload(settings, features, store, catalog):
         role.deferred.defer()

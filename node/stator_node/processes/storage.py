@@ -37,6 +37,7 @@ from stator_node.engine.storage.rocks_misses import RocksMisses
 from stator_node.engine.storage.rocksdb import RocksItemStore
 from stator_node.engine.storage.space_watch import SpaceWatch
 from stator_node.engine.storage.staged_files.folder_staging import FolderStaging
+from stator_node.engine.storage.stored_level import StoredLevel
 from stator_node.engine.storage.volume import Volume
 from stator_node.engine.storage.worker.overwritten import WatchedItemStore
 from stator_node.engine.storage.worker.worker_walks import WorkerWalker
@@ -165,6 +166,7 @@ async def _serve_folder(
             ttl_round_seconds=settings.ttl_round_seconds,
             enforce_capacity=settings.enforce_capacity,
             walker=workers.walker,
+            level=StoredLevel(folder.level, folder.mark_level),
         )
         workers.serve(node)
         node.host.snapshot_resources.limit.bytes_per_second = settings.move_bytes_per_second

@@ -13,6 +13,7 @@ from stator_node.engine.commit.group_commit import GroupCommit
 from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.local.streams import LocalStreams
 from stator_node.engine.storage.pool_key import PoolKey, PoolKeyRefused
+from stator_node.engine.storage.stored_level import StoredLevel
 from stator_node.engine.storage.volume import Volume
 from stator_node.engine.storage.worker.range_walks import Walker
 from stator_node.engine.system_partition.leadership import Leadership
@@ -96,6 +97,15 @@ class NoStorageNodes:
     leaders_of = replicas_of
 
 
+class FormatLevel(Protocol):
+    """The level that holds (`stator_core.format_level`): a `StoredLevel` or a `ClusterLevel`."""
+
+    @property
+    def number(self) -> int: ...
+    async def obstacles(self) -> list[str]: ...
+    async def raise_to(self, level: int) -> None: ...
+
+
 class ControlRole(Role):
     """`store` holds the catalog and the features' records.
 
@@ -113,6 +123,7 @@ class ControlRole(Role):
         view: StorageNodes,
         leadership: Leadership,
         problems: Problems | None = None,
+        level: FormatLevel | None = None,
     ) -> None:
         super().__init__(problems)
         self.settings = settings
@@ -120,6 +131,7 @@ class ControlRole(Role):
         self.catalog = catalog
         self.life = life
         self.leadership = leadership
+        self.format_level = level or StoredLevel()
         self.view = view
         self.clock = clock
         with cannot_start(PoolKeyRefused):

@@ -15,7 +15,7 @@ _OWN: Final = """
     StatorCancelExport StatorCancelImport StatorCancelRehearsal
     StatorCancelRestore StatorCreateBackup StatorDescribeArchive StatorDescribeReplication
     StatorDeleteDeadLetters StatorEstimateCost StatorListDeadLetters StatorListTriggers
-    StatorDescribePool StatorRedriveDeadLetters
+    StatorDescribePool StatorRedriveDeadLetters StatorDescribeUpgrade StatorFinalizeUpgrade
     StatorExplainAccess StatorListArchive StatorListConflicts StatorListHotKeys StatorRehearse
     StatorRestore StatorRestoreAll StatorUpdateReplication StatorDescribeOwners
 """

@@ -20,6 +20,7 @@ from stator_node.cli.kubectl.kubectl import Kubectl, KubectlFailed
 from stator_node.cli.kubectl.pool_view import NoSuchPod, describe, describe_partitions, of_table
 from stator_node.cli.kubectl.pools import NoSuchPool, ask, find_pool, find_pools, with_cluster
 from stator_node.cli.kubectl.report import write_report
+from stator_node.cli.upgrade.actions import finalized
 from stator_node.cli.usage.listing import hot_listing
 from stator_node.printing import escape_what_cannot_be_printed
 
@@ -44,6 +45,7 @@ def run(settings: PluginSettings, out: TextIO) -> int:
         "drain": _drain,
         "replace": _replace,
         "transfer": _transfer,
+        "finalize": _finalize,
         "report": _report,
         "console": _console,
     }[settings.action]
@@ -126,6 +128,10 @@ def _transfer(kubectl: Kubectl, settings: PluginSettings, out: TextIO) -> None:
     view = with_cluster(kubectl, find_pool(kubectl, settings.pool))
     answer = ask(kubectl, view, "transfer", settings.subject, view.node_of(settings.node))
     out.write(f"Node {answer['node_id']} is to lead partition {answer['partition_id']}.\n")
+
+
+def _finalize(kubectl: Kubectl, settings: PluginSettings, out: TextIO) -> None:
+    out.write(finalized(ask(kubectl, find_pool(kubectl, settings.pool), "finalize")))
 
 
 def _report(kubectl: Kubectl, settings: PluginSettings, out: TextIO) -> None:

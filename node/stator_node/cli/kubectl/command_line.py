@@ -12,6 +12,7 @@ from pathlib import Path
 
 from stator_node.cli import console_flags
 from stator_node.cli.abbreviations import Parser
+from stator_node.cli.upgrade.arguments import FINALIZE_PURPOSE
 from stator_node.cli.usage.arguments import HOT_PURPOSE, add_ranking
 
 LOG_LINES = 2_000
@@ -78,7 +79,8 @@ def parse(words: list[str]) -> PluginSettings:
     console.add_argument(
         "--no-browser", action="store_true", help="only print the console's address"
     )
-    for action in (status, partitions, backups, hot, drain, replace, transfer, report, console):
+    actions.add_parser("finalize", help=FINALIZE_PURPOSE)
+    for action in actions.choices.values():
         _add_common(action)
     for action in (status, partitions, backups, hot):
         action.add_argument(

@@ -75,6 +75,8 @@ class OperationCode(IntEnum):
     CLUSTER_MERGE = 70
     CLUSTER_BACKUPS = 71
     CLUSTER_HOT = 72
+    CLUSTER_FINALIZE = 73
+    RAISE_FORMAT_LEVEL = 74  # `level_requests.py`
     ACCOUNT = 80  # its body: `accounts/account_sync.py`
     WITH_EPOCH = 81  # its body: `system_partition/epochs.py`
     TELL_ADDRESSES = 82  # like JOIN, but removes no member

@@ -59,6 +59,9 @@ TRANSACTIONS = "transactions"  # a member in the report of every node that suppo
 SUPERVISORS = "supervisors"  # of every node that can hold the system partition
 RESOURCES = "resources"  # of every node that reports its processor time and its disk's size
 UNREACHED = "unreached"  # of every node that lists the nodes that it cannot call
+# The newest format level that a node supports, that of its directory, and by name the level of each
+# older process that is connected to it. Nodes of 0.3.0 report none of them.
+SUPPORTED_LEVEL, STORED_LEVEL, OLDER = "format_level", "stored_format_level", "older_processes"
 NOT_INFORMED = "The storage pods that may know of it have not been heard yet: try again."
 
 
@@ -454,6 +457,7 @@ class ClusterView:
                 self._drop(node, partition_id)
         for node_id in set(node.report.get(UNREACHED, ())).difference(report.get(UNREACHED, ())):
             self.links.note_sign_of_life(node_id)
+        self.links.raise_format_level(report.get(STORED_LEVEL, 0))
         node.report = report
         node.book = report.get("book")
 

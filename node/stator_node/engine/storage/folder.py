@@ -1,6 +1,6 @@
 """The data folder: its lock and its format version.
 
-    FOLDER/FORMAT     one JSON line: format version, a random folder id, time of creation, checksum
+    FOLDER/FORMAT     one JSON line: format version and level, a random id, creation time, checksum
     FOLDER/LOCK       locked (flock) by the process that has the folder open; holds its process id
     FOLDER/rocksdb/   the database (`rocksdb.py`)
     FOLDER/keys/      the wrapped data keys of an encrypted folder (`encryption/key_files.py`)
@@ -25,6 +25,7 @@ import zlib
 from pathlib import Path
 from typing import Any
 
+from stator_core import format_level
 from stator_node.engine.object_store.atomic_files import sync_path
 from stator_node.interfaces import StorageFailed
 
@@ -33,6 +34,7 @@ logger = logging.getLogger(__name__)
 FORMAT_VERSION = 1
 ENCRYPTED_VERSION = 2  # version 1 with encrypted entries, which older releases must not touch
 COPY_VERSION = 3  # a supervisor's whose record has begun to move; older releases must not serve it
+LEVEL_VERSION = 4  # names a format level above the first, so that 0.3.0 refuses the folder
 DATABASE = "rocksdb"
 KEYS = "keys"
 VECTOR_GRAPHS = "vectors"  # the files of `features/vectors/graph_files.py`
@@ -55,10 +57,13 @@ class FolderDamaged(FolderRefused):
 class DataFolder:
     """A locked data folder. Use as a context manager, or call `close`."""
 
-    def __init__(self, path: Path, *, create: bool, now: float) -> None:
+    def __init__(
+        self, path: Path, *, create: bool, now: float, level: int = format_level.FIRST
+    ) -> None:
         """Lock the folder and check its format, making it first if `create`.
 
-        Raises FolderRefused. `now` (epoch seconds) is written into a new folder.
+        Raises FolderRefused. `now` (epoch seconds) and the format `level` are written into a new
+        folder. That of a cluster begins at the first level, and is told the cluster's.
         """
         self.path = path
         self._lock: int | None = None
@@ -72,7 +77,7 @@ class DataFolder:
             raise FolderRefused(f"cannot use {path} as data folder: {error}") from error
         self._lock = self._acquire_lock()
         try:
-            self.folder_id = self._check_format(now)
+            self.folder_id = self._check_format(now, level)
             if create:
                 make_private(path)
         except BaseException:
@@ -88,6 +93,14 @@ class DataFolder:
         return int(without_checksum(self.path / "FORMAT")["format"])
 
     @property
+    def level(self) -> int:
+        return int(without_checksum(self.path / "FORMAT").get("level", format_level.FIRST))
+
+    def mark_level(self, level: int) -> None:
+        """Store a higher format level, which shuts older releases out. Raises StorageFailed."""
+        self._mark({"format": LEVEL_VERSION, "level": level})
+
+    @property
     def is_encrypted(self) -> bool:
         """Whether the folder has ever been opened with a key."""
         return self._is_marked_encrypted() or any((self.path / KEYS).glob("[0-9]*"))
@@ -95,15 +108,18 @@ class DataFolder:
     def mark_encrypted(self) -> None:
         """Mark the folder as encrypted. Call before the first encrypted entry. Raises OSError."""
         if not self._is_marked_encrypted():
-            is_copy = self.version == COPY_VERSION
-            self._change_format({"encrypted": True} if is_copy else {"format": ENCRYPTED_VERSION})
+            is_first = self.version == FORMAT_VERSION
+            self._change_format({"format": ENCRYPTED_VERSION} if is_first else {"encrypted": True})
 
     def mark_copy(self) -> None:
         """Mark the folder before its control record is moved or replaced. Raises StorageFailed."""
+        self._mark({"format": COPY_VERSION})
+
+    def _mark(self, members: dict[str, object]) -> None:
+        """Move to a version in which a member says whether the folder is encrypted."""
         try:
-            if self.version != COPY_VERSION:
-                is_encrypted = self._is_marked_encrypted()
-                self._change_format({"format": COPY_VERSION, "encrypted": is_encrypted})
+            if not members.items() <= without_checksum(self.path / "FORMAT").items():
+                self._change_format({**members, "encrypted": self._is_marked_encrypted()})
         except OSError as error:
             raise StorageFailed(f"cannot write {self.path / 'FORMAT'}: {error}") from error
 
@@ -172,18 +188,19 @@ class DataFolder:
             os.pwrite(descriptor, f"{os.getpid()}\n".encode("ascii"), 0)
         return descriptor
 
-    def _check_format(self, now: float) -> str:
+    def _check_format(self, now: float, level: int) -> str:
         path = self.path / "FORMAT"
         try:
-            return _read_format(path) if path.exists() else self._write_format(now)
+            return _read_format(path) if path.exists() else self._write_format(now, level)
         except OSError as error:
             raise FolderRefused(f"cannot use {path}: {error}") from error
 
-    def _write_format(self, now: float) -> str:
+    def _write_format(self, now: float, level: int) -> str:
         folder_id = str(uuid.uuid4())
-        write_with_checksum(
-            self.path / "FORMAT", {"format": FORMAT_VERSION, "folder_id": folder_id, "created": now}
-        )
+        content = {"format": FORMAT_VERSION, "folder_id": folder_id, "created": now}
+        if level > format_level.FIRST:
+            content |= {"format": LEVEL_VERSION, "level": level}
+        write_with_checksum(self.path / "FORMAT", content)
         return folder_id
 
 
@@ -240,11 +257,15 @@ def _read_format(path: Path) -> str:
         version, folder_id = content["format"], content["folder_id"]
     except KeyError as error:
         raise FolderDamaged(f"{path} is damaged: {error}") from error
-    if version not in (FORMAT_VERSION, ENCRYPTED_VERSION, COPY_VERSION):
+    if version not in (FORMAT_VERSION, ENCRYPTED_VERSION, COPY_VERSION, LEVEL_VERSION):
         raise FolderRefused(
-            f"{path.parent} has format {version}; this version of Stator reads and writes format "
-            f"{FORMAT_VERSION}, {ENCRYPTED_VERSION} with a key, and {COPY_VERSION} for a "
-            "supervisor. Use the version that wrote it, or a newer one"
+            f"{path.parent} has format {version}; this version of Stator reads and writes formats "
+            f"{FORMAT_VERSION} to {LEVEL_VERSION}. Use the version that wrote it, or a newer one"
+        )
+    if (level := content.get("level", format_level.FIRST)) > format_level.NEWEST:
+        raise FolderRefused(
+            f"{path.parent} is at format level {level}; this version of Stator supports levels up "
+            f"to {format_level.NEWEST}. Use the version that wrote it, or a newer one"
         )
     assert isinstance(folder_id, str)
     return folder_id

@@ -42,6 +42,7 @@ from stator_node.engine.storage.staged_files.kept_files import (
     KeptFiles,
     MemoryKeptFiles,
 )
+from stator_node.engine.storage.stored_level import StoredLevel
 from stator_node.engine.storage.worker.range_walks import Walker
 from stator_node.engine.storage_node.partition_load import PartitionLoads
 from stator_node.engine.storage_node.partition_spaces import PartitionSpaces
@@ -49,6 +50,7 @@ from stator_node.engine.storage_node.peer_health import PeerHealth
 from stator_node.engine.storage_node.replica_reports import ReplicaReports
 from stator_node.engine.storage_node.requests import (
     item_requests,
+    level_requests,
     member_requests,
     range_requests,
     replica_requests,
@@ -102,6 +104,7 @@ class Node:
         enforce_capacity: bool = False,
         thread: type[SyncThread] = SyncThread,
         walker: Walker | None = None,
+        level: StoredLevel | None = None,
     ) -> None:
         """Put the parts together. The caller calls `server.start` and `host.start`.
 
@@ -155,6 +158,7 @@ class Node:
         self.run(expiries.run())
         self.background += transaction_requests.register(host, items, requests, lock_resolver)
         self.server = self._server(contact.contacts, tls)
+        level_requests.register(level or StoredLevel(), requests, links, self.server)
         self.peers = self._watch_disks()
         self.spaces = PartitionSpaces(host, self.peers)
         self.file_sink = feeder.file_sink = self._take_table_files(folder)

@@ -12,6 +12,7 @@ import orjson
 
 from stator_core.engine.partitions import descriptor as partition_descriptor
 from stator_core.engine.partitions.descriptor import PartitionDescriptor
+from stator_core.format_level import FIRST
 from stator_core.model.formats import log_format
 from stator_node.interfaces import ItemStore, Operation
 
@@ -31,6 +32,7 @@ class SupervisorRecord:
     - `deleted`: the TableId by identifier of tables and indexes that were deleted while a node was
       away, which may still have their replicas. A release ignores it.
     - `lacking_since`: see `lacking_copies.py`. A release ignores it.
+    - `format_level`: see `cluster_level.py`. It is stored only above the first.
     """
 
     next_partition_id: int = FIRST_PARTITION_ID
@@ -41,6 +43,7 @@ class SupervisorRecord:
     leaving: set[int] = field(default_factory=set)
     lacking_since: float | None = None
     deleted: dict[int, str] = field(default_factory=dict)
+    format_level: int = FIRST
 
     def operation(self) -> Operation:
         """Return the write that stores the record."""
@@ -54,6 +57,7 @@ class SupervisorRecord:
                 **({"leaving": sorted(self.leaving)} if self.leaving else {}),
                 **({} if self.lacking_since is None else {"lacking_since": self.lacking_since}),
                 **({"deleted": sorted(self.deleted.items())} if self.deleted else {}),
+                **({"format_level": self.format_level} if self.format_level > FIRST else {}),
             }
         )
         return "meta", RECORD_KEY, log_format.with_checksum(RECORD_KEY, content)
@@ -78,4 +82,5 @@ def read(store: ItemStore) -> SupervisorRecord | None:
         set(members.get("leaving", ())),
         members.get("lacking_since"),
         dict(members.get("deleted", ())),
+        members.get("format_level", FIRST),
     )

@@ -24,6 +24,7 @@ from stator_core.engine.placement.types import (
 )
 from stator_core.engine.system_partition.records import SYSTEM_PARTITION
 from stator_core.errors import DynamoDBError, InternalServerError
+from stator_core.format_level import NEWEST
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import refusal
 from stator_node.engine.cluster_client.view import ClusterView, NodeView
@@ -74,6 +75,7 @@ class SupervisorRequests:
             OperationCode.CLUSTER_STATUS: self._status,
             OperationCode.CLUSTER_BACKUPS: self._backups,
             OperationCode.CLUSTER_HOT: self._hot,
+            OperationCode.CLUSTER_FINALIZE: lambda _: self._as_client("StatorFinalizeUpgrade", {}),
             OperationCode.CLUSTER_DRAIN: self._drain,
             OperationCode.CLUSTER_REMOVE: self._remove,
             OperationCode.CLUSTER_SPLIT: self._split,
@@ -149,6 +151,8 @@ class SupervisorRequests:
         problems = pool_problems(self._view, self._supervisor.membership.replaced)
         return {
             "cluster_id": self._cluster_id,
+            "format_level": self._supervisor.level.number,
+            "newest_format_level": NEWEST,
             "problems": [each.to_json() for each in problems],
             "nodes": cluster_status.nodes_of(self._view, states, self._clock.monotonic()),
             "partitions": cluster_status.partitions_of(self._view, self._clock.now()),

@@ -40,6 +40,7 @@ from stator_core.engine.placement.types import (
     TransferLeader,
 )
 from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER
+from stator_core.format_level import FIRST
 from stator_core.model.tables import status as table_status
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.action_text import describe_action
@@ -47,6 +48,7 @@ from stator_node.engine.cluster_client.partition_call import PartitionCalls
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.supervisor import record as supervisor_record
 from stator_node.engine.supervisor.actions import ClusterActions
+from stator_node.engine.supervisor.cluster_level import ClusterLevel, first_level
 from stator_node.engine.supervisor.descriptions import Descriptions
 from stator_node.engine.supervisor.lacking_copies import LackingCopies
 from stator_node.engine.supervisor.maintenance import Merges, Scrubs, clear_empty
@@ -106,7 +108,10 @@ class Supervisor:
         self._idle_with: tuple[object, ...] = ()
         self.ready = made_before(catalog)  # identifiers of tables whose partitions all have leaders
         self.gone: set[int] = set()  # identifiers of tables of which nothing is left
-        self._record = supervisor_record.read(store) or SupervisorRecord()
+        self._record = supervisor_record.read(store) or SupervisorRecord(
+            format_level=FIRST if Catalog.is_begun(store) else first_level(view)
+        )
+        self.level = ClusterLevel(self._record, store, view)
         self.membership = Membership(self._record, store, view, self.actions, clock)
         self.lacking_copies = LackingCopies(self._record, store, clock)
         self.warming = Warming(catalog, view, self.membership, configuration)
@@ -148,6 +153,8 @@ class Supervisor:
             self.reasons = (Reason("nothing is changed", why),)
             self.lacking_copies.note(is_lacking=True)  # At least the system partition lacks some.
             return
+        if behind := self.level.due():
+            self._start(self.level.tell(behind))
         await clear_empty(self._catalog, self._view, self.actions)
         facts = self._facts()
         is_idle = self._clock.monotonic() < self._idle_until and facts == self._idle_with

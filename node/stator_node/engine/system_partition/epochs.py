@@ -32,7 +32,7 @@ COMMANDS: Final = _AT_ONCE | {
     *(OperationCode.REFUSE_MERGE, OperationCode.THAW, OperationCode.SCRUB),
     *(OperationCode.REBUILD, OperationCode.TABLES_GONE, OperationCode.FILL),
     *(OperationCode.ARCHIVE_CUT, OperationCode.ARCHIVE_SLICE, OperationCode.ARCHIVE_PROGRESS),
-    *(OperationCode.TASK, OperationCode.TRIGGERS),
+    *(OperationCode.TASK, OperationCode.TRIGGERS, OperationCode.RAISE_FORMAT_LEVEL),
 }
 
 

@@ -7,7 +7,7 @@ it).
 
     HELLO     JSON: protocol, cluster_id, sender_id, receiver_id (or null), role, zone, instance,
               a leading supervisor's epoch, and for detours relays, via and origin; knows_files,
-              knows_batches
+              knows_batches; format_level
     REFUSED   JSON: reason
     PING      sender's monotonic milliseconds u64 | ASKS_TIME, if it does
     PONG      the PING's payload | a node's time, if asked (`agreed_clock.py`); a release adds none
@@ -29,6 +29,8 @@ from struct import Struct
 from typing import Final, Literal
 
 import orjson
+
+from stator_core.format_level import FIRST, NEWEST, too_old
 
 PROTOCOL_VERSION: Final = 1
 # A request's body has DynamoDB's 16 MB at most, an answer little more than 16 MB of items.
@@ -108,6 +110,12 @@ class Hello:
     origin: str | None = None
     knows_files: bool = False  # `replicas/snapshot_parts.py` and `replicas/file_transport.py`
     knows_batches: bool = False  # `replicas/outbox.py`
+    format_level: int = NEWEST  # the newest that the sender supports
+
+    def check_supports(self, level: int) -> None:
+        """Raise FrameRefused if the sender is too old for a cluster at this format level."""
+        if self.format_level < level:
+            raise FrameRefused(too_old(self.sender_id, self.format_level, level))
 
 
 _HELLO_MEMBERS: Final = frozenset(member.name for member in fields(Hello))
@@ -140,6 +148,7 @@ def decode_hello(payload: bytes) -> Hello:
                 "upgrade one version at a time"
             )
         known = {name: member for name, member in members.items() if name in _HELLO_MEMBERS}
+        known.setdefault("format_level", FIRST)
         hello = Hello(**known)
     except FrameRefused:
         raise
@@ -151,6 +160,8 @@ def decode_hello(payload: bytes) -> Hello:
         raise FrameRefused("the first frame is no HELLO: a member is no text")
     if type(hello.epoch) is not int:
         raise FrameRefused("the first frame is no HELLO: its epoch is no number")
+    if type(hello.format_level) is not int:
+        raise FrameRefused("the first frame is no HELLO: its format level is no number")
     if hello.role not in ("node", "gateway") or not hello.cluster_id or not hello.sender_id:
         raise FrameRefused("the HELLO names no cluster, sender or role")
     return hello

@@ -20,6 +20,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import NamedTuple
 
+from stator_core.format_level import FIRST
 from stator_node.engine.transport.connection import FrameConnection
 from stator_node.engine.transport.detours import Detours
 from stator_node.engine.transport.frame_format import (
@@ -328,6 +329,7 @@ class _Attempt:
             raise FrameRefused(f"this is cluster {ours}, you are of {hello.cluster_id}")
         if hello.sender_id != link.node_id:
             raise FrameRefused(f"expected node {link.node_id}, reached {hello.sender_id}")
+        hello.check_supports(link.links.format_level)
         self.was_up = True
         self.settled.set()
         link.greeted(hello)
@@ -351,6 +353,7 @@ class Links:
         """
         self.patience = patience
         self.hello = hello
+        self.format_level = FIRST  # the cluster's, as far as this process has learned it
         self.clock = clock
         self.chance = chance
         self.tls = tls
@@ -379,6 +382,15 @@ class Links:
         """Make connections under this context from now on."""
         log_failed_handshakes(tls, self.complaints)
         self.tls = tls
+
+    def raise_format_level(self, level: int) -> None:
+        """Note the cluster's format level, and drop the links to nodes that are too old for it."""
+        if level <= self.format_level:
+            return
+        self.format_level = level
+        for link in (*self._links.values(), *self._detours.links.values()):
+            if link.connection and link.peer and link.peer.format_level < level:
+                link.connection.abort("the format level has risen")
 
     def connect(self, node_id: str, address: Address) -> None:
         """Keep a link to another node. A new address replaces the old link."""

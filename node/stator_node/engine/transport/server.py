@@ -16,6 +16,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Protocol
 
+from stator_core.format_level import FIRST
 from stator_node import open_files
 from stator_node.engine.transport.connection import FrameConnection
 from stator_node.engine.transport.frame_format import (
@@ -140,6 +141,7 @@ class FrameServer:
         self._connections: dict[FrameConnection, Hello | None] = {}  # None: no HELLO yet
         self._sweeping: asyncio.TimerHandle | None = None
         self._stopped = False
+        self._format_level = FIRST
         self._early: list[Callable[[], None]] = []
 
     @property
@@ -151,6 +153,17 @@ class FrameServer:
         """Return the ids of those that keep a link here. A seed's probe names no receiver."""
         hellos = self._connections.values()
         return {each.sender_id for each in hellos if each and each.receiver_id is not None}
+
+    def hellos(self) -> list[Hello]:
+        """Return the HELLO of each open connection."""
+        return [hello for each, hello in self._connections.items() if hello and each.is_open]
+
+    def raise_format_level(self, level: int) -> None:
+        """Refuse the senders that are too old for this format level, also those connected now."""
+        self._format_level = max(self._format_level, level)
+        for connection, hello in tuple(self._connections.items()):
+            if hello and hello.format_level < level:
+                connection.abort("the format level has risen")
 
     def silences(self) -> dict[str, int]:
         """Return for how many sweeps each node that keeps a link here has been silent."""
@@ -239,6 +252,7 @@ class FrameServer:
         own = self.hello
         if hello.cluster_id != own.cluster_id:
             raise FrameRefused(f"this is cluster {own.cluster_id}, you are of {hello.cluster_id}")
+        hello.check_supports(self._format_level)
         if hello.receiver_id not in (None, own.sender_id):
             raise FrameRefused(f"this is node {own.sender_id}, you look for {hello.receiver_id}")
         if hello.sender_id == own.sender_id:

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from stator_core.format_level import NEWEST
 from stator_node.engine.storage.folder import (
     FORMAT_VERSION,
     DataFolder,
@@ -64,9 +65,9 @@ def test_closing_twice_is_fine(tmp_path: Path) -> None:
 
 def test_a_newer_format_is_left_alone_and_named(tmp_path: Path) -> None:
     make(tmp_path)
-    newer = with_checksum({"format": 4, "folder_id": "x", "created": NOW})
+    newer = with_checksum({"format": 5, "folder_id": "x", "created": NOW})
     (tmp_path / "FORMAT").write_text(newer)
-    assert "has format 4" in refusal(tmp_path)
+    assert "has format 5" in refusal(tmp_path)
     assert (tmp_path / "FORMAT").read_text() == newer
 
 
@@ -138,3 +139,26 @@ def test_the_format_file_is_one_line_that_a_person_can_read(tmp_path: Path) -> N
     content = json.loads(line)
     del content["crc32"]
     assert content == {"format": FORMAT_VERSION, "folder_id": folder_id, "created": NOW}
+
+
+def test_a_newer_format_level_is_refused(tmp_path):
+    DataFolder(tmp_path, create=True, now=NOW, level=NEWEST + 1).close()
+    assert f"is at format level {NEWEST + 1}" in refusal(tmp_path)
+
+
+def test_only_a_new_folder_gets_the_level_that_it_is_opened_with(tmp_path):
+    make(tmp_path / "old")
+    before = (tmp_path / "old" / "FORMAT").read_text()
+    for name, level in (("old", 1), ("new", 2)):
+        with DataFolder(tmp_path / name, create=True, now=NOW, level=2) as folder:
+            assert folder.level == level
+    assert (tmp_path / "old" / "FORMAT").read_text() == before
+
+
+@pytest.mark.parametrize("order", [1, -1])
+def test_the_level_and_the_mark_of_encryption_keep_each_other(tmp_path, order):
+    with DataFolder(tmp_path, create=True, now=NOW) as folder:
+        for mark in (folder.mark_encrypted, lambda: folder.mark_level(2))[::order]:
+            mark()
+    content = json.loads((tmp_path / "FORMAT").read_text())
+    assert (content["format"], content["level"], content["encrypted"]) == (4, 2, True)

@@ -81,7 +81,7 @@ ContributorInsightsStatus ExportDescription GlobalTableDescription GlobalTableNa
 ImportTableDescription IndexName OpenIDConnectProviderArn Policy PolicyARN PolicyVersion Provider
 ReplicaSettings RevisionId Role ScalableTargetARN SourceIdentity SubjectFromWebIdentityToken
 TableAutoScalingDescription TableDescription TableName TimeToLiveSpecification User
-DestinationStatus StreamArn
+DestinationStatus StreamArn FormatLevel
 BulkOperationArn BulkOperationDescription BulkOperationStatus
 """
 ASKED: Final = frozenset(

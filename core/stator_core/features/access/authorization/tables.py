@@ -179,6 +179,8 @@ READERS: Final[dict[str, Reader]] = {
         "StatorEstimateCost", lambda body: cost.parse(body).table_name
     ),
     "StatorDescribePool": on_all("StatorDescribePool"),
+    "StatorDescribeUpgrade": on_all("StatorDescribeUpgrade"),
+    "StatorFinalizeUpgrade": on_all("StatorFinalizeUpgrade"),
     "StatorDescribeReplication": on_named_or_each("StatorDescribeReplication"),
     "StatorListConflicts": on_named_or_each("StatorListConflicts"),
     "StatorUpdateReplication": _steer,

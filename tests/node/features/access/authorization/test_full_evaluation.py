@@ -318,6 +318,8 @@ ROWS = [
             "DescribeLimits",
             "StatorDescribeArchive",
             "StatorDescribePool",
+            "StatorDescribeUpgrade",
+            "StatorFinalizeUpgrade",
         )
     ),
     ("DescribeEndpoints", {}, []),

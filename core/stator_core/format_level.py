@@ -1,0 +1,66 @@
+"""The format level: one number that says which stored formats a deployment may write.
+
+An upgraded deployment stays at the level of its data, so the release before can still read all that
+is written, and a rollback works. The level rises only when its owner finalizes the upgrade, and
+never falls. A new deployment begins at `NEWEST`.
+
+A format that the latest release cannot read belongs to the level after that release's. Code either
+keeps writing the old format below that level, or refuses the request by `require`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Final
+
+from stator_core.errors import ValidationException
+
+FIRST: Final = 1  # that of 0.3.0 and of all releases before it, which name no level
+NEWEST: Final = 2
+FINALIZE: Final = "`stator upgrade finalize` (on Kubernetes, `kubectl stator finalize`)"
+
+
+def require(needed: int, level: int, subject: str) -> None:
+    """Raise ValidationException if `subject` needs a higher level than the deployment has."""
+    if level < needed:
+        raise ValidationException(
+            f"{subject} needs format level {needed}, and the data is at level {level} so that the "
+            f"upgrade can be rolled back. Finalize the upgrade with {FINALIZE}."
+        )
+
+
+def obstacles(processes: Mapping[str, int], silent_nodes: Iterable[str]) -> list[str]:
+    """Return why an upgrade cannot be finalized now, each reason with its remedy.
+
+    `processes` has the newest level that each running process supports. A silent node counts as an
+    obstacle, because it may run the old release and would be locked out with its replicas.
+    """
+    return [
+        *(
+            f"{name} runs an older release, which supports format level {level}: upgrade or stop it"
+            for name, level in sorted(processes.items())
+            if level < NEWEST
+        ),
+        *(
+            f"{name} does not answer, so its release is unknown: start it, or remove it for good"
+            for name in sorted(silent_nodes)
+        ),
+    ]
+
+
+def too_old(name: str, supported: int, level: int) -> str:
+    """Return why a process of an older release is refused by a finalized cluster."""
+    return (
+        f"this cluster is at format level {level}, and {name} supports only level {supported}: "
+        "upgrade it, because a finalized upgrade cannot be rolled back"
+    )
+
+
+def summary(level: int, newest: int) -> str:
+    """Return the line of a status that shows the level."""
+    if level >= newest:
+        return f"Format level {level}."
+    return (
+        f"Format level {level} of {newest}: the upgrade can still be rolled back. "
+        f"Finalize it with {FINALIZE}."
+    )

@@ -1,0 +1,1 @@
+"""`stator upgrade`: show the format level, or finalize an upgrade."""

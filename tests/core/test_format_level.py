@@ -1,0 +1,29 @@
+"""What needs a newer format level names the command, and only old or silent processes block it."""
+
+import pytest
+
+from stator_core import format_level
+from stator_core.errors import ValidationException
+
+
+def test_what_needs_a_higher_level_says_so_and_names_the_command():
+    format_level.require(2, 2, "Splitting an index")
+    with pytest.raises(ValidationException) as refused:
+        format_level.require(2, 1, "Splitting an index")
+    assert refused.value.message.startswith("Splitting an index needs format level 2")
+    assert "`stator upgrade finalize`" in refused.value.message
+
+
+def test_older_and_silent_processes_are_obstacles():
+    newest = format_level.NEWEST
+    levels = {"old": newest - 1, "same": newest, "newer": newest + 1}
+
+    older, silent = format_level.obstacles(levels, ["node 7"])
+
+    assert older.startswith("old runs an older release")
+    assert silent.startswith("node 7 does not answer")
+
+
+def test_the_summary_offers_a_rollback_only_below_the_newest_level():
+    assert format_level.summary(2, 2) == "Format level 2."
+    assert "1 of 2: the upgrade can still be rolled back" in format_level.summary(1, 2)
