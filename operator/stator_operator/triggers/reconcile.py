@@ -15,7 +15,7 @@ from stator_operator.backups.object_reconcile import ObjectReconcile
 from stator_operator.backups.outcome import Blocked, Outcome
 from stator_operator.kubernetes.kinds import Object, is_ending
 from stator_operator.kubernetes.work_queue import Key
-from stator_operator.triggers import plan, urls
+from stator_operator.triggers import own_secrets, plan, urls
 from stator_operator.triggers.target import check_names, target_of
 
 logger = logging.getLogger(__name__)
@@ -74,8 +74,9 @@ async def _targets(context: ReconcileContext, body: Object, pool: Object) -> Obj
     """The members of the request that say where records go. Raises Blocked."""
     check_names(body)
     spec, secret, targets = body["spec"], None, {}
+    found = await _checked_secrets(context, spec)
     if "header" in spec:
-        secret = await context.get("Secret", spec["header"]["secretKeyRef"]["name"])
+        secret = found["Secret", spec["header"]["secretKeyRef"]["name"]]
     if "service" in spec:
         service = await context.get("Service", spec["service"]["name"])
         targets["target"] = target_of(body, service, secret)
@@ -84,6 +85,18 @@ async def _targets(context: ReconcileContext, body: Object, pool: Object) -> Obj
             wanted = [("Secret", name) for name in urls.secret_names(named)]
             if name := urls.service_name(named, context.namespace, pool):
                 wanted.append(("Service", name))
-            found = {each: await context.get(*each) for each in wanted}
+            found |= {each: await context.get(*each) for each in wanted if each not in found}
             targets[member] = urls.target_of(body, named, pool, found)
     return targets
+
+
+async def _checked_secrets(
+    context: ReconcileContext, spec: Object
+) -> dict[tuple[str, str], Object | None]:
+    """Return the Secrets with a Trigger's credentials, by kind and name. Raises Blocked."""
+    uses, found = [*own_secrets.uses_of(spec)], {}
+    pools = await context.items("StoragePool") if uses else []
+    for use in uses:
+        secret = found["Secret", use.name] = await context.get("Secret", use.name)
+        own_secrets.check(use, secret, pools)
+    return found

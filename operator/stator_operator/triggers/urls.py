@@ -1,10 +1,8 @@
 """The index, bucket, queue or topic that a Trigger names by a URL, and its credentials. Pure.
 
 Invariants: a URL leads to a Service of the object's namespace, as in `target.py`, unless the
-StoragePool lists it in `allowedTargets`; no URL is called with the pool's own credentials, but for
-a bucket; no message has any part of a Secret's value. The supervisor checks the rest of the URL.
-
-That keeps no Secret from a Trigger's author: the `header` of `target.py` takes any entry.
+StoragePool lists it in `allowedTargets`; no message has any part of a Secret's value. The
+supervisor checks the rest of the URL, and `own_secrets.py` which Secrets may be named.
 """
 
 from __future__ import annotations
@@ -63,20 +61,10 @@ def target_of(
         raise Blocked("NoArchive", text)
     secrets: dict[str, str] = {}
     for member, entries in _ENTRIES.items():
-        if (name := named.get(member)) is None:
-            continue
-        if member == "credentialsSecretName" and name in _secrets_of(pool):
-            text = f"Secret {name} has the pool's own credentials: name one for this Trigger"
-            raise Blocked("SecretUnusable", text)
-        secrets |= _entries(name, found["Secret", name], entries)
+        if (name := named.get(member)) is not None:
+            secrets |= _entries(name, found["Secret", name], entries)
     seconds = body["spec"]["timeoutSeconds"]
     return {"url": named["url"], "secrets": secrets, "timeout_seconds": seconds}
-
-
-def _secrets_of(pool: Object) -> set[str | None]:
-    spec = pool["spec"]
-    users = spec.get("archive", {}), spec.get("kinesis", {}), *spec.get("functions", ())
-    return {each.get("credentialsSecretName") for each in users}
 
 
 def _entries(name: str, secret: Object | None, wanted: tuple[str, ...]) -> dict[str, str]:

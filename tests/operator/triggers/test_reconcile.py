@@ -420,3 +420,24 @@ async def test_its_own_queue_is_told_of_failures_and_goes_with_it(shop):
     shop.server.remove("triggers", NAMESPACE, "one")
     await shop.look()
     assert shop.left == []
+
+
+@in_a_shop
+async def test_a_secret_of_any_pool_is_not_sent_even_by_a_trigger_that_had_it(shop):
+    await shop.put_table()
+    put_key(shop, token=b"s3cret", username=b"s3cret")
+    shop.apply(header=HEADER)
+    await shop.says("Active")
+    other = an_object("StoragePool", pool_spec() | {"encryption": {"keysSecretName": "handler"}})
+    other["metadata"] |= {"namespace": NAMESPACE, "name": "other"}
+    shop.server.put(other)
+
+    await shop.says("SecretUnusable")
+    await asyncio.sleep(1)
+    await shop.write(1)
+    await shop.music.has_taken()
+    assert shop.headers == [] and "spec.header.secretKeyRef" in shop.events()["SecretUnusable"]
+
+    url = f"opensearch+http://handler.{NAMESPACE}.svc/music"
+    shop.apply(target={"url": url, "credentialsSecretName": "handler"})
+    assert "spec.target.credentials" in condition_of(await shop.look(), "Ready")["message"]

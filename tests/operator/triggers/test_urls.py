@@ -26,7 +26,6 @@ FOUND = defaultdict(
         ("Service", "alias"): {"spec": SERVICE | {"type": "ExternalName"}},
         ("Secret", "user"): secret(username=b"me", password=b"s3cret\n", other=b"s3cret"),
         ("Secret", "tls"): secret(**{"ca.crt": b"PEM", "tls.key": b"s3cret"}),
-        ("Secret", "archive"): secret(AWS_ACCESS_KEY_ID=b"s3cret"),
         ("Secret", "long"): secret(password=b"s3cret" * 700),
     },
 )
@@ -67,7 +66,6 @@ def test_the_pool_allows_a_url_and_all_below_it(url):
         ({"url": INDEX.replace("//search", "//alias")}, "ServiceUnusable", "ExternalName"),
         ({"url": INDEX.replace("http", "https")}, "ServiceUnusable", "no TCP port 443"),
         ({"credentialsSecretName": "absent"}, "SecretUnusable", "no Secret absent"),
-        ({"credentialsSecretName": "archive"}, "SecretUnusable", "the pool's own"),
         ({"credentialsSecretName": "long"}, "SecretUnusable", "4096 bytes"),
         ({"authoritySecretName": "user"}, "SecretUnusable", "no entry ca.crt"),
     ],
