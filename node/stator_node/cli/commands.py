@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import argparse
 import sys
+from dataclasses import replace
 
 from stator_node.cli import arguments, dynamodb_local
 from stator_node.cli.abbreviations import Parser
@@ -22,6 +23,7 @@ from stator_node.cli.templates.arguments import APPLY
 from stator_node.cli.triggers.arguments import TRIGGERS
 from stator_node.cli.upgrade.arguments import UPGRADE
 from stator_node.cli.usage.arguments import COST, HOT
+from stator_node.roles.settings import LocalSettings
 
 
 class _Version(argparse.Action):
@@ -48,9 +50,10 @@ def parse(words: list[str]) -> object:
 def _read(words: list[str]) -> tuple[Command, object]:
     if dynamodb_local.is_meant(words, COMMANDS):
         translation = dynamodb_local.words_of(words)
-        read = _read(translation.words)
+        command, settings = _read(translation.words)
+        assert isinstance(settings, LocalSettings)
         dynamodb_local.tell(translation)
-        return read
+        return command, replace(settings, has_jar="-jar" in words)
     parser = Parser(
         prog="stator",
         description="An open DynamoDB: one process on a laptop, pods on Kubernetes.",

@@ -40,6 +40,7 @@ HELP: Final = f"""\
 usage: stator [JAVA'S OPTIONS] [-jar FILE] [OPTIONS] [FLAGS OF `stator local`]
 
 Runs `stator local` with the options of DynamoDB Local. Java's options and the file are passed over.
+With -jar it shows that it is ready as DynamoDB Local does: by its banner, and status 400 at `/`.
 
   -port PORT                the HTTP port (8000); gRPC takes any free one
   -dbPath FOLDER            keep the data in FOLDER/{DATA_FOLDER} (the current folder)

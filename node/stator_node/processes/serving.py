@@ -21,6 +21,7 @@ from stator_node.printing import host_and_port
 from stator_node.processes import process
 from stator_node.processes.client_servers import DRAIN_SECONDS, ClientServers
 from stator_node.processes.features import Features
+from stator_node.processes.jar_readiness import JarReadiness
 from stator_node.roles.control import ControlRole
 from stator_node.roles.gateway import ControlLink, GatewayRole
 from stator_node.roles.role import CannotStart
@@ -105,7 +106,9 @@ async def serve_locally(
         stack.push_async_callback((await _metrics_server(settings, health)).stop)
         health.serves(None, lambda: (*gateway.families(), *control.families()))
         stack.callback(health.ends)
-        async with serving(gateway, features, router, extra_endpoints(control.clock)) as servers:
+        jar = JarReadiness(settings)
+        paths = extra_endpoints(control.clock) | jar.endpoints()
+        async with serving(gateway, features, router, paths) as servers:
             process.stop_on_signals(stopped)
             if settings.steps:
                 from stator_node.roles.steps import OwnClient, run_steps
@@ -118,6 +121,7 @@ async def serve_locally(
                 loading = functions.load(servers.own_url, takes_any_key=servers.accepts_any)
                 await process.unless(stopped, loading)
             process.settle()
+            jar.say_ready(servers.http.port)
             servers.say_ready(f"data in {settings.folder}{' (temporary)' * settings.in_memory}")
             if settings.console_port is not None:
                 from stator_node.processes import console_child

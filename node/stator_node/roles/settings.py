@@ -105,6 +105,7 @@ class LocalSettings(ServerSettings):
     test_clock: bool
     ttl_round_seconds: float
     in_memory: bool = False  # `folder` is temporary
+    has_jar: bool = False  # The command line has `-jar`, so its caller expects DynamoDB Local.
     preload: bool = False  # Otherwise one process loads rare operations at their first request.
     seed_files: tuple[SeedFile, ...] = ()
     https: CertificateFiles | None = None
