@@ -28,15 +28,15 @@ def refusal(field, name, key="password", secret=None):
     try:
         own_secrets.check(use, secret, POOLS)
     except Blocked as refused:
-        assert refused.reason == "SecretUnusable" and f"in spec.{field}." in refused.message
-        return refused.message
+        return f"{refused.reason}: {refused.message}"
     return ""
 
 
 @pytest.mark.parametrize("field", ["header", "target", "onFailure"])
 def test_every_secret_of_every_pool_is_refused(field):
     for name in (*NAMED, *MADE):
-        assert f"{name} has the pool's own credentials (StoragePool b)" in refusal(field, name)
+        said = f"Secret {name} has the pool's own credentials (StoragePool b): in spec.{field}."
+        assert refusal(field, name).startswith(f"SecretUnusable: {said}")
     assert not refusal(field, "handler")
 
 
