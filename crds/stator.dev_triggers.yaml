@@ -129,8 +129,8 @@ spec:
                     pattern: ^((opensearch|sns|sqs)\+https?|s3)://(\w[-\w.]*|\[[0-9A-Fa-f:.]+\])(:([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5]))?(/[-\w.=/]*)?(\?[-\w=&]*)?$
                   credentialsSecretName:
                     type: string
-                    description: A Secret with username and password, or with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY
-                      and perhaps AWS_SESSION_TOKEN. A bucket takes none.
+                    description: A Secret with username and password, with api_key, or with AWS_ACCESS_KEY_ID,
+                      AWS_SECRET_ACCESS_KEY and perhaps AWS_SESSION_TOKEN. A bucket takes none.
                     minLength: 1
                     maxLength: 253
                     pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
@@ -155,8 +155,8 @@ spec:
                     pattern: ^s[nq]s\+https?://(\w[-\w.]*|\[[0-9A-Fa-f:.]+\])(:([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5]))?/[0-9]{12}/[-\w]{1,256}(\.fifo)?(\?region=[-a-z0-9]{1,40})?$
                   credentialsSecretName:
                     type: string
-                    description: A Secret with username and password, or with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY
-                      and perhaps AWS_SESSION_TOKEN. A bucket takes none.
+                    description: A Secret with username and password, with api_key, or with AWS_ACCESS_KEY_ID,
+                      AWS_SECRET_ACCESS_KEY and perhaps AWS_SESSION_TOKEN. A bucket takes none.
                     minLength: 1
                     maxLength: 253
                     pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$

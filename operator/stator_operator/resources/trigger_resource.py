@@ -63,7 +63,7 @@ def _at_url(description: str, forms: str, pattern: str) -> Structure:
         {
             "url": Text(f"As for --function: {forms}.", 1_024, 1, pattern),
             "credentialsSecretName": object_name(
-                "A Secret with username and password, or with AWS_ACCESS_KEY_ID,"
+                "A Secret with username and password, with api_key, or with AWS_ACCESS_KEY_ID,"
                 " AWS_SECRET_ACCESS_KEY and perhaps AWS_SESSION_TOKEN. A bucket takes none."
             ),
             "authoritySecretName": object_name("A Secret whose ca.crt verifies the host."),

@@ -27,7 +27,7 @@ from support.triggers.opensearch_server import OpenSearch
 pytestmark = [pytest.mark.thorough, pytest.mark.timeout(900)]
 
 STREAM = {"StreamEnabled": True, "StreamViewType": "NEW_IMAGE"}
-PLAIN = "keys", "values", "refusals", "own", "days", "again"
+PLAIN = "keys", "values", "refusals", "own", "days", "again", "piped", "rolled", "wide"
 WAIT_SECONDS = 120
 
 
@@ -42,6 +42,8 @@ def stator(tmp_path_factory, index):
     """Each function has an index of its name."""
     folder = tmp_path_factory.mktemp("stator")
     authority = Authority(folder, "private")
+    (folder / "elastic").mkdir()
+    (folder / "elastic" / "api_key").write_text(guarded_proxy.API_KEY)
     (folder / "aws").mkdir()
     for name, value in zip(OF_AWS, (KEY.access_key, KEY.secret_key, KEY.token), strict=True):
         (folder / "aws" / name).write_text(value)
@@ -51,6 +53,7 @@ def stator(tmp_path_factory, index):
         guarded = {
             "password": f"{user}@{at}/password?{trusting}",
             "limited": f"{user}@{at}/limited?{trusting}",
+            "key": f"{at}/key?{trusting}&credentials=elastic",
             "es": f"{at}/es?{trusting}&{signed}",
             "aoss": f"{at}/aoss?{trusting}&{signed}&service=aoss",
             "denied": f"{USER}:wrong-password@{at}/denied?{trusting}",
@@ -238,6 +241,63 @@ def test_no_shard_a_full_disk_and_a_closed_index_are_waited_out_and_shown(stator
     assert table.letters() == {}
 
 
+def test_an_absent_pipeline_is_waited_out_and_only_what_it_refuses_is_a_dead_letter(stator, index):
+    index.ask("PUT", "/piped", {"settings": {"default_pipeline": "outer"}, "mappings": MAPPINGS})
+    table = Followed(stator, index, "piped")
+    table.put("good", n={"S": "1"})
+    table.put("text", n={"S": "one"})
+    table.put("mixed", n={"S": "1"}, values={"L": [{"N": "1"}, {"S": "x"}]})
+    table.map(MaximumRetryAttempts=0)
+
+    table.until_waiting("pipeline with id [outer] does not exist")
+    index.ask("PUT", "/_ingest/pipeline/outer", {"processors": [{"pipeline": {"name": "inner"}}]})
+    table.until_waiting("non-existent pipeline [inner]")
+    assert table.letters() == {}
+    convert = {"convert": {"field": "n", "type": "integer"}}
+    index.ask("PUT", "/_ingest/pipeline/inner", {"processors": [convert]})
+
+    table.until_found("good")
+    table.until(lambda: table.letters().keys() == {"text", "mixed"})
+
+
+def test_after_a_rollover_changes_wait_until_the_alias_has_one_index_again(stator, index):
+    aliases = {"rolled": {"is_write_index": True}}
+    index.ask("PUT", "/rolled-000001", {"aliases": aliases, "mappings": MAPPINGS})
+    table = Followed(stator, index, "rolled")
+    table.put("deleted")
+    table.put("changed")
+    table.map(MaximumRetryAttempts=0)
+    table.until_found("deleted", "changed")
+
+    index.ask("POST", "/rolled/_rollover", {"mappings": MAPPINGS})
+    table.delete("deleted")
+    table.put("changed", n={"N": "2"})
+
+    table.until_waiting("alias over 2 indexes")
+    back = {"add": {"index": "rolled-000001", "alias": "rolled", "is_write_index": True}}
+    away = {"remove": {"index": "rolled-000002", "alias": "rolled"}}
+    index.ask("POST", "/_aliases", {"actions": [away, back]})
+    table.until(lambda: table.found() == {"changed": {"pk": "changed", "n": 2}})
+
+
+def test_the_map_that_has_used_up_the_fields_is_named_and_the_remedy_works(stator, index):
+    table = Followed(stator, index, "wide")
+    table.put("map", tags={"M": {f"k{n}": {"S": "x"} for n in range(498)}})
+    table.map()
+    table.until_found("map")
+    table.put("later", title={"S": "x"})
+    table.put("more", tags={"M": {f"other{n}": {"S": "x"} for n in range(498)}})
+    table.until(lambda: len(table.letters()) == 2)
+    assert "997 of them in `tags`" in table.letters()["later"]
+
+    index.ask("PUT", "/wide/_settings", {"index.mapping.total_fields.limit": 1100})
+    fixed = {"tags": {"type": "object", "dynamic": False}}
+    index.ask("PUT", "/wide/_mapping", {"properties": fixed})
+    table.ask("StatorRedriveDeadLetters", UUID=table.uuid)
+
+    table.until_found("map", "later", "more")
+
+
 def test_429_is_waited_out_and_413_is_split(stator, index):
     table, names = Followed(stator, index, "limited"), list("abcdef")
     for each in names:
@@ -261,7 +321,9 @@ def test_the_items_of_another_table_replace_those_that_were_written_later(stator
         table.until(lambda it=table: it.found() == {"a": {"pk": "a", "of": it.table}})
 
 
-@pytest.mark.parametrize("name, who", [("password", USER), ("es", "es"), ("aoss", "aoss")])
+@pytest.mark.parametrize(
+    "name, who", [("password", USER), ("key", "key"), ("es", "es"), ("aoss", "aoss")]
+)
 def test_a_password_or_a_signature_opens_an_index_of_a_private_authority(stator, index, name, who):
     table = Followed(stator, index, name)
     table.put("a")

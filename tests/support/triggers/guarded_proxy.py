@@ -18,6 +18,7 @@ from botocore.credentials import Credentials
 
 USER, PASSWORD = "indexer", "pass/word@of:the#tests"
 KEY = Credentials("AKIAINDEXER0EXAMPLE", "secret-of-the-indexer", "token-of-the-indexer")
+API_KEY = "id-of-the-key:secret-of-the-key"
 REGION = "eu-west-1"
 BODY_BYTES_MAX = 100_000
 
@@ -48,6 +49,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         given = self.headers.get("Authorization", "")
         if given == "Basic " + base64.b64encode(f"{USER}:{PASSWORD}".encode()).decode():
             return USER
+        if given == "ApiKey " + base64.b64encode(API_KEY.encode()).decode():
+            return "key"
         found = re.search(r"/(\w+)/aws4_request, SignedHeaders=(\S+), Signature=(\w+)", given)
         if not found or self.headers["X-Amz-Content-Sha256"] != hashlib.sha256(body).hexdigest():
             return None

@@ -26,12 +26,12 @@ for the faster groups; and others who write to the index.
 from __future__ import annotations
 
 from collections import defaultdict, deque
-from collections.abc import Iterator, Sequence
-from typing import Any, Final, NamedTuple
+from collections.abc import Collection, Iterator, Sequence
+from typing import Final, NamedTuple
 
 import orjson
 
-from stator_core.features.triggers import outcomes
+from stator_core.features.triggers import outcomes, search_errors
 from stator_core.features.triggers.outcomes import Outcome
 from stator_core.features.triggers.records import Record
 from stator_core.features.triggers.search_documents import document_of, id_of
@@ -63,8 +63,7 @@ MAY_BE_LOST: Final = (
     f"{LACKS_TEMPLATE}. If it was deleted meanwhile, it lacks items too, so delete it again. "
     f"{_REMEDY}"
 )
-# How the types of errors begin that have status 400, and are not a document's fault.
-_OF_THE_INDEX: Final = "index_", "invalid_index_", "invalid_alias_", "validation_"
+_ONE_INDEX: Final = "Updates and deletes reach only one index, so the others would keep old items"
 
 
 class Action(NamedTuple):
@@ -81,10 +80,15 @@ class Bulk(outcomes.Requests):
     The last record of each item is sent, and when the index has taken it the others are done. If
     it is refused they are sent too, all at once, and their versions decide. What comes before an
     item's last delete is never sent, and counts as done.
+
+    `names` are those of the index when it was last checked. An action that reaches another index is
+    not done, so a rollover between two checks loses no change.
     """
 
-    def __init__(self, records: Sequence[Record]) -> None:
+    def __init__(self, records: Sequence[Record], names: Collection[str] = ()) -> None:
         super().__init__(len(records))
+        self._names = names
+        self._key_names: Collection[str] = ()
         self._records = records
         self._resent: list[int] = []  # the places of those whose later record was refused
         last: dict[str, Json] = {}
@@ -94,6 +98,7 @@ class Bulk(outcomes.Requests):
             if change["StreamViewType"] not in NEW_IMAGES:
                 self.note_failure(outcomes.failed(NEEDS_NEW_IMAGES, is_away=True))
                 break
+            self._key_names = change["Keys"]
             last[name := id_of(change["Keys"])] = change
             if "NewImage" not in change:
                 self._left.difference_update(places.pop(name, ()))
@@ -113,8 +118,7 @@ class Bulk(outcomes.Requests):
                 self._resent.clear()
 
     def note_answer(self, actions: Sequence[Action], status: int, body: bytes) -> None:
-        found = outcomes.members_of(body)
-        items = found.get("items")
+        items = outcomes.members_of(body).get("items")
         if status == 413 and len(actions) > 1:
             half = len(actions) // 2
             self._requests.extendleft((actions[half:], actions[:half]))
@@ -123,29 +127,26 @@ class Bulk(outcomes.Requests):
         elif status != 200:
             self.note_failure(failure_of(status, body))
         elif not isinstance(items, list) or len(items) != len(actions):
-            self.note_failure(outcomes.failed("The answer is not that of a bulk API"))
-        elif found.get("errors") is False:
-            for action in actions:
-                self._note_taken(action)
+            self.note_failure(outcomes.failed("The answer is not that of a bulk API", is_away=True))
         else:
             for action, item in zip(actions, items, strict=True):
-                (result,) = item.values()
-                self._note_result(action, result["status"], result.get("error"))
+                self._note_result(action, next(iter(item.values()), {}))
 
     def _action(self, place: int) -> Action:
         change = _change_of(self._records[place])
         return Action(place, _lines(id_of(change["Keys"]), change))
 
-    def _note_result(self, action: Action, status: int, error: Any) -> None:
+    def _note_result(self, action: Action, result: Json) -> None:
         """The delete of an absent document has status 404, but no error."""
-        kind, reason = _said(error)
-        is_index_wrong = kind.startswith(_OF_THE_INDEX) or reason.startswith("no write index")
-        if error is None or kind == "version_conflict_engine_exception":
+        error, index = result.get("error"), result.get("_index")
+        if self._names and index and index not in self._names:
+            self.note_failure(_went_elsewhere(index))
+        elif error is None or search_errors.type_of(error) == "version_conflict_engine_exception":
             self._note_taken(action)
-        elif status == 400 and not is_index_wrong:
-            self._refuse(action, f"{kind}: {reason}")
+        elif search_errors.is_caused_by_document(result["status"], error, self._key_names):
+            self._refuse(action, search_errors.refusal_of(error))
         else:
-            self.note_failure(_failure(status, error))
+            self.note_failure(search_errors.failure_of(result["status"], error))
 
     def _note_taken(self, action: Action) -> None:
         self._left.remove(action.place)
@@ -158,17 +159,38 @@ class Bulk(outcomes.Requests):
 
 def failure_of(status: int, body: bytes) -> Outcome:
     """Of a whole request."""
-    return _failure(status, outcomes.members_of(body).get("error"))
+    return search_errors.failure_of(status, outcomes.members_of(body).get("error"))
+
+
+def mappings_by_index(body: bytes) -> dict[str, Json]:
+    """Read the answer to GET _mapping. It is empty if the answer is something else."""
+    indexes = outcomes.members_of(body).items()
+    return {
+        name: it["mappings"] for name, it in indexes if isinstance(it, dict) and "mappings" in it
+    }
 
 
 def fault_of_mappings(body: bytes, *, was_fed: bool = False) -> Outcome | None:
-    """What is wrong with the index, by the answer to GET _mapping. An alias may have several."""
-    indexes = outcomes.members_of(body).values()
-    if not indexes or not all(isinstance(it, dict) and "mappings" in it for it in indexes):
+    """What is wrong with the index, by the answer to GET _mapping."""
+    if not (indexes := mappings_by_index(body)):
         return outcomes.failed("The answer is not that of a search index", is_away=True)
-    if all(_decides_on_numbers(each["mappings"]) for each in indexes):
+    if len(indexes) > 1:
+        names = ", ".join(sorted(indexes))
+        problem = (
+            f"The target is an alias over {len(indexes)} indexes. {_ONE_INDEX}. Stop its rollover, "
+            f"and point it only at the index that has all items. It covers {names}"
+        )
+        return outcomes.failed(problem, is_away=True)
+    if all(map(_decides_on_numbers, indexes.values())):
         return None
     return outcomes.failed(MAY_BE_LOST if was_fed else LACKS_TEMPLATE, is_away=True)
+
+
+def _went_elsewhere(index: str) -> Outcome:
+    """A pipeline may build the name from an item's values, so the log does not get it."""
+    cause = "A change went to another index, because an alias has moved or a pipeline sets _index"
+    problem = f"{cause}. {_ONE_INDEX}. Let all changes go to one index. This one went to {index}"
+    return outcomes.failed(problem, is_away=True, cause=cause)
 
 
 def _decides_on_numbers(mappings: Json) -> bool:
@@ -202,24 +224,3 @@ def _cut(actions: Sequence[Action]) -> Iterator[Sequence[Action]]:
             start, size = at, len(action.lines)
     if actions:
         yield actions[start:]
-
-
-def _failure(status: int, error: Any) -> Outcome:
-    """Only a 500 may be a document's fault, and uses a retry.
-
-    The others are waited out: 429, a full disk (429, formerly 403), a shard that is not available
-    (503), a closed index, a wrong password, a wrong clock (403).
-    """
-    kind, reason = _said(error)
-    cause = f"The index answers {status}" + (kind and f": {kind}")
-    problem = cause + (reason and f": {reason}")
-    return outcomes.failed(problem, is_away=status != 500, cause=outcomes.one_line(cause))
-
-
-def _said(error: Any) -> tuple[str, str]:
-    """An error's type, and its reason with that of its cause. What a proxy says is not shown."""
-    if not isinstance(error, dict):
-        return "", ""
-    reasons = error.get("reason"), _said(error.get("caused_by"))[1]
-    # Each is cut, because the first may quote a long value and the second says what is wrong.
-    return str(error.get("type", "")), ": ".join(str(it)[:220] for it in reasons if it)

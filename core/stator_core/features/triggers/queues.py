@@ -30,9 +30,12 @@ SUBJECT_CHARACTERS_MAX: Final = 99
 # Of the characters that SQS refuses, JSON leaves only these unescaped.
 _ESCAPES: Final = {"\ufffe": r"\ufffe", "\uffff": r"\uffff"}
 _CODE: Final = re.compile(r"[A-Za-z][\w.]{0,79}", re.ASCII)
-_ABOUT_MESSAGE: Final = ("BatchRequestTooLong", "InvalidMessageContents")
-# For a size, both services also use the code of any wrong parameter, such as the topic's ARN.
-_TOO_LONG: Final = re.compile(r"message (must be shorter|too long)", re.IGNORECASE)
+# For a size, both services also use the code of any wrong parameter, such as the topic's ARN, and
+# ElasticMQ has its own words. So this is looked for in the code and in the text.
+_ABOUT_MESSAGE: Final = re.compile(
+    r"\b(BatchRequestTooLong|InvalidMessageContents|MessageTooLong"
+    r"|(?i:message (must be shorter|too long)))"
+)
 
 
 class Address(NamedTuple):
@@ -74,7 +77,7 @@ class Fault(NamedTuple):
     @property
     def is_about_message(self) -> bool:
         """Sending the same message again would not help."""
-        is_named = self.code.endswith(_ABOUT_MESSAGE) or _TOO_LONG.search(self.text) is not None
+        is_named = _ABOUT_MESSAGE.search(f"{self.code} {self.text}") is not None
         return self.status == 413 or (self.status == 400 and is_named)
 
     def failure(self, service: str) -> Outcome:
@@ -208,6 +211,9 @@ def _read_sqs(status: int, answer: bytes) -> Results | Fault:
             whose = 400 if it.get("SenderFault") else 500
             results[it["Id"]] = Fault(whose, str(it.get("Code", "")), str(it.get("Message", "")))
     except (orjson.JSONDecodeError, AttributeError, KeyError, TypeError):
+        # Some servers write their errors in the XML of the former protocol, which SNS shares.
+        if isinstance(in_xml := _read_sns(status, answer), Fault) and in_xml.code:
+            return in_xml
         return Fault(status, text="the answer is not that of SendMessageBatch")
     return results
 

@@ -27,7 +27,7 @@ HAS_NO_WINDOWS: Final = "A search index takes no tumbling window: set TumblingWi
 # The names in a folder of credentials, in a Secret, and in the `headers` of a target with a scheme.
 CREDENTIALS: Final = (
     *("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"),
-    *("username", "password"),
+    *("username", "password", "api_key"),
 )
 AUTHORITY: Final = "ca.crt"  # the text of the certificates that are trusted for this target
 

@@ -11,6 +11,7 @@ from stator_core.features.triggers.trigger import NEEDS_NEW_IMAGES
 from stator_core.model.feeds.stream import sequence_number
 
 TAKEN = b'{"index":{"status":201}}'
+KEY_IS_NOT_MAPPED = "mapping set to strict, dynamic introduction of [pk] within [_doc] is not"
 
 
 def record(stamp, key, text="v", view="NEW_IMAGE"):
@@ -99,7 +100,16 @@ def test_an_earlier_record_is_not_done_before_the_index_has_taken_it_or_a_later_
         (404, "index_not_found_exception", "why"),
         (400, "index_closed_exception", "why"),
         (400, "illegal_argument_exception", "no write index is defined for alias [a]"),
-        (500, "exception", "why"),
+        (400, "illegal_argument_exception", "pipeline with id [absent] does not exist"),
+        (400, "illegal_argument_exception", "Model not ready yet. Please deploy the model first."),
+        (400, "illegal_argument_exception", "only write ops with an op_type of create are allowed"),
+        (400, "routing_missing_exception", "routing is required for [a]/[1]"),
+        (400, "mapper_parsing_exception", "failed to find type parsed [knn_vector] for [text]"),
+        (400, "mapper_parsing_exception", "normalizer [x] not found for field [text]"),
+        (400, "strict_dynamic_mapping_exception", KEY_IS_NOT_MAPPED),
+        (400, "exception_of_a_plugin", "why"),
+        (500, "illegal_state_exception", "Pipeline processor configured for non-existent pipeline"),
+        (500, "fail_processor_exception", "why"),
     ],
 )
 def test_what_is_no_fault_of_the_document_is_sent_again_without_its_neighbours(
@@ -110,7 +120,7 @@ def test_what_is_no_fault_of_the_document_is_sent_again_without_its_neighbours(
     said = f"The index answers {status}: {kind}"
     assert (outcome.done, outcome.also_done, outcome.refused) == (1, {2}, ())
     assert (outcome.problem, outcome.for_log) == (f"{said}: {reason}", said)
-    assert outcome.is_away == (status != 500)
+    assert outcome.is_away == (kind != "fail_processor_exception")
 
 
 def test_a_request_that_is_too_large_is_halved_down_to_the_document_that_is():
@@ -156,7 +166,7 @@ def test_a_stream_without_new_images_deletes_nothing():
     ],
 )
 def test_an_index_must_have_decided_on_whole_numbers(mappings, is_in_order):
-    indexes = {"first": {"mappings": opensearch.MAPPINGS}, "second": {"mappings": mappings}}
+    indexes = {"music": {"mappings": mappings}}
 
     assert (opensearch.fault_of_mappings(orjson.dumps(indexes)) is None) == is_in_order
     assert "not that of a search index" in opensearch.fault_of_mappings(b"<html>").problem

@@ -161,3 +161,21 @@ def test_sns_tells_of_each_entry():
     said = "SNS answers InternalError"
     refused = ((1, "SNS answers InvalidParameter: Invalid parameter: Message too long"),)
     assert outcome == Outcome(0, said, True, also_done={1, 2}, cause=said, refused=refused)
+
+
+@pytest.mark.parametrize(
+    "body",
+    [
+        {"__type": "com.amazonaws.sqs#MessageTooLong"},
+        {"__type": "Sender", "Message": "MessageTooLong; see the SQS docs."},
+        {"__type": "com.amazonaws.sqs#InvalidAttributeValue", "message": "InvalidMessageContents"},
+        of_sns("MessageTooLong"),
+    ],
+)
+def test_a_message_that_elasticmq_will_never_take_is_refused(body):
+    def answer(entries):
+        return (400, body) if any(it["Id"] == "1" for it in entries) else take(entries)
+
+    outcome, _ = sent(QUEUE, [change(n, "a") for n in range(3)], answer)
+
+    assert (outcome.done, outcome.problem, [at for at, _ in outcome.refused]) == (3, None, [1])

@@ -17,7 +17,7 @@ from stator_core.features.triggers import trigger
 from stator_core.features.triggers.outcomes import Outcome
 from stator_core.features.triggers.trigger import Target
 
-KEY_ID, SECRET, TOKEN, USER, PASSWORD = trigger.CREDENTIALS
+KEY_ID, SECRET, TOKEN, USER, PASSWORD, API_KEY = trigger.CREDENTIALS
 AUTHORITY: Final = trigger.AUTHORITY
 OF_AWS: Final = KEY_ID, SECRET, TOKEN
 NAMES: Final = *trigger.CREDENTIALS, AUTHORITY

@@ -68,12 +68,20 @@ class Post(Protocol):
 
 
 async def note_result(
-    requests: outcomes.Requests, part: Sequence[object], asking: Awaitable[Answer]
+    requests: outcomes.Requests,
+    part: Sequence[object],
+    asking: Awaitable[Answer],
+    *,
+    may_bisect: bool = False,
 ) -> None:
-    """Await the request that carries `part` of the records, and note its answer or its failure."""
+    """Await the request that carries `part` of the records, and note its answer or its failure.
+
+    No record is at fault when a service does not answer, so that is waited out. With `may_bisect`
+    a timeout halves the batch first, because a smaller request may end in time.
+    """
     try:
         answer = await asking
     except NoAnswer as error:
-        requests.note_failure(error.failure())
+        requests.note_failure(error.failure()._replace(is_away=error.is_away or not may_bisect))
     else:
         requests.note_answer(part, answer.status, answer.body)

@@ -10,8 +10,8 @@ from stator_core.features.triggers.opensearch import IS_LOST, MAPPINGS, MAY_BE_L
 from stator_core.features.triggers.outcomes import Outcome
 from stator_core.features.triggers.progress import DEAD_LETTERS, DELIVERED, ERRORS
 from stator_core.features.triggers.trigger import Target
-from stator_node.features.triggers.targets import opensearch
-from stator_node.features.triggers.targets.posts import Answer
+from stator_node.features.triggers.targets import binding, credentials, opensearch
+from stator_node.features.triggers.targets.posts import Answer, NoAnswer
 from support.one_node import item
 from support.triggers.triggering import in_a_cluster, in_one_process, number_of
 
@@ -198,3 +198,92 @@ def test_a_mapping_that_has_fed_one_index_makes_another(monkeypatch):
         assert index.mappings == MAPPINGS
 
     in_one_process(story)()
+
+
+@pytest.mark.parametrize("api_key", ["aWQ6a2V5\n", "id:key"])
+def test_an_api_key_is_sent_as_elastic_wants_it_and_is_never_shown(tmp_path, api_key):
+    url = f"opensearch+https://host/music?credentials={tmp_path}"
+    (tmp_path / "api_key").write_text(api_key)
+
+    target = binding.of_flag(url, None)
+
+    assert credentials.sent_headers(target) == {"Authorization": "ApiKey aWQ6a2V5"}
+    assert credentials.without_secrets(Outcome(0, "aWQ6a2V5"), target).problem == "(left out)"
+    (tmp_path / "api_key").write_text("two\nlines")
+    with pytest.raises(ValueError, match="api_key must be one word"):
+        binding.of_flag(url, None)
+
+
+class Alias:
+    """Its last index gets the writes. Requests of the method `silent` time out."""
+
+    def __init__(self, *indexes):
+        self.indexes, self.properties, self.error, self.silent = [*indexes], {}, None, None
+
+    async def follow(self, music, name):
+        music.kept.functions.of_flags["f"] = Target(f"http://index/{name}", "opensearch")
+        music.function.instead = lambda it, event, _: opensearch.send(self.post, it, event)
+        await music.add(retries=0)
+        await music.put(1)
+
+    async def post(self, _target, body, _headers, method):
+        if method == self.silent:
+            raise NoAnswer(f"{method} has timed out")
+        if method == "PUT" and b"gc_deletes" in body:
+            return Answer(400, {}, b"Settings [index.gc_deletes] are not available")
+        if method == "PUT":
+            self.indexes = ["made"]
+        mappings = MAPPINGS | {"properties": self.properties}
+        answer = {name: {"mappings": mappings} for name in self.indexes}
+        if method == "POST":
+            result = {"status": 400, "error": self.error} if self.error else {"status": 201}
+            answer = {"items": [{"index": result | {"_index": self.indexes[-1]}}]}
+        return Answer(200 if self.indexes else 404, {}, orjson.dumps(answer))
+
+
+@in_a_cluster
+async def test_a_rollover_is_named_at_the_first_change_and_that_change_is_kept(music):
+    await (alias := Alias("a-1")).follow(music, "rolled")
+    await music.until(lambda: music.status.counts[DELIVERED])
+
+    alias.indexes.append("a-2")
+    await music.put(2)
+
+    await music.until(lambda: "alias over 2 indexes" in str(music.status.progress.problem))
+    assert music.status.progress.problem.endswith("a-1, a-2")
+    assert music.status.counts[DELIVERED] == 1
+    alias.indexes = ["reindexed"]
+    await music.until(lambda: music.status.counts[DELIVERED] == 2)
+
+
+@in_one_process
+async def test_an_index_that_does_not_answer_uses_no_retry(music):
+    alias = Alias("a")
+    alias.silent = "GET"
+    await alias.follow(music, "silent")
+    for alias.silent in ("GET", "POST"):
+        await music.until(lambda: music.status.progress.problem == f"{alias.silent} has timed out")
+
+    alias.silent = None
+
+    await music.until(lambda: music.status.counts[DELIVERED])
+
+
+@in_one_process
+async def test_an_index_is_made_without_the_setting_that_its_server_refuses(music):
+    await Alias().follow(music, "serverless")
+
+    await music.until(lambda: music.status.counts[DELIVERED])
+
+
+@in_one_process
+async def test_the_attribute_that_has_used_up_the_fields_is_named_with_the_remedy(music):
+    alias, text = Alias("a"), {"fields": {"keyword": {}}}
+    alias.properties = {"pk": text, "tags": {"properties": {f"k{n}": text for n in range(498)}}}
+    alias.error = {"type": "illegal_argument_exception", "reason": "Limit of total fields [1000] "}
+
+    await alias.follow(music, "wide")
+
+    await music.until(lambda: music.status.counts[DEAD_LETTERS])
+    said = music.status.progress.last_error
+    assert "999 fields, 997 of them in `tags`" in said and "total_fields.limit" in said
