@@ -153,7 +153,8 @@ class OperatorTriggers:
         if table.latest_stream_label == label or trigger.ended is None:
             return False
         status = self._service.statuses[trigger.uuid]
-        is_known = status.is_settled and self._clock.now() - trigger.ended >= REPORTED_SECONDS
+        is_reported = self._clock.now() - trigger.ended >= REPORTED_SECONDS
+        is_known = status.is_settled and status.is_complete and is_reported
         return is_known and not status.progress.lag_seconds and not status.progress.sends_items
 
 

@@ -151,8 +151,8 @@ class Destinations:
         """None: not all leaders go by it yet."""
         trigger = self._service.triggers.get(destination.uuid)
         if destination.status == "DISABLING":
-            if trigger is not None:
-                await self._drain(trigger)
+            if trigger is not None and not await self._drain(trigger):
+                return None
             await self._delete_trigger(destination)
             return replace(destination, status="DISABLED")
         if trigger is None and (problem := await self._why_not_there(destination)):
@@ -185,19 +185,25 @@ class Destinations:
             await asyncio.sleep(ROUND_SECONDS)
         return NO_ENDPOINT
 
-    async def _drain(self, trigger: Trigger) -> None:
-        """Until the changes so far are sent. Those that are left after that are logged as lost."""
+    async def _drain(self, trigger: Trigger) -> bool:
+        """Until the changes so far are sent. Those that are left after that are logged as lost.
+
+        Returns False if a partition has not reported, so that nobody knows what is left.
+        """
         now, status = asyncio.get_running_loop().time, self._service.statuses[trigger.uuid]
         began = now()
         await self._service.save(trigger)  # Then its lag is of now, and later two rounds old.
-        while status.progress.lag_seconds > max(0.0, now() - began - 2 * ROUND_SECONDS):
+        while status.is_complete:
+            if status.progress.lag_seconds <= max(0.0, now() - began - 2 * ROUND_SECONDS):
+                return True
             if now() - began >= DRAIN_SECONDS:
                 said = "the changes of the last %d seconds of %s are not sent to %s: it is disabled"
                 logger.error(
                     said, status.progress.lag_seconds, trigger.table_name, trigger.function
                 )
-                return
+                return True
             await asyncio.sleep(ROUND_SECONDS / 10)
+        return False
 
     async def _delete_trigger(self, destination: Destination) -> None:
         if destination.uuid in self._service.triggers:

@@ -14,6 +14,7 @@ from stator_core.features.triggers.progress import DEAD_LETTERS, DROPPED, UNREPO
 from stator_core.features.triggers.trigger import Definition, additions_of, definition_json
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.cluster_client.reports import cover_all_hashes
 from stator_node.engine.feeds.sources import LedPartitions
 from stator_node.engine.transport.frame_format import Status
 from stator_node.features.triggers.delivery.deliverers import Deliverers
@@ -43,6 +44,9 @@ class Leaders(Protocol):
     def have(self, table: Table) -> bool:
         """Whether the leaders of its partitions have its triggers."""
 
+    def have_reported(self, table: Table) -> bool:
+        """Return whether the last reports included every partition of the table."""
+
     async def tell(self, definitions: Sequence[Definition]) -> Reports: ...
 
 
@@ -58,6 +62,9 @@ class LocalLeaders:
         """There is no other process."""
 
     def have(self, table: Table) -> bool:
+        return True
+
+    def have_reported(self, table: Table) -> bool:
         return True
 
     async def tell(self, definitions: Sequence[Definition]) -> Reports:
@@ -77,6 +84,8 @@ class LocalLeaders:
 class ClusterLeaders:
     def __init__(self, view: ClusterView) -> None:
         self._view = view
+        # The partitions in each node's last report. None: an older release does not name them.
+        self._reported: dict[str, set[int] | None] = {}
 
     def check_able(self) -> None:
         self._view.check_informed()
@@ -87,10 +96,19 @@ class ClusterLeaders:
         leaders = self._view.leaders_of(table.identifier)
         return bool(leaders) and all(each.table.triggers == table.triggers for each in leaders)
 
+    def have_reported(self, table: Table) -> bool:
+        ranges = []
+        for each in self._view.leaders_of(table.identifier):
+            led = self._reported.get(each.node_id, ())
+            if led is None or each.descriptor.partition_id in led:
+                ranges.append(each.descriptor.range)
+        return cover_all_hashes(ranges)
+
     async def tell(self, definitions: Sequence[Definition]) -> Reports:
         has_turns = self._view.all_know(TURNS)  # Otherwise an older node might be their keeper.
         version = xxh3_128_hexdigest(orjson.dumps((definitions, has_turns)))
         reports: list[dict[str, Progress]] = []
+        reported: dict[str, set[int] | None] = {}
 
         async def ask(node_id: str, **members: Any) -> bool:
             body = orjson.dumps({"version": version, **members})
@@ -107,6 +125,7 @@ class ClusterLeaders:
                         it.uuid: additions_of(it, with_limit=has_turns) for it in definitions
                     },
                 )
+            reported[node_id] = set(said["led"]) if "led" in said else None
             reports.append(
                 report := {uuid: Progress(**it) for uuid, it in said["progress"].items()}
             )
@@ -122,4 +141,5 @@ class ClusterLeaders:
 
         nodes = [node.node_id for node in self._view.fresh() if TRIGGERS in node.report]
         is_whole = all(await asyncio.gather(*map(ask, nodes)))
+        self._reported = reported
         return Reports(reports, is_whole and bool(nodes))

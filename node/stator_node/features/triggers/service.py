@@ -46,6 +46,8 @@ SOON_SECONDS: Final = 0.05  # while a change is on its way
 SETTLE_SECONDS: Final = 4.0
 COUNTS_SECONDS: Final = 60.0  # so often counts are stored, and losses are logged
 ENDED_SECONDS: Final = STREAM_RETENTION_SECONDS + 3600
+INCOMPLETE_SECONDS: Final = 5.0  # An election takes less, and is no problem.
+INCOMPLETE: Final = "A partition of the table has no leader that answers, so its lag is not known"
 LOSSES: Final = {
     progress.MISSED: "have left the stream undelivered",
     progress.DROPPED: "were dropped: its table of dead letters is full",
@@ -56,11 +58,16 @@ LOSSES: Final = {
 
 @dataclass(slots=True)
 class Status:
-    """`counts` are those since its creation. `is_settled`: all leaders go by its last change."""
+    """`counts` are those since its creation. `is_settled`: all leaders go by its last change.
+
+    Unless `is_complete`, some partition has not reported, and the true lag may be greater.
+    """
 
     progress: Progress = field(default_factory=Progress)
     counts: Counter[str] = field(default_factory=Counter)
     is_settled: bool = False
+    is_complete: bool = False
+    incomplete_since: float | None = None  # monotonic
 
 
 class TriggerService:
@@ -201,6 +208,7 @@ class TriggerService:
             if (status := self.statuses.get(trigger.uuid)) is None:
                 continue
             told = progress.together(it[trigger.uuid] for it in reports if trigger.uuid in it)
+            told = self._with_silent_partitions(trigger, status, told)
             status.progress = self._with_dead_letters(trigger, _with_past(told, status.progress))
             status.counts.update(told.counts)
             if is_whole and changes == self._changes and not status.is_settled:
@@ -210,6 +218,24 @@ class TriggerService:
             is_whole
             and changes == self._changes
             and all(it.is_settled for it in self.statuses.values())
+        )
+
+    def _with_silent_partitions(self, trigger: Trigger, status: Status, told: Progress) -> Progress:
+        """Note whether all partitions have reported. A silent one may still have a backlog."""
+        table, now = self.table_of(trigger), self._clock.monotonic()
+        is_named = table is not None and trigger.feed in table.triggers
+        status.is_complete = not (table and is_named) or self._leaders.have_reported(table)
+        if status.is_complete:
+            status.incomplete_since = None
+            return told
+        if status.incomplete_since is None:
+            status.incomplete_since = now
+        is_lasting = now - status.incomplete_since >= INCOMPLETE_SECONDS
+        return replace(
+            told,
+            lag_seconds=max(told.lag_seconds, status.progress.lag_seconds),
+            sends_items=told.sends_items or status.progress.sends_items,
+            problem=told.problem or (INCOMPLETE if is_lasting else None),
         )
 
     def _note_ends(self) -> None:

@@ -255,3 +255,28 @@ async def through_a_split_a_lost_zone_and_another_supervisor(music):
 test_it_loses_nothing_through_a_split_a_lost_zone_and_another_supervisor = pytest.mark.long(
     story_of(through_a_split_a_lost_zone_and_another_supervisor, is_cluster=True)
 )
+
+
+async def disable_without_a_leader(music):
+    await music.enable()
+    music.function.is_away = True
+    await music.put(1)
+    for pod in music.process.pods[1:]:
+        await pod.kill()
+    await music.restart()
+    await asyncio.sleep(1)
+
+    music.ask("Disable")
+    await asyncio.sleep(destinations.DRAIN_SECONDS + 2)
+    assert music.listed[0]["DestinationStatus"] == "DISABLING"
+    assert "its lag is not known" in music.status.progress.problem
+
+    music.function.is_away = False
+    await music.process.pods[1].start()
+    await music.is_("DISABLED")
+    assert music.function.numbers == [1]
+
+
+test_disable_does_not_take_a_silent_partition_for_one_that_has_sent_all = pytest.mark.long(
+    story_of(disable_without_a_leader, is_cluster=True)
+)
