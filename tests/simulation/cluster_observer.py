@@ -227,6 +227,7 @@ class ObservedDisk:
                 self._stands(partition, index, stamp)
                 return
             if begin == index:
+                self._range[partition] = None
                 if index:
                     self._observer.saw("restored", partition, replica, index=index)
                     self._stands(partition, index, stamp)
@@ -323,6 +324,9 @@ class ObservedDisk:
             return None
         if record.state.is_of_index:
             self._of_index.add(partition)
+        if record.needs_snapshot is not None:
+            # The record has the range of the snapshot to come, not that of the applied index.
+            return self._range.get(partition)
         descriptor = record.state.descriptor
         return descriptor.table_identifier, descriptor.range.start, descriptor.range.end
 

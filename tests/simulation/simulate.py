@@ -24,7 +24,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from simulation import cluster_run, cluster_world, index_run
 from simulation.control import control_run
 from simulation.features import archive_run, cache_run, trigger_run
-from simulation.gray_failures import hanging_disk_run, link_run
+from simulation.gray_failures import hanging_disk_run, link_run, witness_run
 from simulation.regions import region_run, strong_run
 from simulation.transactions import transaction_run
 
@@ -40,6 +40,7 @@ RUNS = {
     "cache": cache_run.run,
     "links": link_run.run,
     "disks": hanging_disk_run.run,
+    "witnesses": witness_run.run,
 }
 SAY_SECONDS = 10.0
 REASON_CHARACTERS = 400

@@ -31,7 +31,7 @@ from stator_core.raft.messages import (
     HardState,
     SnapshotMetadata,
 )
-from stator_core.raft.refusals import Compacted, ReplicaDamaged
+from stator_core.raft.refusals import Compacted, EntriesLost, ReplicaDamaged
 
 # A new group's replicas all start after an imaginary snapshot of an empty state. So a replica that
 # joins later must fetch a real one, and learns the configuration from it.
@@ -244,7 +244,7 @@ class Log:
 
     def _truncate_from(self, index: int) -> None:
         if index <= self.commit:
-            raise ReplicaDamaged(
+            raise EntriesLost(
                 f"a leader replaces entry {index}, but {self.commit} was committed here"
             )
         before = self.term(index - 1)
@@ -267,7 +267,7 @@ class Log:
         if index <= self.commit:
             return False
         if index > self.last_index:
-            raise ReplicaDamaged(
+            raise EntriesLost(
                 f"this replica vouched for entry {index}, but its log ends at {self.last_index}"
             )
         self.commit = index

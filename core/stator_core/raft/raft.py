@@ -22,7 +22,7 @@ machine sleeps (CLOCK_BOOTTIME where there is one). After one or more events the
 A lost message costs time, never safety, and messages may be duplicated and reordered. For an
 InstallSnapshot the shell streams the data itself, and delivers the message once all data has
 arrived. Whether or not that succeeds, it calls `snapshot_finished` on the sender. Stator's node
-delivers none: it starts a new Raft from the snapshot instead (`replicas/hosted_replica.py`).
+starts a new Raft from the snapshot instead (`replicas/hosted_replica.py`, and see `witness.py`).
 
 After ReplicaDamaged the object must not be used again: the replica has to be rebuilt.
 """

@@ -57,3 +57,7 @@ class ReplicaDamaged(Exception):
     Typically a disk has lost writes that it reported durable. This `Raft` must not be used again,
     and the shell must rebuild or replace the replica.
     """
+
+
+class EntriesLost(ReplicaDamaged):
+    """A leader's message shows that this replica's log is not the one that it has acknowledged."""

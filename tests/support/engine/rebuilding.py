@@ -69,6 +69,11 @@ class Rebuilding:
         self.receiver.node.host.rebuild(self.receiver.partitions[1])
         await self.cluster.until(lambda: until is None or self._held)
 
+    async def stop_at(self, code, number):
+        """Like `begin`, for a snapshot that has another cause. Drops a request that is held."""
+        self._stop_at, self._held = (code, number), []
+        await self.cluster.until(lambda: self._held)
+
     def go_on(self):
         self._held.pop()()
 

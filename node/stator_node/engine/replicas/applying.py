@@ -24,7 +24,7 @@ from stator_core.model.formats.entry_format import (
     decode_writes,
     read_header,
 )
-from stator_core.raft.messages import NORMAL, Configuration, Entry
+from stator_core.raft.messages import NO_REPLICA, NORMAL, Configuration, Entry
 from stator_core.raft.refusals import ReplicaDamaged
 from stator_node.engine.commit.committed import Batch, Committed
 from stator_node.engine.replicas.context import Hosted, ReplicaContext
@@ -65,6 +65,16 @@ class Applying(Generic[Hosted]):
         Raft cannot ensure that: a rebuilding replica is silent, so Raft takes it for unreachable.
         """
         self._kept[replica_id] = since, self._context.now() + seconds * 1000
+
+    def keep_log_for_other_voters(self, rebuilding: int, seconds: float) -> None:
+        """Keep the entries that absent voters lack while the voter `rebuilding` has no state.
+
+        A voter that returned to a snapshot would delete the only other copy of the items.
+        """
+        raft = self._hosted.raft
+        if raft.leads and raft.configuration.votes(rebuilding):
+            since = min(it.match for it in raft.state.incoming if it.replica != rebuilding)
+            self.keep_log(NO_REPLICA, max(since, self._hosted.log.first_index() - 1), seconds)
 
     def taken_over(self) -> None:
         """Note that a snapshot has replaced the applied state."""

@@ -9,9 +9,10 @@ client waits for that: an eventual read first calls `apply_deferred`, and entrie
 such as a split, are never deferred.
 
 A replica is `rebuilding` while its state cannot be trusted or a snapshot replaces it. Its Raft then
-neither votes nor acknowledges, like a stopped process. Its log and its vote are kept, or it could
-later elect a leader that lacks an answered write. When a whole snapshot has arrived
-(`snapshots.py`), a new Raft starts from the log and that state.
+stops, like a stopped process. Its log and its vote are kept, or it could later elect a leader that
+lacks an answered write. If the partition has no leader meanwhile, a second Raft takes part on that
+log alone (`stator_core.raft.witness`). When a whole snapshot has arrived (`snapshots.py`), a new
+Raft starts from the log and that state.
 
 A replica is `stopped` when it meets an entry that this version cannot apply. It may neither skip
 the entry nor answer without it, so it does nothing until the process ends. A replica whose table's
@@ -39,8 +40,9 @@ from stator_core.raft.messages import (
 )
 from stator_core.raft.raft import Raft, Start
 from stator_core.raft.ready import Ready
-from stator_core.raft.refusals import Refusal, ReplicaDamaged
+from stator_core.raft.refusals import EntriesLost, Refusal, ReplicaDamaged
 from stator_core.raft.state import LONG_AGO
+from stator_core.raft.witness import Witness
 from stator_node.engine.commit.committed import Batch
 from stator_node.engine.commit.raft_commit import RaftCommit
 from stator_node.engine.replicas.applying import Applying, are_writes
@@ -75,6 +77,9 @@ class HostedReplica:
         self.received = record.received
         self.whole_since = 0  # the walker's mark when a snapshot's last entries were written
         self.rebuilding = record.needs_snapshot is not None  # paused, and waiting for a snapshot
+        self.witness = Witness(self._start_witness)  # It gets the events while that is so.
+        self.has_lost_entries = record.has_lost_entries
+        self._skipped_timestamp = 0  # the newest up to the position that the witness has skipped to
         self.asks_to_pause = False  # It is damaged, and may begin to rebuild (`rebuilding.py`).
         self.commit = RaftCommit(
             replica_context.store,
@@ -155,8 +160,8 @@ class HostedReplica:
     # Events.
 
     def step(self, message: Message) -> None:
-        """Give Raft a peer's message, unless this replica is paused."""
-        if self.rebuilding or self.lacks_room:
+        """Give Raft a peer's message, unless this replica is paused for a full disk."""
+        if self.lacks_room:
             return
         may_defer = False
         if type(message) is AppendEntries and (entries := message.entries):
@@ -164,7 +169,9 @@ class HostedReplica:
                 self._prompt_until = max(self._prompt_until, entries[-1].index)
             may_defer = self._prompt_until <= self.log.applied
         try:
-            if not self.raft.step(self._context.now(), message, may_defer=may_defer):
+            if self.rebuilding:
+                self.witness.step(self._context.now(), message)
+            elif not self.raft.step(self._context.now(), message, may_defer=may_defer):
                 return
         except Refusal as refusal:
             logger.warning("partition %d: %s", self.partition_id, refusal)
@@ -180,13 +187,14 @@ class HostedReplica:
     def tick(self) -> None:
         now = self._context.now()
         self.commit.tick(now)
-        if not (self.rebuilding or self.lacks_room):
-            self.raft.tick(now)
+        if not self.lacks_room and (self.witness.raft is not None or not self.rebuilding):
+            (self.witness if self.rebuilding else self.raft).tick(now)
             self._context.process_soon(self)
 
     def _entries_loaded(self) -> None:
-        if not (self.rebuilding or self.lacks_room):
-            self.raft.entries_loaded(self._context.now())
+        raft = self.witness.raft if self.rebuilding else self.raft
+        if raft is not None and not self.lacks_room:
+            raft.entries_loaded(self._context.now())
             self._context.process_soon(self)
 
     def confirm_lead(self) -> Pending[None] | None:
@@ -217,6 +225,7 @@ class HostedReplica:
     def process(self) -> None:
         """Propose what waits, then do all that Raft wants done."""
         if self.rebuilding:
+            self._process_as_witness()
             return
         proposing, raft = self._proposing, self.raft
         if proposing.term_start:
@@ -259,7 +268,8 @@ class HostedReplica:
         for message in ready.messages:
             self._context.send(self, message)
         if ready.number:
-            self._persist(ready)
+            assert ready.snapshot is None, "snapshots are taken over beside Raft, see `take_over`"
+            self._persist(self.raft, ready)
         if ready.committed:
             self.applying.take(ready.committed, ready.configuration)
         for read in ready.read_states:
@@ -279,18 +289,16 @@ class HostedReplica:
             self._reading.fail()
         self._context.on_changed(self)
 
-    def _persist(self, ready: Ready) -> None:
-        assert ready.snapshot is None, "snapshots are taken over beside Raft, see `take_over`"
+    def _persist(self, raft: Raft, ready: Ready) -> None:
         operations = self.log.write(ready.hard_state, ready.entries)
         self.writing += 1
-        raft = self.raft
 
         def durable() -> None:
             self.writing -= 1
             self.log.written(ready.hard_state, ready.entries)
             if self.has_ended:
                 return  # Its log is wiped, so it must not count as a copy of these entries.
-            if self.rebuilding or self.raft is not raft:
+            if raft is not (self.witness.raft if self.rebuilding else self.raft):
                 self._take_over_if_still()
                 return  # The Raft that made these promises is paused or replaced.
             for message in ready.messages_after_persistence:
@@ -300,6 +308,55 @@ class HostedReplica:
                 self._context.process_soon(self)
 
         self._context.sync.append(operations, durable)
+
+    # Taking part without a state.
+
+    def _start_witness(self) -> Raft | None:
+        """Start a Raft from the stored log, once no earlier Raft's write is under way."""
+        if self.writing or self.has_lost_entries or self.state is None:
+            return None
+        raft = self._new_raft()
+        raft.set_reluctant(False)  # A witness campaigns only if the partition depends on it.
+        return raft
+
+    def _process_as_witness(self) -> None:
+        """Do the duties of one Ready. A long log is thus read over several loop iterations."""
+        raft, sync = self.witness.raft, self._context.sync
+        if raft is None or (ready := self.witness.ready(self._context.now())) is None:
+            return
+        for message in ready.messages:
+            self._context.send(self, message)
+        if (position := ready.snapshot) is not None:
+            # A snapshot from before this position would no longer join up with the log.
+            self.needs_snapshot = max(position.index, self.needs_snapshot or 0)
+            self.configuration = position.configuration
+            operations = self.log.install(position, self._skipped_timestamp)
+            sync.append([*operations, self.record()], lambda: None)
+        if ready.number:
+            self._persist(raft, ready)
+        if position is not None:
+            sync.write_queued()  # Otherwise this record could overwrite a newer one.
+        self._context.process_soon(self)
+
+    def skip_log_to(self, leader: int, position: SnapshotMetadata, timestamp: int) -> None:
+        """Have the witness continue its log from a position that its leader has applied."""
+        if not self.lacks_room:
+            self._skipped_timestamp = timestamp
+            self.witness.skip_to(self._context.now(), leader, position)
+            self._process_as_witness()
+
+    def note_damage(self, damage: ReplicaDamaged) -> None:
+        """Limit what a rebuilding replica does as a witness, because of damage to its log."""
+        if self.witness.raft is not None:
+            self.witness.found_damage()
+        if isinstance(damage, EntriesLost) and self.rebuilding:
+            logger.error(
+                "partition %d: this replica has lost log entries, so it does not vote until a "
+                "leader that the other replicas elect has sent it a snapshot",
+                self.partition_id,
+            )
+            self.has_lost_entries = True
+            self._context.sync.write_now([self.record()])
 
     # Handing over, pausing and resuming.
 
@@ -365,13 +422,14 @@ class HostedReplica:
     def take_over(self, state: PartitionState, snapshot: SnapshotMetadata, timestamp: int) -> None:
         """Resume from a snapshot whose content is written. `timestamp` is its newest entry's."""
         self._arrived = state, snapshot, timestamp
+        self.witness = Witness(self._start_witness)
         self._take_over_if_still()
 
     def _take_over_if_still(self) -> None:
         """Start the new Raft once no write of the old one is left that could land after it."""
         if self._arrived is None or self.writing:
             return
-        state, snapshot, timestamp = self._arrived
+        (state, snapshot, timestamp), self._arrived = self._arrived, None
         assert self.needs_snapshot is not None
         assert snapshot.index >= self.needs_snapshot
         log = self.log
@@ -383,7 +441,7 @@ class HostedReplica:
             operations = log.install(snapshot, timestamp)
         operations += log.reach_term(snapshot.term)
         self.state, self.configuration = state, snapshot.configuration
-        self.needs_snapshot, self.rebuilding, self._arrived = None, False, None
+        self.needs_snapshot, self.rebuilding, self.has_lost_entries = None, False, False
         operations.append(self.record())
         self._context.store.write(operations, sync=True)
         self.raft = self._new_raft()
@@ -403,7 +461,8 @@ class HostedReplica:
     def record(self) -> Operation:
         """Return the write that stores this replica's state and configuration."""
         known = self.replica_id, self.state, self.configuration, self.needs_snapshot
-        return replica_operation(self.partition_id, ReplicaRecord(*known, received=self.received))
+        record = ReplicaRecord(*known, False, self.received, self.has_lost_entries)
+        return replica_operation(self.partition_id, record)
 
     def _new_raft(self) -> Raft:
         context = self._context

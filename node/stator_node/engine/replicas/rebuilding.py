@@ -1,7 +1,7 @@
 """Decides when a damaged replica pauses to be rebuilt, and then requests its snapshot.
 
-A rebuilding replica takes no part in Raft, and only a leader starts a snapshot. So a pause that
-costs the partition its majority stops all its items, for good if the missing voter never returns.
+A rebuilding replica gives up its items, and is at most a witness in Raft. So a pause while another
+voter is missing would cost an election, and leave the partition with one copy of its items.
 
 The promise: damaged items never cause such a pause. Votes and entries do not depend on them, so the
 replica goes on as a follower until a majority of the voters, without it, say that they are whole.
@@ -20,10 +20,12 @@ import orjson
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.replicas.file_transport import TransferFailed, ask
 from stator_node.engine.replicas.hosted_replica import HostedReplica
-from stator_node.engine.replicas.snapshot_resources import SnapshotResources
-from stator_node.engine.transport.links import Links
+from stator_node.engine.replicas.snapshot_parts import End, without_checksum
+from stator_node.engine.replicas.snapshot_resources import Host, SnapshotResources
+from stator_node.engine.transport.frame_format import Status
+from stator_node.engine.transport.links import Answer, Links
 from stator_node.interfaces import StorageFailed
-from stator_node.pending import doubling_pauses
+from stator_node.pending import Pending, doubling_pauses
 
 logger = logging.getLogger(__name__)
 
@@ -128,6 +130,7 @@ class SnapshotRequests:
         self._links = links
         self._peer_nodes = peer_nodes
         self._ask_at: dict[int, int] = {}  # partition: when to ask for its state again
+        self._position_at: dict[int, int] = {}  # and for its leader's position
 
     def ask(self, hosted: HostedReplica, now: int) -> None:
         """Ask the peers if a request is due. `now` is in milliseconds."""
@@ -146,3 +149,19 @@ class SnapshotRequests:
         seconds = REQUEST_MILLISECONDS / 1000
         for node_id in sorted(asked):
             self._links.request(node_id, partition_id, OperationCode.SEND_STATE, 0, body, seconds)
+
+    def ask_for_position(self, host: Host, hosted: HostedReplica, now: int) -> None:
+        """Ask how far a witness's leader has applied, if the witness gets no entries from it."""
+        partition_id, leader = hosted.partition_id, hosted.witness.take_stalled_leader()
+        node_id = self._peer_nodes.get((partition_id, leader))
+        if node_id is None or now < self._position_at.get(partition_id, 0):
+            return
+        self._position_at[partition_id] = now + REQUEST_MILLISECONDS
+
+        def answered(pending: Pending[Answer]) -> None:
+            if (answer := pending.result()).status is Status.RESULT:
+                end = End.from_json(orjson.loads(without_checksum(answer.body)))
+                host.guard(hosted, hosted.skip_log_to, leader, end.snapshot, end.timestamp)
+
+        asked = OperationCode.SNAPSHOT_END, 0, b'{"at_least":0}', ANSWER_SECONDS_MAX
+        self._links.request(node_id, partition_id, *asked).listen(answered)

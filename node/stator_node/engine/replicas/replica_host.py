@@ -446,9 +446,11 @@ class ReplicaHost:
             return work(*arguments)
         except LogDamaged as damage:
             self.repair(hosted, damage, at_once=True)
+            self.guard(hosted, hosted.note_damage, damage)
         except ReplicaDamaged as damage:
             logger.error("partition %d: %s", hosted.partition_id, damage)
             self.guard(hosted, self.rebuild, hosted)
+            self.guard(hosted, hosted.note_damage, damage)
         except EntryRefused as refused:
             self._stop_replica(hosted, refused)
         except StorageFailed as error:
@@ -478,13 +480,19 @@ class ReplicaHost:
             if hosted is None:
                 self._timed.discard(partition_id)
             elif hosted.rebuilding:
-                self._snapshot_requests.ask(hosted, now)
+                self._tick_rebuilding(hosted, now)
             else:
                 self._tick_one(hosted, now)
         self.is_busy = len(self._timed) >= self.settings.busy_groups
         # Tick less often the more are awake. Commit indexes then ride on appends more often, too.
         seconds = min(len(self._timed) * TICK_SECONDS_EACH, self.settings.heartbeat_interval / 1000)
         self.loop.call_later(max(TICK_SECONDS, seconds), self._tick)
+
+    def _tick_rebuilding(self, hosted: HostedReplica, now: int) -> None:
+        self._snapshot_requests.ask(hosted, now)
+        if hosted.witness.raft is not None:
+            self.guard(hosted, hosted.tick)
+            self._snapshot_requests.ask_for_position(self, hosted, now)
 
     def _tick_one(self, hosted: HostedReplica, now: int) -> None:
         held_since, deadline = hosted.held_since, hosted.deadline()

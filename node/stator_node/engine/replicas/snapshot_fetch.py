@@ -134,7 +134,7 @@ class SnapshotFetch:
         ]
 
     async def _to_the_end(self, place: Place) -> bool:
-        """Fetch files, replay the log and resume. Return False if ranges must be fetched again."""
+        """Fetch files, replay the log and resume. Return False if more must be fetched."""
         await self._empty(self._received.rest)
         while self._received.rest:
             await self._take_file(place)
@@ -150,6 +150,8 @@ class SnapshotFetch:
         if self._received.rest:
             return False
         await self._empty(end.state.forgotten_ranges())
+        if (self._hosted.needs_snapshot or 0) > end.snapshot.index:
+            return False  # As a witness, the replica has skipped entries meanwhile.
         self._write(self._take_over, end)
         return True
 

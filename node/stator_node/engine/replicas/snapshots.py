@@ -189,6 +189,8 @@ class Snapshots:
             hosted.arrival = Arrival(self._host.now(), chunk.sender, chunk.size_bytes)
         elif hosted.next_chunk != (chunk.transfer, chunk.sequence):
             raise ChunkRefused("this is not the chunk that comes next")
+        elif (hosted.needs_snapshot or 0) > chunk.until:  # As a witness, it has skipped entries.
+            raise ChunkRefused(f"this replica needs a state of index {hosted.needs_snapshot}")
         hosted.next_chunk = chunk.transfer, chunk.sequence + 1
         self._host.store.write(chunk.writes, sync=False)
         if hosted.arrival is not None:

@@ -39,8 +39,9 @@ NOTHING_PROMISED = HardState(BOOTSTRAP_TERM, vote=0, commit=BOOTSTRAP_INDEX)
 class ReplicaRecord:
     """A replica's durable state beside its log and items.
 
-    - `needs_snapshot`: the replica has no state, and takes no part until it has a snapshot of at
-      least this index.
+    - `needs_snapshot`: the replica has no state, and is at most a witness until it has a snapshot
+      of at least this index.
+    - `has_lost_entries`: its log lacks entries that it acknowledged, so it must not be a witness.
     - `destroyed`: it is no longer a member. The record stays so that a late message cannot bring
       the replica back.
     - `received`: how far a snapshot by files has come. An older release drops this when it rewrites
@@ -53,6 +54,7 @@ class ReplicaRecord:
     needs_snapshot: int | None = None
     destroyed: bool = False
     received: Received | None = None
+    has_lost_entries: bool = False
 
 
 def stored_partitions(store: ItemStore) -> Iterator[int]:
@@ -100,6 +102,8 @@ def replica_operation(partition_id: int, record: ReplicaRecord) -> Operation:
     }
     if record.received is not None:
         members["received"] = received.to_json(record.received)
+    if record.has_lost_entries:
+        members["has_lost_entries"] = True
     key = record_key(partition_id, b"R")
     return ("log", key, log_format.with_checksum(key, orjson.dumps(members)))
 
@@ -139,6 +143,7 @@ def _replica_of(members: dict[str, Any]) -> ReplicaRecord:
         members["needs_snapshot"],
         members["destroyed"],
         received.from_json(members.get("received")),
+        members.get("has_lost_entries", False),
     )
 
 

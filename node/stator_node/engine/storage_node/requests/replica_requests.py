@@ -15,6 +15,7 @@ from stator_core.engine.partitions import state as partition_state
 from stator_core.model.formats.entry_format import EntryKind
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.replicas.replica_host import ReplicaHost
+from stator_node.engine.replicas.snapshot_fetch import KEEP_AFTERWARDS_SECONDS
 from stator_node.engine.replicas.snapshot_parts import Offer
 from stator_node.engine.replicas.snapshot_transfer import (
     ALL_HERE,
@@ -85,6 +86,7 @@ def _send_state(host: ReplicaHost, request: Request) -> None:
     """Send a snapshot to a replica that has lost its state."""
     members = orjson.loads(request.body)
     replica_id, hosted = members["replica_id"], led(host, request)
+    hosted.applying.keep_log_for_other_voters(replica_id, KEEP_AFTERWARDS_SECONDS)
     message = hosted.snapshot_message(replica_id)
     if message is None or hosted.node_of(replica_id) is None:
         raise ValueError(f"replica {replica_id} gets no state from here")
