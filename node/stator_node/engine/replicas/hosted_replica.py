@@ -416,7 +416,7 @@ class HostedReplica:
         self.applying.clear()
         self.needs_snapshot, self.rebuilding = max(until, self.needs_snapshot or 0), True
         self.state = self.state or coming
-        self._arrived = self.arrival = self.received = self.next_chunk = None
+        self._arrived = self.arrival = self.received = self.next_chunk = self.scrubbed = None
         return [self.record()]
 
     def take_over(self, state: PartitionState, snapshot: SnapshotMetadata, timestamp: int) -> None:

@@ -1,6 +1,8 @@
 """Applies SCRUB entries: every replica takes a digest of what it holds at that index.
 
-The walk runs in the background, and leaves its digest with the replica for the pod's report.
+The walk runs in the background, and leaves its digest with the replica for the pod's report. A
+replica has at most two walks: the oldest, so that one always ends, and the newest, which its peers
+also take.
 """
 
 from __future__ import annotations
@@ -9,6 +11,7 @@ import asyncio
 from functools import partial
 from typing import Protocol
 
+from stator_core.raft.raft import Raft
 from stator_node.engine.commit.committed import Batch
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.replica_host import ReplicaHost
@@ -32,7 +35,7 @@ class Scrubbing:
         self._walker = walker
         self._sizes = sizes
         self._host = host
-        self._scrubs: set[asyncio.Task[Walked[str]]] = set()
+        self._scrubs: dict[HostedReplica, list[asyncio.Task[Walked[str]]]] = {}
 
     def apply(self, partition: HostedReplica, _stamp: int, _body: bytes, batch: Batch) -> bool:
         """A `context.Applier`."""
@@ -47,17 +50,27 @@ class Scrubbing:
         assert partition.state is not None
         job = RangeJob(Digest, partition.state.content_ranges(), self._sizes.size_bytes(partition))
         task = self._walker.still(job, partition.partition_id)
-        self._scrubs.add(task)
-        task.add_done_callback(partial(self._walked, partition))
+        running = self._scrubs.setdefault(partition, [])
+        for superseded in running[1:]:
+            superseded.cancel()
+        running.append(task)
+        task.add_done_callback(partial(self._walked, partition, partition.raft))
 
-    def _walked(self, partition: HostedReplica, task: asyncio.Task[Walked[str]]) -> None:
-        self._scrubs.discard(task)
+    def _walked(
+        self, partition: HostedReplica, raft: Raft, task: asyncio.Task[Walked[str]]
+    ) -> None:
+        self._scrubs[partition].remove(task)
+        if not self._scrubs[partition]:
+            del self._scrubs[partition]
         if task.cancelled():
+            return
+        if partition.has_ended or partition.rebuilding or partition.raft is not raft:
+            task.exception()  # Neither the digest nor an error concerns what is stored now.
             return
         try:
             walked = task.result()
         except StorageFailed as error:  # A sector that cannot be read is damage too.
-            if not partition.has_ended:
-                self._host.repair(partition, error)
+            self._host.repair(partition, error)
         else:
-            partition.scrubbed = Scrubbed(walked.applied, walked.value)
+            if partition.scrubbed is None or partition.scrubbed.index < walked.applied:
+                partition.scrubbed = Scrubbed(walked.applied, walked.value)

@@ -9,6 +9,8 @@ from __future__ import annotations
 import logging
 from typing import Any
 
+import orjson
+
 from stator_core.engine.partitions import merge_steps
 from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER
 from stator_node.engine.cluster_client.operation_codes import OperationCode
@@ -22,6 +24,7 @@ from stator_node.interfaces import Clock
 logger = logging.getLogger(__name__)
 
 SCRUB_SECONDS = 3_600.0
+RECHECK_SECONDS = 2.0  # after a rebuild is ordered; by then the reports show it
 GOLDEN_RATIO = 1.618_034  # its multiples' fractions lie evenly between 0 and 1
 FROZEN_SECONDS_MAX = 3.0  # then the merge is given up, because clients are waiting
 
@@ -34,6 +37,8 @@ class Scrubs:
         self._actions = actions
         self._clock = clock
         self._scrub_at: dict[int, float] = {}  # by partition: when its replicas are compared next
+        # By partition and replica: the index of the last scrub that rebuilt it, and the time.
+        self._rebuilt: dict[tuple[int, int], tuple[int, float]] = {}
 
     async def round(self) -> None:
         """Start the scrubs that are due, and rebuild replicas that differ from their majority."""
@@ -46,16 +51,33 @@ class Scrubs:
             different = set(outvoted([replica for _, replica in replicas]))
             for node_id, replica in replicas:
                 if replica["replica_id"] in different:
-                    logger.error("partition %d on node %s differs", partition_id, node_id)
-                    await self._actions.ask(node_id, partition_id, OperationCode.REBUILD, b"{}")
-                    self._scrub_at[partition_id] = now
+                    await self._rebuild(node_id, partition_id, replica, now)
             # Spread the first scrubs out, or the pool would read all its data at once.
             first = now + SCRUB_SECONDS * (0.5 + partition_id * GOLDEN_RATIO % 1)
             if now >= self._scrub_at.setdefault(partition_id, first):
+                is_rebuilding = any(replica.get("rebuilding") for _, replica in replicas)
+                if is_rebuilding and now < self._scrub_at[partition_id] + SCRUB_SECONDS:
+                    continue  # That replica would take no digest.
                 self._scrub_at[partition_id] = now + SCRUB_SECONDS
                 leaders = [node_id for node_id, replica in replicas if replica["leads"]]
                 for node_id in leaders:
                     await self._actions.ask(node_id, partition_id, OperationCode.SCRUB, b"{}")
+
+    async def _rebuild(
+        self, node_id: str, partition_id: int, replica: dict[str, Any], now: float
+    ) -> None:
+        """Order one rebuild for a digest, however long the reports go on showing that digest."""
+        key, index = (partition_id, replica["replica_id"]), replica["scrubbed"]["index"]
+        last_index, last_at = self._rebuilt.get(key, (0, now - 2 * SCRUB_SECONDS))
+        if index == last_index:
+            return
+        logger.error("partition %d on node %s differs", partition_id, node_id)
+        body = orjson.dumps({"index": index})
+        if await self._actions.ask(node_id, partition_id, OperationCode.REBUILD, body):
+            self._rebuilt[key] = index, now
+            # Check the result soon, but do not rebuild in a loop a replica that always differs.
+            if now - last_at > SCRUB_SECONDS:
+                self._scrub_at[partition_id] = now + RECHECK_SECONDS
 
 
 class Merges:

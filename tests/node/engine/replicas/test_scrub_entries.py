@@ -104,3 +104,36 @@ async def test_damage_that_is_found_after_the_replica_was_destroyed_leaves_its_t
     await pod.start()
 
     assert pod.partitions == {}
+
+
+@on_lone_pod
+async def test_only_the_oldest_and_the_newest_walk_of_a_replica_run(pod):
+    walks = []
+
+    def still(*_):
+        walks.append(asyncio.create_task(asyncio.sleep(60)))
+        return walks[-1]
+
+    pod.node.walker.still = still
+    for _ in range(4):
+        await scrub(pod)
+
+    assert [each.done() for each in walks] == [False, True, True, False]
+
+
+@on_lone_pod
+async def test_a_rebuild_drops_the_digest_and_the_result_of_a_walk_under_way(pod):
+    async def slowly(task):
+        await asyncio.sleep(0.5)
+        return await task
+
+    first, still = await scrub(pod), pod.node.walker.still
+    pod.node.walker.still = lambda *job: asyncio.create_task(slowly(still(*job)))
+    await scrub(pod)
+    pod.ask(OperationCode.REBUILD, {"index": first.index - 1})
+    assert not pod.hosted.rebuilding
+
+    pod.ask(OperationCode.REBUILD, {"index": first.index})
+    await asyncio.sleep(0.5)
+
+    assert pod.hosted.rebuilding and pod.hosted.scrubbed is None

@@ -2,9 +2,15 @@
 
 from __future__ import annotations
 
+import asyncio
+from functools import partial
+
+import pytest
+
+from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.supervisor import maintenance
 from support import virtual_hosts
-from support.small_cluster import SmallCluster
+from support.small_cluster import QuietCluster, SmallCluster
 
 
 def test_a_replica_with_other_bytes_is_rebuilt(monkeypatch) -> None:
@@ -25,3 +31,39 @@ def test_a_replica_with_other_bytes_is_rebuilt(monkeypatch) -> None:
             await cluster.until(lambda: not wrong.partitions[1].rebuilding)
 
     virtual_hosts.run(run())
+
+
+@pytest.mark.parametrize("keeps_its_digest", [False, True])  # as a node of 0.3.0 does
+def test_one_difference_causes_one_rebuild_and_one_more_scrub(keeps_its_digest, caplog):
+    walks = []
+
+    def slowly(still, *job):
+        async def walk(task):
+            await asyncio.sleep(3)
+            return await task
+
+        walks.append(job)
+        return asyncio.create_task(walk(still(*job)))
+
+    async def run():
+        async with QuietCluster() as cluster:
+            await cluster.create_table()
+            await cluster.execute("PutItem", TableName="Music", Item={"pk": {"S": "a"}})
+            await asyncio.sleep(0.5)
+            wrong = next(pod for pod in cluster.pods if pod is not cluster.leader())
+            ((key, _),) = wrong.store.cursor("items", b"", b"\xff")
+            wrong.store.write([("items", key, None)], sync=True)
+            for pod in cluster.pods:
+                pod.node.walker.still = partial(slowly, pod.node.walker.still)
+            hosted = wrong.partitions[1]
+            await cluster.ask(cluster.leader().node_id, 1, OperationCode.SCRUB, {})
+            await cluster.until(lambda: hosted.scrubbed)
+            digest = hosted.scrubbed
+            await cluster.until(lambda: wrong.store.get(key))
+            if keeps_its_digest:
+                hosted.scrubbed = digest
+            await asyncio.sleep(7)
+            assert len({pod.partitions[1].scrubbed for pod in cluster.pods}) == 1
+
+    virtual_hosts.run(run())
+    assert (caplog.text.count("is rebuilt from its peers"), len(walks)) == (1, 6)

@@ -76,9 +76,14 @@ def _scrub(host: ReplicaHost, request: Request) -> None:
 
 
 def _rebuild(host: ReplicaHost, request: Request) -> None:
-    """Rebuild the replica here from its peers, because a scrub found that it differs."""
-    damage = StorageDamaged(f"partition {request.partition_id} differs from its other replicas")
-    host.repair(host.partitions[request.partition_id], damage, at_once=True)
+    """Rebuild the replica here from its peers, because a scrub found that it differs.
+
+    A request that names the scrub's index is ignored once the replica no longer has that digest.
+    """
+    hosted, index = host.partitions[request.partition_id], orjson.loads(request.body).get("index")
+    if index is None or (hosted.scrubbed is not None and hosted.scrubbed.index == index):
+        damage = StorageDamaged(f"partition {request.partition_id} differs from its other replicas")
+        host.repair(hosted, damage, at_once=True)
     request.answer(Status.RESULT, OK)
 
 
