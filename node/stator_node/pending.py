@@ -10,12 +10,18 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import logging
 from collections.abc import Callable, Coroutine, Iterable, Iterator, Sequence
 from functools import partial
 from typing import Any, Generic, TypeVar
 
 T = TypeVar("T")
 U = TypeVar("U")
+
+logger = logging.getLogger(__name__)
+
+# A task that nobody listens to logs these errors. Others, such as refusals, are expected.
+BUGS = ArithmeticError, AssertionError, AttributeError, LookupError, RuntimeError, TypeError
 
 
 class Pending(Generic[T]):
@@ -28,6 +34,10 @@ class Pending(Generic[T]):
         self.value: T | None = None
         self.error: BaseException | None = None
         self._listeners: tuple[Callable[[Pending[T]], None], ...] = ()
+
+    @property
+    def has_listeners(self) -> bool:
+        return bool(self._listeners)
 
     def resolve(self, value: T) -> None:
         """Give the result. Must not have been given before."""
@@ -147,7 +157,9 @@ class Tasks:
         async def run() -> None:
             try:
                 value = await work
-            except Exception as error:  # noqa: BLE001  # Who listens answers it.
+            except Exception as error:  # Who listens answers it.
+                if isinstance(error, BUGS) and not result.has_listeners:
+                    logger.exception("a background task failed unexpectedly")
                 result.fail(error)
             else:
                 result.resolve(value)

@@ -21,6 +21,7 @@ from functools import partial
 
 from stator_core.engine.scheduling import Clients, Schedule, Slice, WorkClass, is_batch
 from stator_core.exposition import Family
+from stator_node import periodic
 from stator_node.processor_waits import ProcessorWaits
 
 REST_SECONDS_MIN = 0.001  # uvloop takes a shorter time for none.
@@ -104,6 +105,7 @@ class Scheduler:
         if self._is_active:
             self._loop.call_soon(self._decide, self._now())
 
+    @periodic.timer
     def _decide(self, turn_began_at: float) -> None:
         now, call_soon = self._now(), self._loop.call_soon
         waiting = {each: len(queue) for each, queue in self._waiting.items() if queue}

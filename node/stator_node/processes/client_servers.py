@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import TYPE_CHECKING
 
+from stator_node import periodic
 from stator_node.api.access_keys import AccessKeys
 from stator_node.api.grpc.server import GrpcServer
 from stator_node.api.http.cors import Cors
@@ -108,7 +109,7 @@ class ClientServers:
         except CannotStart:
             await http.stop(0.0)
             raise
-        renewal = None if certificate is None else asyncio.create_task(certificate.run())
+        renewal = None if certificate is None else periodic.start(certificate.run)
         accepts_any = access_keys.accepts_any
         servers = make_http, http, grpc, grpc_port
         return cls(settings, *servers, accepts_any, tracing, certificate, renewal)

@@ -6,6 +6,7 @@ import asyncio
 import contextlib
 from collections.abc import Callable
 
+from stator_node import periodic
 from stator_node.features.console import server
 from stator_node.features.console.client.trust import Trust, TrustRefused
 from stator_node.features.console.settings import ConsoleSettings
@@ -35,7 +36,7 @@ async def serve(
     async with contextlib.AsyncExitStack() as stack:
         with cannot_listen(host, settings.port, flag):
             port = await stack.enter_async_context(server.serving(host, settings.port, *given))
-        stack.callback(asyncio.create_task(trust.run()).cancel)
+        stack.callback(periodic.start(trust.run).cancel)
         url = f"http://{host_and_port(reachable(host), port)}"  # Browsers refuse to open 0.0.0.0.
         announce(f"The console is at {url}")
         if ready is not None:

@@ -20,6 +20,7 @@ import orjson
 
 from stator_core.model.formats.item_format import Damaged
 from stator_core.problems import Cause, Problem
+from stator_node import periodic
 from stator_node.clock import SystemClock
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.storage.folder import (
@@ -120,6 +121,7 @@ class DamageWatch:
             self._timer.cancel()
         self._timer = self._loop.call_later(QUIET_SECONDS, self._clear_if_mended)
 
+    @periodic.timer
     def _clear_if_mended(self) -> None:
         if self._is_mended():
             self._problems.clear(Cause.FILE_DAMAGED)

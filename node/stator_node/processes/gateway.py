@@ -14,6 +14,7 @@ from collections.abc import Iterator
 from functools import partial
 
 from stator_core.exposition import Family, one
+from stator_node import periodic
 from stator_node.clock import SystemClock
 from stator_node.engine.cluster_client.agreed_clock import AgreedClock
 from stator_node.engine.cluster_client.partition_call import PartitionCalls
@@ -97,7 +98,7 @@ async def _serve(settings: GatewaySettings) -> int:
     process.stop_on_signals(stopped)
     # These outlive the role, whose last audit records still need the cluster.
     cuts = LinkCuts(links, view.problems)
-    background = [asyncio.create_task(each.run()) for each in (pods, supervisor, view, cuts)]
+    background = [periodic.start(each.run) for each in (pods, supervisor, view, cuts)]
     background += renewing(settings.tls, links)
     background.append(clock.follow(view, view.problems))
     try:

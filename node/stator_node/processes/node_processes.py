@@ -20,6 +20,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from stator_core.problems import Cause, Problem
+from stator_node import periodic
 from stator_node.engine.cluster_client.problem_notes import Note, of_ended_node
 from stator_node.engine.transport.links import Address
 from stator_node.engine.transport.tls_files import TlsFiles
@@ -102,7 +103,7 @@ class NodeProcesses:
         loop = asyncio.get_running_loop()
         ready = [loop.create_future() for _ in self.processes]
         self._tasks = [
-            loop.create_task(self._keep(process, first))
+            periodic.start(self._keep, process, first)
             for process, first in zip(self.processes, ready, strict=True)
         ]
         while True:
@@ -140,6 +141,9 @@ class NodeProcesses:
 
     async def _keep(self, each: NodeProcess, first: asyncio.Future[None]) -> None:
         """Run one process again and again."""
+        if each.process is not None and each.process.returncode is None:
+            each.process.terminate()  # An error has ended the call that read its output.
+            await each.process.wait()
         pauses = doubling_pauses(RESTART_SECONDS_MIN, RESTART_SECONDS_MAX)
         while not self._stopping:
             process = each.process = await asyncio.create_subprocess_exec(

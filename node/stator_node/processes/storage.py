@@ -176,8 +176,8 @@ async def _serve_folder(
         _watch_space(node, Volume(folder.path, settings.disk_reserve), queued.database)
         role = storage_role(features, node, objects, settings.regions, folder.path)
         role.add_metrics(disk_reads.families)
-        node.run(_sync_leftovers(queued, node))
-        node.run(_probe_idle_disk(node))
+        node.run(_sync_leftovers, queued, node)
+        node.run(_probe_idle_disk, node)
         await _serve_until(settings, role, health, stopped, fence)
         if damage := damaged_files.damage_in(node.failure):
             raise damage
@@ -259,14 +259,14 @@ async def _serve_until(
     # Under a name of its own: at one of the addresses it meets itself.
     looking = Hello(settings.cluster_id, process.process_name("looking"), "gateway", settings.zone)
     peers = Seeds(settings.seeds, looking, node.members.met, links.is_direct, lambda: links.tls)
-    node.run(peers.run())
+    node.run(peers.run)
     process.settle()
     role.add_metrics(lambda: storage_families(node.requests.report()))
     health.problems, health.unready_with = node.host.problems, UNREADY_WITH
     health.catches_up(node.hand_over, role.families)
     told = health.metrics.figures or tuple
     node.requests.register({OperationCode.FIGURES: partial(metrics.answer, told)})
-    node.run(_become_ready(node, health))
+    node.run(_become_ready, node, health)
     announce(
         f"Stator node {links.hello.sender_id} is ready "
         f"on {host_and_port(settings.host, node.server.port)}"
@@ -286,8 +286,8 @@ def _watch_space(node: Node, volume: Volume, database: RocksItemStore) -> None:
     spaces = node.spaces
     watch = SpaceWatch(volume, database, node.host.problems, spaces.measured, spaces.shorten_logs)
     node.reserve_bytes = node.requests.reported["reserve_bytes"] = lambda: watch.reserve_bytes
-    node.run(watch.run())
-    node.run(housekeeping.run(database))
+    node.run(housekeeping.run, database)
+    node.run(watch.run)
 
 
 async def _sync_leftovers(store: QueuedStore, node: Node) -> None:

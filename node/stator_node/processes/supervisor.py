@@ -21,6 +21,7 @@ from stator_core.engine.placement.types import Configuration
 from stator_core.exposition import Family, one
 from stator_core.model.formats.item_format import Damaged
 from stator_core.model.formats.log_format import LogDamaged
+from stator_node import periodic
 from stator_node.clock import SystemClock
 from stator_node.engine.cluster_client.agreed_clock import AgreedClock
 from stator_node.engine.cluster_client.partition_call import PartitionCalls
@@ -128,7 +129,7 @@ class _Supervising:
         process.stop_on_signals(self._stopped)
         # An election may take long, and is no reason to start the process again.
         self._health.catches_up(process.nothing_to_hand_over, self._families)
-        watching = asyncio.create_task(self._fitness.disk.run())
+        watching = periodic.start(self._fitness.disk.run)
         try:
             while not self._stopped.is_set():
                 await self._stand_by_and_lead()
@@ -157,8 +158,8 @@ class _Supervising:
         calls = PartitionCalls(view, clock, chance.random)
         self._load_code(view)
         election = Election(self._store, calls, self._pool_key, around)
-        looking, renewals = asyncio.create_task(pods.run()), renewing(settings.tls, links)
-        watching = asyncio.create_task(LinkCuts(links, view.problems).run())
+        looking, renewals = periodic.start(pods.run), renewing(settings.tls, links)
+        watching = periodic.start(LinkCuts(links, view.problems).run)
         following = clock.follow(view, view.problems)
         try:
             leadership = await process.unless(self._stopped, election.lead())

@@ -8,6 +8,7 @@ from contextlib import AsyncExitStack, contextmanager
 from typing import Any, Final
 
 from stator_core.exposition import Family
+from stator_node import periodic
 from stator_node.printing import host_and_port
 from stator_node.problems import Problems
 
@@ -58,11 +59,14 @@ class Role:
         self._opens.append(open_)
 
     def run(self, work: Work) -> None:
-        """Run `work` in the background, from the role's start until it stops."""
+        """Run `work` in the background, from the role's start until it stops.
+
+        After an unexpected error it is called again (`periodic.py`).
+        """
         if self._tasks is None:
             self._work.append(work)
         else:
-            self._tasks.append(asyncio.create_task(work()))
+            self._tasks.append(periodic.start(work))
 
     def at_stop(self, close: Callable[[], Awaitable[object] | None]) -> None:
         """Have `close` called at the stop, in reverse order of these calls.
@@ -86,7 +90,7 @@ class Role:
         """Raises CannotStart. `stop` must follow either way."""
         for open_ in self._opens:
             await open_()
-        self._tasks = [asyncio.create_task(work()) for work in self._work]
+        self._tasks = [periodic.start(work) for work in self._work]
         self.stop_work_first()
 
     def stop_work_first(self) -> None:

@@ -12,6 +12,7 @@ from collections.abc import Callable
 from typing import Final
 
 from stator_core.exposition import Family, Histogram
+from stator_node import periodic
 
 SAMPLE_SECONDS: Final = 0.1
 BUSY_SHARE_MIN: Final = 0.02  # of a processor
@@ -37,6 +38,7 @@ class LoopLag:
         self._is_sampling, due_at = True, self._loop.time() + SAMPLE_SECONDS
         self._loop.call_later(SAMPLE_SECONDS, self._sample, due_at, self._worked())
 
+    @periodic.timer
     def _sample(self, due_at: float, worked_before: float) -> None:
         lag, self._is_sampling = max(0.0, self._loop.time() - due_at), False
         self._lags.add(lag)

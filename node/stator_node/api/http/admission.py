@@ -24,6 +24,7 @@ from collections.abc import Callable
 from typing import Final
 
 from stator_core.engine.overload import Overload
+from stator_node import periodic
 
 BEGUN_PER_TURN_MAX: Final = 512
 UNDER_WAY_MAX: Final = 1_024  # the queues have equal shares
@@ -178,6 +179,7 @@ class Admission:
     def _count_anew(self) -> None:
         self._begun = 0
 
+    @periodic.timer
     def _turn(self) -> None:
         """Begin a turn's requests, one of each queue after the other."""
         self.is_refusing = False

@@ -26,6 +26,7 @@ from typing import Final
 
 from stator_core.engine.agreed_time import TOLERANCE_SECONDS, AgreedTime, Bounds, Certainty, Reading
 from stator_core.problems import Cause
+from stator_node import periodic
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.interfaces import Clock
 from stator_node.problems import Problems
@@ -76,7 +77,7 @@ class AgreedClock:
         """Start a task that keeps this clock in agreement with the view's nodes."""
         self._view, self._problems = view, problems
         view.links.on_time = self._hear
-        return asyncio.get_running_loop().create_task(self._run())
+        return periodic.start(self._run)
 
     async def until_known(self) -> None:
         """Wait until the time is known. A cluster of one node has nobody to agree with."""

@@ -31,6 +31,7 @@ from stator_core import errors
 from stator_core.engine.partitions.descriptor import PartitionDescriptor
 from stator_core.errors import DynamoDBError, InternalServerError, ServiceUnavailable
 from stator_core.services import ServiceError
+from stator_node import periodic
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.transport.frame_format import CURRENT, EVENTUAL, RESULT, Status
 from stator_node.engine.transport.links import Answered
@@ -286,6 +287,7 @@ class Hedges:
     def forget(self, call: PartitionCall) -> None:
         self._due.pop(call, None)
 
+    @periodic.timer
     def _look(self) -> None:
         """Hedge the calls that are due. One timer serves all, since few reads wait so long."""
         now = self._clock.monotonic()

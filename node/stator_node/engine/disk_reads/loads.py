@@ -14,6 +14,7 @@ from typing import Final
 
 from stator_core.errors import ServiceUnavailable
 from stator_core.exposition import Histogram
+from stator_node import periodic
 from stator_node.engine.disk_reads.misses import Miss
 from stator_node.engine.disk_reads.reader_threads import ReaderThreads
 from stator_node.pending import Pending, failed
@@ -115,6 +116,7 @@ class Loads:
         while requests and requests[0].loaded.done:
             requests.popleft()
 
+    @periodic.timer
     def _give_up(self) -> None:
         """Refuse the requests that have waited for too long. Their reads go on."""
         requests, now, count = self._requests, self._loop.time(), 0

@@ -23,6 +23,7 @@ from collections.abc import Callable
 from queue import SimpleQueue
 from typing import Final
 
+from stator_node import periodic
 from stator_node.engine.disk_reads.misses import Miss
 
 THREADS_MAX: Final = 64
@@ -97,6 +98,7 @@ class ReaderThreads:
         if self._timer is None and self._queued:
             self._timer = self._loop.call_later(QUEUED_SECONDS, self._wake_for_old_reads)
 
+    @periodic.timer
     def _wake_for_old_reads(self) -> None:
         self._timer, long_ago = None, time.monotonic() - QUEUED_SECONDS
         asleep = self._count_max - len(self._awake)

@@ -30,6 +30,7 @@ from stator_core.engine.partitions.state import FeedCursor
 from stator_core.errors import DynamoDBError
 from stator_core.model.formats.change_format import ChangeDamaged
 from stator_core.model.formats.item_format import Damaged
+from stator_node import periodic
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.feeds.fill_turns import FillTurns
 from stator_node.engine.feeds.portions import (
@@ -46,6 +47,7 @@ from stator_node.pending import doubling_pauses, rest
 
 logger = logging.getLogger(__name__)
 
+RESTART_SECONDS = 2.0  # after an unexpected error
 IDLE_SECONDS: Final = 60.0  # An idle consumer notices a lost lead at most this late.
 
 
@@ -224,6 +226,7 @@ class Consumers(Generic[C]):
 
     def __init__(self) -> None:
         self._newest: dict[int, dict[str, C]] = {}  # by partition and name
+        self._restarts: dict[tuple[int, str], asyncio.TimerHandle] = {}
         self._tasks: dict[C, asyncio.Task[None]] = {}
 
     def __iter__(self) -> Iterator[C]:
@@ -240,13 +243,15 @@ class Consumers(Generic[C]):
         if running is not None and running.is_current():
             running.news.set()
         elif (cursor := source.cursor(name)) is not None:
-            self._start(make(cursor))
+            self._start(make(cursor), make)
 
     def stop(self) -> None:
         for task in self._tasks.values():
             task.cancel()
+        for timer in self._restarts.values():
+            timer.cancel()
 
-    def _start(self, consumer: C) -> None:
+    def _start(self, consumer: C, make: Callable[[FeedCursor], C]) -> None:
         partition_id, name = consumer.source.partition_id, consumer.name
         newest = self._newest.setdefault(partition_id, {})
         former = [each for each in newest.values() if not each.is_current()]
@@ -266,7 +271,17 @@ class Consumers(Generic[C]):
                 if not newest:
                     del self._newest[partition_id]
             if not task.cancelled() and (error := task.exception()):
-                logger.error("partition %d has stopped %s", partition_id, name, exc_info=error)
+                periodic.report(f"the consumer {name} of partition {partition_id}", error)
+                if (partition_id, name) in self._restarts:
+                    self._restarts[partition_id, name].cancel()
+                timer = asyncio.get_running_loop().call_later(RESTART_SECONDS, restart)
+                self._restarts[partition_id, name] = timer
+
+        def restart() -> None:
+            """Begin again at the stored cursor, also if no write wakes the partition."""
+            del self._restarts[partition_id, name]
+            if consumer.is_current():
+                self.wake(consumer.source, name, make)
 
         newest[name] = consumer
         self._tasks[consumer] = asyncio.get_running_loop().create_task(run())

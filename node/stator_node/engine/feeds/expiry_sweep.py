@@ -33,6 +33,7 @@ from stator_core.model.formats.item_format import Damaged
 from stator_core.model.keys import keys
 from stator_core.model.tables.table import Table
 from stator_core.requests.items.delete_item import DeleteItem
+from stator_node import periodic
 from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.disk_reads import background
 from stator_node.engine.disk_reads.misses import PointRead
@@ -315,7 +316,9 @@ class Expiries(ABC):
 
     async def run(self) -> None:
         """Fill and sweep until cancelled."""
-        await asyncio.gather(self._filling.run(), self._sweeping.run())
+        await asyncio.gather(
+            periodic.restarting(self._filling.run), periodic.restarting(self._sweeping.run)
+        )
 
     def wake(self) -> None:
         """Begin both rounds at once, because the clock has been moved."""

@@ -33,6 +33,7 @@ from stator_core.errors import ResourceNotFoundException
 from stator_core.model.feeds.index_entries import IndexEntry
 from stator_core.model.formats.entry_format import EntryKind
 from stator_core.raft.refusals import Refusal
+from stator_node import periodic
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.commit.committed import Batch
 from stator_node.engine.commit.item_executor import ItemExecutor
@@ -169,17 +170,20 @@ class IngestEntries:
     async def run(self) -> None:
         """Delete needless files until cancelled, which also cancels the ingestions."""
         try:
-            while True:
-                if not self._kept.names:
-                    self._last.clear()
-                    await self.news.wait()
-                await rest(self.news, LOOK_SECONDS)
-                if needless := [each for each in self._kept.names if not self._is_needed(each)]:
-                    # A crash must not undo the entries that have made them needless.
-                    await self._host.sync.durable()
-                    await self._remove(sorted(needless))
+            await periodic.restarting(self._run_rounds)
         finally:
             self._tasks.cancel()
+
+    async def _run_rounds(self) -> None:
+        while True:
+            if not self._kept.names:
+                self._last.clear()
+                await self.news.wait()
+            await rest(self.news, LOOK_SECONDS)
+            if needless := [each for each in self._kept.names if not self._is_needed(each)]:
+                # A crash must not undo the entries that have made them needless.
+                await self._host.sync.durable()
+                await self._remove(sorted(needless))
 
     def _is_needed(self, text: str) -> bool:
         if not self._host.is_started:

@@ -17,6 +17,7 @@ from dataclasses import dataclass
 
 import orjson
 
+from stator_node import periodic
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.replicas.file_transport import TransferFailed, ask
 from stator_node.engine.replicas.hosted_replica import HostedReplica
@@ -52,7 +53,7 @@ class DamagedReplicas:
     def add(self, hosted: HostedReplica, damage: Exception) -> None:
         """Leave the lead to a peer, which can read the items, and rebuild when that is safe."""
         if (waiting := self.waiting.get(hosted)) is None:
-            task = self._host.loop.create_task(self._rebuild(hosted))
+            task = periodic.start(self._rebuild, hosted)
             task.add_done_callback(lambda _: self.waiting.pop(hosted))
             waiting = self.waiting[hosted] = _Waiting(task, doubling_pauses(*RESIGN_PAUSE_SECONDS))
         waiting.would_be_copied |= not isinstance(damage, StorageFailed)

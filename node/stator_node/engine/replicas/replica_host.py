@@ -35,6 +35,7 @@ from stator_core.raft.messages import (
 )
 from stator_core.raft.refusals import ReplicaDamaged
 from stator_core.raft.settings import Settings
+from stator_node import periodic
 from stator_node.engine.replicas.context import Applier
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.lifecycle import ReplicaLifecycle
@@ -395,7 +396,10 @@ class ReplicaHost:
         try:
             if not self._stopped:
                 for hosted in dirty.values():
-                    self.guard(hosted, hosted.process)
+                    try:
+                        self.guard(hosted, hosted.process)
+                    except Exception as error:  # noqa: BLE001  # The others must do their work.
+                        periodic.report(f"the work of partition {hosted.partition_id}", error)
             self._outbox.flush()  # Even when stopped: a leader that resigns names its successor.
             if self._to_apply and not self._stopped:
                 self._apply_writes()
@@ -471,18 +475,22 @@ class ReplicaHost:
         assert record is not None
         hosted.stop(record)
 
+    @periodic.timer
     def _tick(self) -> None:
         if self._stopped:
             return
         now = self.now()
         for partition_id in tuple(self._timed):
             hosted = self.partitions.get(partition_id)
-            if hosted is None:
-                self._timed.discard(partition_id)
-            elif hosted.rebuilding:
-                self._tick_rebuilding(hosted, now)
-            else:
-                self._tick_one(hosted, now)
+            try:
+                if hosted is None:
+                    self._timed.discard(partition_id)
+                elif hosted.rebuilding:
+                    self._tick_rebuilding(hosted, now)
+                else:
+                    self._tick_one(hosted, now)
+            except Exception as error:  # noqa: BLE001  # The other replicas must get their ticks.
+                periodic.report(f"the tick of partition {partition_id}", error)
         self.is_busy = len(self._timed) >= self.settings.busy_groups
         # Tick less often the more are awake. Commit indexes then ride on appends more often, too.
         seconds = min(len(self._timed) * TICK_SECONDS_EACH, self.settings.heartbeat_interval / 1000)

@@ -26,6 +26,7 @@ from stator_core.engine.partitions.received import Received, Replay, overlap, re
 from stator_core.engine.partitions.state import OwnedRange
 from stator_core.engine.scheduling import WorkClass
 from stator_core.model.formats.entry_format import decode_writes, read_header
+from stator_node import periodic
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.disk_reads import background
 from stator_node.engine.replicas.arrival import Arrival
@@ -81,7 +82,7 @@ class SnapshotFetch:
     async def run(self) -> None:
         """Fetch the snapshot. If that fails, the replica asks its leader again."""
         staging, partition_id = self._resources.walker.staging, self._hosted.partition_id
-        keeping, place = self._host.loop.create_task(self._have_logs_kept()), None
+        keeping, place = periodic.start(self._have_logs_kept), None
         try:
             self._check()
             self._hosted.arrival = self._arrival

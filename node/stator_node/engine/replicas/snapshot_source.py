@@ -24,6 +24,7 @@ from stator_core.engine.partitions.state import OwnedRange
 from stator_core.engine.scheduling import WorkClass
 from stator_core.model.formats.log_format import entry_key
 from stator_core.raft.messages import NORMAL
+from stator_node import periodic
 from stator_node.engine.disk_reads import background
 from stator_node.engine.replicas.file_transport import CHUNK_SECONDS_MAX, TransferFailed
 from stator_node.engine.replicas.hosted_replica import HostedReplica
@@ -283,6 +284,7 @@ class SnapshotSource:
         with contextlib.suppress(StorageFailed, asyncio.CancelledError):
             self._resources.walker.staging.clear(place.result())
 
+    @periodic.timer
     def _look(self, key: tuple[int, int], reader: _Reader) -> None:
         if self._readers.get(key) is not reader:
             return

@@ -15,6 +15,7 @@ from itertools import pairwise
 from stator_core.engine import full_disk
 from stator_core.engine.full_disk import Space
 from stator_core.problems import Cause
+from stator_node import periodic
 from stator_node.engine.storage.rocksdb import COLUMNS, RocksItemStore
 from stator_node.engine.storage.volume import Volume
 from stator_node.interfaces import Family, StorageFailed
@@ -58,7 +59,7 @@ class SpaceWatch:
         self._has_failed = False
 
     async def run(self) -> None:
-        reclaiming = asyncio.create_task(self._reclaim_while_tight())
+        reclaiming = periodic.start(self._reclaim_while_tight)
         try:
             while True:
                 seconds = self.look()

@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final, NamedTuple
 
+from stator_node import periodic
 from stator_node.engine.cluster_client.view import HELD_SECONDS_MAX, POLL_SECONDS
 from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.engine.storage_node.replica_reports import ReplicaReports, Version
@@ -42,6 +43,7 @@ class HeldReports:
         until = self._host.clock.monotonic() + min(seconds, HELD_SECONDS_MAX)
         self._held.append(Held(known, until, answer))
 
+    @periodic.timer
     def _answer_some(self) -> None:
         held, self._held = self._held, []
         self._reports.look_unless_within(POLL_SECONDS)

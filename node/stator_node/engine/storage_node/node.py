@@ -10,14 +10,15 @@ import asyncio
 import contextlib
 import logging
 import random
-from collections.abc import Callable, Coroutine
+from collections.abc import Awaitable, Callable
 from dataclasses import replace
 from pathlib import Path
-from typing import Any
+from typing import TypeVarTuple
 
 from stator_core.engine.scheduling import Clients
 from stator_core.model.formats.entry_format import EntryKind
 from stator_core.raft.settings import Settings
+from stator_node import periodic
 from stator_node.engine.cluster_client.members import ClusterMembers
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import PartitionCalls
@@ -79,6 +80,8 @@ from stator_node.pending import when_cancelled
 from stator_node.scheduler import scheduler_of
 
 logger = logging.getLogger(__name__)
+
+Arguments = TypeVarTuple("Arguments")
 
 ZONES = 3
 LEADERS_GONE_SECONDS = 2.0  # how long a stopping pod waits for its leaderships to move
@@ -152,10 +155,10 @@ class Node:
         if isinstance(clock, MovableClock):
             clock.on_moved = expiries.wake
 
-        self.run(loads.run(host.partitions))
-        self.run(tombstone_sweep.run(host.partitions, view, clock))
-        self.run(FeedMaintenance(host.partitions, clock).run())
-        self.run(expiries.run())
+        self.run(loads.run, host.partitions)
+        self.run(tombstone_sweep.run, host.partitions, view, clock)
+        self.run(FeedMaintenance(host.partitions, clock).run)
+        self.run(expiries.run)
         self.background += transaction_requests.register(host, items, requests, lock_resolver)
         self.server = self._server(contact.contacts, tls)
         level_requests.register(level or StoredLevel(), requests, links, self.server)
@@ -168,9 +171,9 @@ class Node:
     def failed(self) -> bool:
         return self.failure is not None
 
-    def run(self, work: Coroutine[Any, Any, None]) -> None:
-        """Run `work` in the background until the pod stops."""
-        self.background.append(self.host.loop.create_task(work))
+    def run(self, work: Callable[[*Arguments], Awaitable[object]], *arguments: *Arguments) -> None:
+        """Run `work` in the background until the pod stops, and again after an error."""
+        self.background.append(periodic.start(work, *arguments))
 
     def room_bytes(self) -> int:
         """Return how many bytes may be added before the disk counts as full."""
@@ -184,7 +187,7 @@ class Node:
         """
         if not self.host.is_ending:
             self.host.is_ending = True
-            self.run(self._lead_nothing())
+            self.run(self._lead_nothing)
         if self.host.transfer_all():
             await self._leaders_gone()
             await asyncio.sleep(REDIRECT_SECONDS)  # Meanwhile requests are redirected.
@@ -232,8 +235,8 @@ class Node:
         contacts.listen_to(server)
         cuts = LinkCuts(links, self.host.problems, lambda: contacts.heard)
         requests.reported[UNREACHED], requests.on_reached = cuts.unreached, cuts.said_to_run
-        self.run(contacts.run())
-        self.run(cuts.run())
+        self.run(contacts.run)
+        self.run(cuts.run)
         self.background += renewing(tls, links, server)
         return server
 
@@ -248,8 +251,8 @@ class Node:
             return peers.sync_seconds(), len(peers.in_reach())
 
         owner, probe = f"node {host.node_id}", lambda: host.sync.probe(lambda: None)
-        self.run(sync_watch.run(host.sync.times, host.problems, owner, ask_peers, probe))
-        self.run(UnfitLeader(host, peers).run())
+        self.run(sync_watch.run, host.sync.times, host.problems, owner, ask_peers, probe)
+        self.run(UnfitLeader(host, peers).run)
         return peers
 
     def _take_table_files(self, folder: Path | None) -> ClusterFileSink:
@@ -267,6 +270,6 @@ class Node:
         self.items.register(RequestKinds(entries.requests_of, writes=writes))
         self.requests.register({OperationCode.RUN_STAGE: receiver.receive})
         self.requests.reported[RUNS] = lambda: 1
-        self.run(entries.run())
+        self.run(entries.run)
         self.background.append(when_cancelled(receiver.stop))
         return ClusterFileSink(self.partition_calls, receiver.hand_over)

@@ -23,6 +23,7 @@ from typing import Any
 
 from stator_core.engine.partitions.state import PartitionState
 from stator_core.engine.scheduling import WorkClass
+from stator_node import periodic
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.storage.worker.range_walks import Walker
 from stator_node.engine.storage_node.kept_sizes import KeptSizes, Sizes
@@ -190,8 +191,12 @@ class PartitionLoads:
             return sorted(partitions.values(), key=self.size_bytes, reverse=True)
 
         await asyncio.gather(
-            self._rounds(partitions, partitions.values, sampling, self._sample_and_keep),
-            self._rounds(partitions, largest_first, itertools.repeat(ROUND_SECONDS), self._walk),
+            periodic.restarting(
+                self._rounds, partitions, partitions.values, sampling, self._sample_and_keep
+            ),
+            periodic.restarting(
+                self._rounds, partitions, largest_first, itertools.repeat(ROUND_SECONDS), self._walk
+            ),
         )
 
     async def _rounds(

@@ -13,7 +13,7 @@ def keep_time(node: Node, clock: AgreedClock) -> None:
     node.host.doubts_time = clock.is_doubted
     node.server.tell_time = clock.told
     node.background.append(clock.follow(node.view, node.host.problems))
-    node.run(_begin(node.host, clock))
+    node.run(_begin, node.host, clock)
 
 
 async def _begin(host: ReplicaHost, clock: AgreedClock) -> None:

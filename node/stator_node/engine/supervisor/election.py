@@ -23,6 +23,7 @@ from typing import Final
 from stator_core.engine.system_partition import creation
 from stator_core.engine.system_partition.head import LEASE_SECONDS, Head
 from stator_core.engine.system_partition.records import SYSTEM_IDENTIFIER, Section
+from stator_node import periodic
 from stator_node.engine.cluster_client.partition_call import PartitionCalls
 from stator_node.engine.cluster_client.view import SUPERVISORS, ClusterView
 from stator_node.engine.storage.pool_key import PoolKey, PoolKeyRefused
@@ -107,7 +108,7 @@ class Election:
                 if (leadership := await self._look()) is not None:
                     leadership.start()
                     if leadership.epoch and (fitness := self._context.fitness) is not None:
-                        leadership.run(fitness.lead(leadership, self._client))
+                        leadership.run(periodic.restarting(fitness.lead, leadership, self._client))
                     return leadership
             except PoolKeyRefused as error:
                 if self._context.is_alone:

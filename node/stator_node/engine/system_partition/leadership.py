@@ -11,6 +11,7 @@ from collections.abc import Callable, Coroutine
 from typing import Any, Final
 
 from stator_core.errors import InternalServerError
+from stator_node import periodic
 from stator_node.interfaces import ApiOperation, ItemStore
 from stator_node.pending import Tasks
 
@@ -38,7 +39,7 @@ class Leadership:
         self._tasks = Tasks()
 
     def start(self) -> None:
-        self._tasks.start(self._watch())
+        self._tasks.start(periodic.restarting(self._watch))
 
     def run(self, work: Coroutine[Any, Any, None]) -> None:
         """Run `work` in the background until `stop`."""

@@ -11,6 +11,7 @@ import logging
 from typing import TYPE_CHECKING, Any, Final
 
 from stator_core.errors import DynamoDBError, InternalServerError
+from stator_node import periodic
 from stator_node.engine.system_partition.client import StoreAway, SystemClient
 from stator_node.engine.system_partition.leadership import LOOK_SECONDS, Leadership, Unconfirmed
 from stator_node.interfaces import ApiOperation, Caller, StorageFailed
@@ -46,7 +47,7 @@ class ReplicatedLeadership(Leadership):
     def start(self) -> None:
         super().start()
         self._tasks.start(self.store.run()).listen(self._end)
-        self._tasks.start(self._load_minutes())
+        self._tasks.start(periodic.restarting(self._load_minutes))
 
     async def stop(self) -> None:
         """Commit the last writes, and let the next supervisor lead at once."""

@@ -38,6 +38,7 @@ from stator_core.requests.tables import (
     time_to_live,
     update_table,
 )
+from stator_node import periodic
 from stator_node.engine.tables import no_regions
 from stator_node.engine.tables.catalog import FIRST_IDENTIFIER, Catalog
 from stator_node.engine.tables.describing import READS, TableReading
@@ -399,10 +400,9 @@ class TableLifecycle:
                     logger.error("table %s waits for storage: %s", name, error)
                     self._work.storage_failed(error)
                     await asyncio.sleep(RETRY_SECONDS)
-                except Exception:
-                    # A bug. The state on disk says what is left to do; a restart tries it again.
-                    logger.exception("table %s is stuck in its state", name)
-                    return
+                except Exception as error:  # noqa: BLE001  # Its state says what is left to do.
+                    periodic.report(f"the change of table {name}", error)
+                    await asyncio.sleep(periodic.RETRY_SECONDS_MAX)
         finally:
             # No await since the last check of the state, so new work is sure to get a new task.
             del self._tasks[name], self._due[name]

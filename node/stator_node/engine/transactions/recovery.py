@@ -17,6 +17,7 @@ from stator_core.engine.transactions.messages import Finish
 from stator_core.model.formats import transaction_format as records
 from stator_core.model.formats.item_format import Damaged
 from stator_core.model.formats.transaction_format import DECISION, LOCK, Decision, Lock
+from stator_node import periodic
 from stator_node.engine.commit.storage_errors import STORAGE_ERRORS
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.replica_host import ReplicaHost
@@ -58,15 +59,18 @@ class Recovery:
     async def run(self) -> None:
         """Look at the watched partitions round after round, until cancelled."""
         try:
-            while True:
-                if not self._watched:
-                    self._woken.clear()
-                    await self._woken.wait()
-                for hosted, watched in tuple(self._watched.items()):
-                    self._look(hosted, watched)
-                await asyncio.sleep(ROUND_SECONDS)
+            await periodic.restarting(self._run_rounds)
         finally:
             self._lock_resolver.tasks.cancel()
+
+    async def _run_rounds(self) -> None:
+        while True:
+            if not self._watched:
+                self._woken.clear()
+                await self._woken.wait()
+            for hosted, watched in tuple(self._watched.items()):
+                self._look(hosted, watched)
+            await asyncio.sleep(ROUND_SECONDS)
 
     def _look(self, hosted: HostedReplica, watched: Watched) -> None:
         is_here = self._host.partitions.get(hosted.partition_id) is hosted

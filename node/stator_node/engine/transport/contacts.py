@@ -11,6 +11,7 @@ import asyncio
 import math
 from collections.abc import Callable
 
+from stator_node import periodic
 from stator_node.engine.transport.frame_format import Hello
 from stator_node.engine.transport.links import Links
 from stator_node.engine.transport.server import SWEEP_SECONDS, FrameServer
@@ -53,11 +54,14 @@ class Contacts:
     async def run(self) -> None:
         """Check the connections at every sweep of the server, until cancelled."""
         try:
-            while True:
-                await asyncio.sleep(SWEEP_SECONDS)
-                self._look()
+            await periodic.restarting(self._run_rounds)
         finally:
             self._server.on_left = lambda _: None  # The pod ends, and closes its connections.
+
+    async def _run_rounds(self) -> None:
+        while True:
+            await asyncio.sleep(SWEEP_SECONDS)
+            self._look()
 
     def _look(self) -> None:
         now, silences = self._links.clock.monotonic(), self._server.silences()

@@ -21,6 +21,7 @@ from functools import partial
 from typing import NamedTuple
 
 from stator_core.format_level import FIRST
+from stator_node import periodic
 from stator_node.engine.transport.connection import FrameConnection
 from stator_node.engine.transport.detours import Detours
 from stator_node.engine.transport.frame_format import (
@@ -101,7 +102,7 @@ class Link:
         self._requests: dict[int, tuple[Answered, float]] = {}  # with their deadlines
         self._unanswered: int | None = None  # sweeps since a PING after which nothing came
         self._woken = asyncio.Event()
-        self._task = asyncio.get_running_loop().create_task(self._keep_up())
+        self._task = periodic.start(self._keep_up)
 
     @property
     def connection(self) -> FrameConnection | None:
@@ -376,7 +377,7 @@ class Links:
             lambda node_id, relay: Link(self, node_id, relay.address, relay.node_id),
         )
         self._request_ids = itertools.count(1)
-        self._sweeper = asyncio.get_running_loop().create_task(self._sweep())
+        self._sweeper = periodic.start(self._sweep)
 
     def renew(self, tls: ssl.SSLContext) -> None:
         """Make connections under this context from now on."""

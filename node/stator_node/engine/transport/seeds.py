@@ -17,6 +17,7 @@ import socket
 import ssl
 from collections.abc import Callable, Sequence
 
+from stator_node import periodic
 from stator_node.engine.transport.connection import FrameConnection
 from stator_node.engine.transport.frame_format import (
     FrameRefused,
@@ -74,12 +75,15 @@ class Seeds:
     async def run(self) -> None:
         """Look for pods every LOOK_SECONDS, until cancelled."""
         try:
-            while True:
-                await self.look()
-                await asyncio.sleep(LOOK_SECONDS)
+            await periodic.restarting(self._run_rounds)
         finally:
             for lookup in self._lookups.values():
                 lookup.cancel()
+
+    async def _run_rounds(self) -> None:
+        while True:
+            await self.look()
+            await asyncio.sleep(LOOK_SECONDS)
 
     async def look(self) -> None:
         """Resolve the names, and greet every address whose pod is not linked."""

@@ -17,7 +17,7 @@ from functools import partial
 from typing import Protocol
 
 from stator_core.format_level import FIRST
-from stator_node import open_files
+from stator_node import open_files, periodic
 from stator_node.engine.transport.connection import FrameConnection
 from stator_node.engine.transport.frame_format import (
     ANSWER,
@@ -268,6 +268,7 @@ class FrameServer:
                     "two nodes have one identity"
                 )
 
+    @periodic.timer
     def _sweep(self) -> None:
         """Drop connections whose other side has gone silently."""
         for connection in tuple(self._connections):

@@ -11,6 +11,7 @@ import asyncio
 import ssl
 from typing import Protocol
 
+from stator_node import periodic
 from stator_node.engine.transport.links import Links
 from stator_node.engine.transport.peer_warnings import PeerWarnings
 from stator_node.engine.transport.tls_files import TlsFiles, TlsRefused
@@ -66,4 +67,4 @@ def renewing(
     """Start a task that watches the TLS files, if there are any."""
     if files is None:
         return []
-    return [asyncio.get_running_loop().create_task(Renewal(files, links, *listeners).run())]
+    return [periodic.start(Renewal(files, links, *listeners).run)]

@@ -18,6 +18,7 @@ from stator_core.features.cache import messages
 from stator_core.features.cache.leases import FORGET_SECONDS, Grant
 from stator_core.features.cache.messages import Member
 from stator_core.features.cache.rules import CacheNode
+from stator_node import periodic
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.storage_node.node import Node
@@ -212,6 +213,7 @@ class Subscribers:
 
     # Forgetting.
 
+    @periodic.timer
     def _sweep(self) -> None:
         now = self._host.clock.monotonic()
         for subscriber in tuple(self._all.values()):

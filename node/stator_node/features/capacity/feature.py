@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Iterable
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from stator_core.services import SCALING, named
+from stator_node import periodic
 from stator_node.features.backups.feature import Backups
 from stator_node.features.capacity.flags import prices_of
 from stator_node.features.monitoring.feature import Monitoring
@@ -149,4 +149,4 @@ class Capacity(Feature):
                 OperationCode.SHARE_UNITS: partial(sharing.take, holdings, clock),
             }
         )
-        role.node.background.append(asyncio.create_task(sharing.watch(holdings, clock)))
+        role.node.background.append(periodic.start(sharing.watch, holdings, clock))

@@ -10,6 +10,7 @@ import asyncio
 import logging
 import time
 
+from stator_node import periodic
 from stator_node.engine.storage.control_store import ControlStore
 from stator_node.engine.storage.folder import DataFolder, FolderRefused
 from stator_node.engine.storage.queued_store import QueuedStore
@@ -98,11 +99,8 @@ class EncryptedFolder:
             await asyncio.to_thread(self._key_files.note_whole)
 
         tasks = [
-            asyncio.create_task(it)
-            for it in (
-                key_manager.maintain_keys(sync),
-                key_manager.encrypt_existing(finish, is_behind),
-            )
+            periodic.start(key_manager.maintain_keys, sync),
+            periodic.start(key_manager.encrypt_existing, finish, is_behind),
         ]
 
         def stop() -> None:

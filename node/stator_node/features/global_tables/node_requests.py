@@ -12,6 +12,7 @@ import orjson
 
 from stator_core.engine.scheduling import Clients
 from stator_core.features.global_tables import batches, copy_messages
+from stator_node import periodic
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.commit.open_records import ItemsLocked
@@ -55,7 +56,7 @@ class ReplicationRequests:
         requests.reported[REPLICATION] = lambda: batches.VERSION
         requests.reported[REGION_LOGS] = lambda: 1
         requests.reported[COPIES] = lambda: copy_messages.VERSION
-        node.background.append(host.loop.create_task(self._replicator.run(node.led_partitions)))
+        node.background.append(periodic.start(self._replicator.run, node.led_partitions))
         node.sources.add_samples(self._replicator.samples)
 
     def _of(

@@ -30,6 +30,7 @@ from stator_core.features.global_tables import region_health as rules
 from stator_core.features.global_tables.region_health import Backlog, Fault, Reason, Verdict
 from stator_core.model.replicas.agreement import Agreement, State
 from stator_core.model.tables.table import Table
+from stator_node import periodic
 from stator_node.api.http.response import TEXT_TYPE, Answer
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.features.global_tables.membership.context import (
@@ -88,7 +89,7 @@ class RegionHealth:
             self.stop()
             self._verdict = Verdict()
             self._has_looked.clear()
-            self._watching.start(self._watch())
+            self._watching.start(periodic.restarting(self._watch))
         if self._has_looked.is_set():
             return self._shown(method)
         return self._waiting.start(self._shown_after_look(method))

@@ -26,6 +26,7 @@ from stator_core.features.triggers.trigger import Definition, Json, Settings, Ta
 from stator_core.model.tables.table import Table, TableTrigger
 from stator_core.requests.tables import kinesis_destinations as requests
 from stator_core.requests.tables.kinesis_destinations import Destination
+from stator_node import periodic
 from stator_node.engine.storage.records import Records
 from stator_node.features.triggers.service import ROUND_SECONDS, Status
 from stator_node.features.triggers.wiring import Control
@@ -78,16 +79,19 @@ class Destinations:
 
     async def run(self) -> None:
         try:
-            while True:
-                for table_id in self._records:
-                    if table_id not in self._working and self._has_work(table_id):
-                        self._working[table_id] = asyncio.create_task(self._work(table_id))
-                if not self._records:
-                    await self._news.wait()
-                await rest(self._news, ROUND_SECONDS)
+            await periodic.restarting(self._run_rounds)
         finally:
             for task in self._working.values():
                 task.cancel()
+
+    async def _run_rounds(self) -> None:
+        while True:
+            for table_id in self._records:
+                if table_id not in self._working and self._has_work(table_id):
+                    self._working[table_id] = asyncio.create_task(self._work(table_id))
+            if not self._records:
+                await self._news.wait()
+            await rest(self._news, ROUND_SECONDS)
 
     def _change(self, operation: str, body: Json, _: Caller) -> bytes:
         request = requests.parse_change(operation, body)

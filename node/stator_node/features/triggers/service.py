@@ -30,6 +30,7 @@ from stator_core.features.triggers.trigger import (
 )
 from stator_core.limits import STREAM_RETENTION_SECONDS
 from stator_core.model.tables.table import Table, TableTrigger
+from stator_node import periodic
 from stator_node.engine.storage.records import Records
 from stator_node.features.triggers.dead_letter_keeping import DeadLetterKeeping
 from stator_node.features.triggers.functions import Functions, on_failure_name
@@ -141,27 +142,30 @@ class TriggerService:
         return table if table is not None and table.table_id == trigger.table_id else None
 
     async def run(self) -> None:
-        loop = asyncio.get_running_loop()
-        counted_at, changed_at, changes = loop.time(), loop.time(), 0
         try:
-            while True:
-                is_settled = False
-                if changes != self._changes:
-                    changes, changed_at = self._changes, loop.time()
-                try:
-                    is_settled = await self._round()
-                    if loop.time() - counted_at >= COUNTS_SECONDS:
-                        counted_at = loop.time()
-                        self.store_counts()
-                except (DynamoDBError, StorageFailed) as error:
-                    logger.debug("triggers wait: %s", error)
-                if is_settled and not self.triggers:
-                    await self.news.wait()
-                is_soon = not is_settled and loop.time() - changed_at < SETTLE_SECONDS
-                await rest(self.news, SOON_SECONDS if is_soon else ROUND_SECONDS)
+            await periodic.restarting(self._run_rounds)
         finally:
             for task in self._making.values():
                 task.cancel()
+
+    async def _run_rounds(self) -> None:
+        loop = asyncio.get_running_loop()
+        counted_at, changed_at, changes = loop.time(), loop.time(), 0
+        while True:
+            is_settled = False
+            if changes != self._changes:
+                changes, changed_at = self._changes, loop.time()
+            try:
+                is_settled = await self._round()
+                if loop.time() - counted_at >= COUNTS_SECONDS:
+                    counted_at = loop.time()
+                    self.store_counts()
+            except (DynamoDBError, StorageFailed) as error:
+                logger.debug("triggers wait: %s", error)
+            if is_settled and not self.triggers:
+                await self.news.wait()
+            is_soon = not is_settled and loop.time() - changed_at < SETTLE_SECONDS
+            await rest(self.news, SOON_SECONDS if is_soon else ROUND_SECONDS)
 
     def store_counts(self) -> None:
         """Raises StorageFailed."""

@@ -15,6 +15,7 @@ from stator_core.errors import LimitExceededException, ServiceUnavailable, Throt
 from stator_core.features.vectors.search import Search
 from stator_core.model.tables.table import Index
 from stator_core.raft.raft import Raft
+from stator_node import periodic
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.commit.storage_errors import STORAGE_ERRORS, for_client
@@ -143,6 +144,7 @@ class HostedIndexes:
         if self._look is None and (self._held or self._kept != []):
             self._look = self._host.loop.call_later(LOOK_SECONDS, self._release_gone)
 
+    @periodic.timer
     def _release_gone(self) -> None:
         self._look = None
         for held in [each for each in self._held.values() if not self._is_current(each)]:

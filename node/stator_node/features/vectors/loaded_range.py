@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any, Final
 from stator_core.engine.partitions.state import place_key
 from stator_core.engine.scheduling import WorkClass
 from stator_core.model.tables.table import VectorDefinition
+from stator_node import periodic
 from stator_node.engine.commit.sliced_walk import ENTRY_STEPS
 from stator_node.engine.commit.storage_errors import STORAGE_ERRORS
 from stator_node.engine.storage.worker.range_walks import LoadedSlices, slices
@@ -157,6 +158,7 @@ class LoadedRange:
         self._hold(self.parts())
         self.settled.set()
 
+    @periodic.timer
     def _at_rest(self) -> None:
         self._rest = None
         left = self._written_at + REST_SECONDS - self._memory.clock.monotonic()

@@ -203,3 +203,15 @@ async def test_one_that_takes_nothing_does_not_keep_the_loop(target, source):
     await asyncio.sleep(1)
 
     assert target.calls < 10
+
+
+@with_a_target
+async def test_one_that_a_bug_has_ended_needs_no_write_to_begin_again(target, source):
+    source.write(1)
+    target.fault = KeyError("a bug")
+    target.wake()
+    await asyncio.sleep(1)
+
+    target.fault = None
+    await asyncio.sleep(2)
+    assert target.batches == [[1]]

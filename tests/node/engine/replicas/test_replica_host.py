@@ -365,3 +365,39 @@ def test_quiet_partitions_are_not_looked_at_and_wake_when_their_leader_is_gone()
             await cluster.until(lambda: all(not node.host._timed for node in left))
 
     virtual_hosts.run(run())
+
+
+@pytest.mark.parametrize("method", ["deadline", "process"])
+def test_a_bug_in_one_replica_does_not_keep_the_others_from_electing(method, caplog):
+    def fail():
+        raise AssertionError("a bug")
+
+    async def story():
+        async with SmallCluster() as cluster:
+            await cluster.create_table()
+            await cluster.create_table("Other")
+            for pod in cluster.pods:
+                setattr(pod.partitions[1], method, fail)
+            await asyncio.sleep(0.1)
+            await cluster.leader(2).kill()
+
+            await cluster.until(lambda: cluster.has_leader(2))
+
+    virtual_hosts.run(story())
+    assert "of partition 1 failed unexpectedly" in caplog.text
+
+
+def test_a_nodes_background_work_goes_on_after_a_bug(caplog):
+    looks = []
+
+    def look():
+        looks.append(None)
+        assert len(looks) > 1
+
+    async def story():
+        async with SmallCluster() as cluster:
+            cluster.pods[0].node.host.sync.times.look = look
+            await asyncio.sleep(1)
+
+    virtual_hosts.run(story())
+    assert len(looks) > 2 and "sync_watch.run failed unexpectedly" in caplog.text

@@ -7,6 +7,7 @@ from functools import partial
 
 import orjson
 
+from stator_node import periodic
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.view import TRANSACTIONS
 from stator_node.engine.commit.item_executor import ItemExecutor
@@ -64,5 +65,5 @@ def register(
     requests.reported[TRANSACTIONS] = lambda: {"missed": sorted(lock_resolver.missed)}
     recovery = Recovery(host, lock_resolver)
     host.on_open = recovery.watch
-    sweep = memo_sweep.run(host.partitions, host.clock, host.stamps)
-    return [host.loop.create_task(recovery.run()), host.loop.create_task(sweep)]
+    sweep = periodic.start(memo_sweep.run, host.partitions, host.clock, host.stamps)
+    return [periodic.start(recovery.run), sweep]

@@ -14,6 +14,7 @@ from typing import Final, Protocol
 
 from stator_core.exposition import Family, one
 from stator_core.features.access.audit.records import Record
+from stator_node import periodic
 from stator_node.pending import rest, wait_until_set
 
 log = logging.getLogger(__name__)
@@ -48,7 +49,7 @@ class RecordQueue:
         self._problem: str | None = None
         self._dropped_logged = 0
         self._any, self._hurry, self._idle = asyncio.Event(), asyncio.Event(), asyncio.Event()
-        self._writing = asyncio.create_task(self._run())
+        self._writing = periodic.start(self._run)
 
     def offer(self, record: Record) -> None:
         """It is dropped if the queue is full."""

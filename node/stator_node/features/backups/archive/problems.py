@@ -18,6 +18,7 @@ from stator_core.errors import DynamoDBError
 from stator_core.exposition import Family, by
 from stator_core.model.formats.object_format import NotRestorable
 from stator_core.problems import Cause
+from stator_node import periodic
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.object_store.bucket import (
     AccessRefused,
@@ -200,6 +201,7 @@ class WatchedObjects:
             self._is_looking = True
             asyncio.get_running_loop().call_later(LOOK_SECONDS, self._look)
 
+    @periodic.timer
     def _look(self) -> None:
         self._is_looking = False
         self._seconds += LOOK_SECONDS

@@ -18,6 +18,7 @@ from stator_core.features.capacity.scaling.targets import Change, Given, Key, Me
 from stator_core.features.capacity.scaling.tracking import MINUTE, Reading, Watch
 from stator_core.model import samples
 from stator_core.model.tables.table import Table, Throughput
+from stator_node import periodic
 from stator_node.engine.usage.deltas import MinuteHistory
 from stator_node.features.capacity.scaling.target_store import TargetStore
 from stator_node.interfaces import ApiOperation, ScalingCaller, StorageFailed
@@ -61,11 +62,14 @@ class Scaler:
 
     async def run(self) -> None:
         try:
-            while True:
-                await self.look()
-                await rest(self._target_store.news, LOOK_SECONDS)
+            await periodic.restarting(self._run_rounds)
         finally:
             self._tasks.cancel()
+
+    async def _run_rounds(self) -> None:
+        while True:
+            await self.look()
+            await rest(self._target_store.news, LOOK_SECONDS)
 
     async def look(self) -> None:
         target_store = self._target_store

@@ -17,6 +17,7 @@ from functools import partial
 from math import inf
 from typing import Final
 
+from stator_node import periodic
 from stator_node.pending import Pending, as_pending, pass_on
 
 UNDER_WAY: Final = 20  # so many may always be, and still share their syncs
@@ -95,6 +96,7 @@ class Window:
             self._is_watched = True
             asyncio.get_running_loop().call_later(STALL_SECONDS, self._watch, self._answered_at)
 
+    @periodic.timer
     def _watch(self, answered_at: float) -> None:
         self._is_watched = False
         if self._answered_at == answered_at:

@@ -14,6 +14,7 @@ from pathlib import Path
 import orjson
 
 from stator_core.model.tables.replication import Peer
+from stator_node import periodic
 from stator_node.engine.cluster_client.partition_call import refused_error
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.tls_files import TlsRefused, is_loopback
@@ -100,6 +101,7 @@ class RegionCalls:
                 self._bad_files = signature, str(error)
         raise TlsRefused(self._bad_files[1])
 
+    @periodic.timer
     def _close_if_unused(self, key: tuple[str, str]) -> None:
         link = self._links.get(key)
         if link is not None and link.was_used:

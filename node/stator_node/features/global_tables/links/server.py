@@ -17,6 +17,7 @@ from pathlib import Path
 import orjson
 
 from stator_core.errors import DynamoDBError, ValidationException
+from stator_node import periodic
 from stator_node.engine.cluster_client.partition_call import refusal
 from stator_node.engine.transport.connection import FrameConnection
 from stator_node.engine.transport.frame_format import FrameRefused, Hello, Status
@@ -75,7 +76,7 @@ class RegionServer:
         await server.start(host, port)
         self._server = server
         if renewal is not None:
-            self._tasks.start(renewal.run())
+            self._tasks.start(periodic.restarting(renewal.run))
         return server.port
 
     async def stop(self) -> None:

@@ -16,6 +16,7 @@ from stator_core.errors import DynamoDBError, ValidationException
 from stator_core.exposition import Family
 from stator_core.model.samples import Sample, series, value
 from stator_core.requests.tables import update_table
+from stator_node import periodic
 from stator_node.features.global_tables.membership.context import (
     UNREADABLE,
     Contact,
@@ -90,18 +91,21 @@ class GlobalTables:
 
     async def run(self) -> None:
         """Cancelling this ends all work."""
-        context = self._context
         try:
-            while True:
-                with suppress(DynamoDBError), answering():
-                    self._keep_contacts()
-                    self._strong.look()
-                    await self._controller.look()
-                is_lively = context.clock.monotonic() - context.changed_at < LOOK_SECONDS
-                await asyncio.sleep(BREATH_SECONDS)
-                await rest(context.news, SOON_SECONDS if is_lively else LOOK_SECONDS)
+            await periodic.restarting(self._run_rounds)
         finally:
             self._tasks.cancel()
+
+    async def _run_rounds(self) -> None:
+        context = self._context
+        while True:
+            with suppress(DynamoDBError), answering():
+                self._keep_contacts()
+                self._strong.look()
+                await self._controller.look()
+            is_lively = context.clock.monotonic() - context.changed_at < LOOK_SECONDS
+            await asyncio.sleep(BREATH_SECONDS)
+            await rest(context.news, SOON_SECONDS if is_lively else LOOK_SECONDS)
 
     def families(self) -> Iterator[Family]:
         contacts = [({"region": name}, each) for name, each in self._context.contacts.items()]
@@ -133,7 +137,7 @@ class GlobalTables:
             del context.contacts[region]
         for region in sorted(regions - context.contacts.keys()):
             context.contacts[region] = Contact()
-            self._tasks.start(self._talk(region, context.contacts[region]))
+            self._tasks.start(periodic.restarting(self._talk, region, context.contacts[region]))
 
     async def _talk(self, region: str, contact: Contact) -> None:
         while self._context.contacts.get(region) is contact:

@@ -7,6 +7,7 @@ from functools import partial
 
 from stator_core.exposition import Family
 from stator_core.model.samples import Sample, series
+from stator_node import periodic
 from stator_node.engine.feeds.consumer import Consumers
 from stator_node.engine.feeds.sources import LedPartitions, Source
 from stator_node.features.global_tables.replication import tombstone_sweep
@@ -34,7 +35,7 @@ class Replicator:
         """Follow these partitions and sweep their tombstones, until cancelled."""
         unwatch = partitions.watch(lambda it: it.replication, self._wake, outlasts_table=False)
         try:
-            await tombstone_sweep.run(partitions.sources)
+            await periodic.restarting(tombstone_sweep.run, partitions.sources)
         finally:
             unwatch()
             self._senders.stop()

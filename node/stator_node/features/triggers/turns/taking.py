@@ -13,6 +13,7 @@ from xxhash import xxh3_128_hexdigest
 
 from stator_core.features.triggers.trigger import Target
 from stator_core.features.triggers.turn_ledger import OFFER_SECONDS, Ticket
+from stator_node import periodic
 from stator_node.features.triggers.turns.keeper import ASK_SECONDS, Keeper
 from stator_node.pending import Tasks
 
@@ -56,7 +57,7 @@ class Turns:
                 self._give_back(taking.result(), target)
             raise
         ticket = taking.result()
-        repeating = asyncio.create_task(self._repeat(ticket, target))
+        repeating = periodic.start(self._repeat, ticket, target)
         is_abandoned = False
         try:
             yield

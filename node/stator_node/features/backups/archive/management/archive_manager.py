@@ -25,6 +25,7 @@ from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.tables import status as table_status
 from stator_core.model.tables.table import Table
 from stator_core.problems import Cause, PartProblem
+from stator_node import periodic
 from stator_node.engine.object_store.bucket import Objects, StoreFailed
 from stator_node.engine.tables.catalog import Catalog
 from stator_node.features.backups.archive.management.compaction import Compaction
@@ -393,7 +394,9 @@ class ArchiveManager:
     def _work(self, timeline: str) -> TimelineMaintenance:
         if timeline not in self._works:
             work = self._works[timeline] = TimelineMaintenance(timeline, self.shared)
-            self._tasks.start(work.keep()).listen(lambda _: self._forget(timeline))
+            self._tasks.start(periodic.restarting(work.keep)).listen(
+                lambda _: self._forget(timeline)
+            )
         return self._works[timeline]
 
     def _forget(self, timeline: str) -> None:
@@ -417,12 +420,12 @@ class ArchiveManager:
     async def run(self) -> None:
         """Run rounds and the background tasks until cancelled."""
         shared, is_taken_up = self.shared, False
-        self._tasks.start(self._claim())
-        self._tasks.start(self.watermark.run())
+        self._tasks.start(periodic.restarting(self._claim))
+        self._tasks.start(periodic.restarting(self.watermark.run))
         if not isinstance(shared.archive, NoArchive):
-            self._tasks.start(self.compaction.run())
+            self._tasks.start(periodic.restarting(self.compaction.run))
         if self._probes:
-            self._tasks.start(self._probe())
+            self._tasks.start(periodic.restarting(self._probe))
         try:
             while True:
                 pause = RETRY_SECONDS

@@ -22,6 +22,7 @@ from stator_core.features.backups.archive.timelines import Timeline
 from stator_core.model.formats.object_format import NotRestorable
 from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.table import Table
+from stator_node import periodic
 from stator_node.engine.object_store.bucket import Objects
 from stator_node.engine.object_store.retries import RetriedObjects
 from stator_node.engine.tables.catalog import Catalog
@@ -250,7 +251,7 @@ class TimelineMaintenance:
     async def keep(self) -> None:
         """Maintain the timeline until it is removed from the record."""
         problems, work = self._shared.problems, f"keeping {self.name}"
-        bases = asyncio.create_task(self._take_bases())
+        bases = periodic.start(self._take_bases)
         try:
             while self.name in self._record.timelines:
                 if self.table() is None:

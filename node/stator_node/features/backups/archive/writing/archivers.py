@@ -24,6 +24,7 @@ from stator_core.errors import DynamoDBError
 from stator_core.exposition import Family, one
 from stator_core.features.backups.archive.bundles import Part
 from stator_core.features.backups.archive.schedule import BUNDLE_SECONDS
+from stator_node import periodic
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.feeds.sources import Source
 from stator_node.engine.object_store.bucket import Objects, StoreFailed
@@ -199,7 +200,7 @@ class Archivers:
             self._hurry.set()
         if not self._is_started:
             self._is_started = True
-            self.tasks.start(self._run())
+            self.tasks.start(periodic.restarting(self._run))
 
     async def _run(self) -> None:
         loop = asyncio.get_running_loop()
