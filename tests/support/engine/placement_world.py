@@ -60,6 +60,7 @@ class Machine:
     is_removed: bool = False
     replace_now: bool = False
     is_lost_for_good: bool = False
+    hangs: bool = False
     ballast_bytes: int = 0
     capacity_bytes: int = 1_000 * GIB
     held: dict[int, tuple[int, PartitionDescriptor]] = field(default_factory=dict)
@@ -163,6 +164,9 @@ class World:
                 machine.capacity_bytes,
                 max(0, machine.capacity_bytes - machine.ballast_bytes - self.held_bytes(node_id)),
                 machine.replace_now,
+                is_unfit=machine.hangs,
+                has_unfit_disk=machine.hangs,
+                has_hanging_disk=machine.hangs,
             )
             for node_id, machine in self.machines.items()
         )

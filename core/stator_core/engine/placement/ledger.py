@@ -170,9 +170,16 @@ class Ledger:
         return is_full or node.state is NodeState.DRAINING
 
     def _count_copying(self, partition: Partition, receiver: str) -> None:
-        self.receiving[receiver] += 1
-        if partition.leader is not None:
-            self.sending[partition.leader.node_id] += 1
+        """Count a copy at both of its ends, but not at one that only waits for the other's disk.
+
+        Otherwise the copies from or to one bad disk would use up the limits of the healthy nodes.
+        """
+        nodes = self.view.nodes
+        sender = None if partition.leader is None else nodes[partition.leader.node_id]
+        if sender is None or not sender.has_hanging_disk:
+            self.receiving[receiver] += 1
+        if sender is not None and not (receiver in nodes and nodes[receiver].has_unfit_disk):
+            self.sending[sender.node_id] += 1
 
     def _count_half(self, partition: Partition, node_id: str, change: int) -> None:
         if (group := self.view.halves.groups.get(partition.partition_id)) is not None:

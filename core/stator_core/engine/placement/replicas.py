@@ -126,7 +126,11 @@ class ReplicaRules:
         for purpose in Purpose:
             swap = self._swap(partition, purpose, (node,), learner)
             if swap is not None:
-                return swap, purpose
+                # A learner on a disk that hangs or is full is awaited only as the last resort.
+                is_stuck = node.has_unfit_disk and (
+                    purpose in OF_CHOICE or self._best_swap(partition, purpose) is not None
+                )
+                return None if is_stuck else (swap, purpose)
             if purpose not in OF_CHOICE and self._best_swap(partition, purpose):
                 return None
         return None

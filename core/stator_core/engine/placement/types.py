@@ -60,6 +60,7 @@ class Node:
     is_unfit: bool = False
     # Its disk hangs or is full, so a repair does not copy to it even if no other node is left.
     has_unfit_disk: bool = False
+    has_hanging_disk: bool = False  # Unlike a full disk, it cannot send a replica either.
 
 
 @dataclass(frozen=True, slots=True)

@@ -105,6 +105,7 @@ class Membership:
             # A damaged replica would resign again, and each election fails some writes.
             is_unfit=unfit or problems.Cause.FILE_DAMAGED in causes,
             has_unfit_disk=is_full or node.has_hanging_disk,
+            has_hanging_disk=node.has_hanging_disk,
         )
 
     def _state_of(self, node: NodeView) -> NodeState:

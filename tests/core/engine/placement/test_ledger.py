@@ -134,3 +134,13 @@ def test_room_is_what_stays_free_after_all_that_is_coming() -> None:
     assert ledger.has_space_for(node, 849 * GIB, 0.85)
     ledger.decide(AddLearner(1, 1, EPOCHS, "a2"))
     assert not ledger.has_space_for(node, 849 * GIB, 0.85)
+
+
+@pytest.mark.parametrize("hanging, counted", [("a1", ({"a1": 1}, {})), ("c1", ({}, {"c1": 1}))])
+def test_a_copy_from_or_to_a_hanging_disk_takes_no_room_at_its_healthy_end(hanging, counted):
+    world = two_partitions()
+    world.groups[1].rebuilding.add(3)
+    world.machines[hanging].hangs = True
+    ledger = Ledger(view_of(world))
+
+    assert (ledger.sending, ledger.receiving) == counted

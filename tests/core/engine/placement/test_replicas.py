@@ -393,3 +393,18 @@ def test_snapshots_that_a_node_cannot_take_do_not_hold_up_moves_away_from_it(tro
         setattr(world.machines["c1"], name, value)
 
     assert "c2" in {node_id for _, node_id in learners(world)}
+
+
+def test_a_learner_on_a_hanging_disk_is_given_up_if_another_node_can_take_its_place() -> None:
+    world = World({**SIX, "c3": "c"})
+    (group,) = world.table("a1 b1 c1")
+    world.fail("c1", seconds_ago=700)
+    world.run(planned(world))
+    group.rebuilding.add(4)
+    world.machines["c2"].hangs = world.machines["c3"].hangs = True
+    assert planned(world) == ()
+
+    world.machines["c3"].hangs = False
+    assert isinstance(the_only(world), RemoveReplica)
+    world.run(planned(world))
+    assert learners(world) == [(1, "c3")]
