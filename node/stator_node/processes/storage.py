@@ -169,6 +169,7 @@ async def _serve_folder(
             level=StoredLevel(folder.level, folder.mark_level),
         )
         workers.serve(node)
+        node.host.sync.times.throttled = lambda: rocks.throttle.refusals
         node.host.snapshot_resources.limit.bytes_per_second = settings.move_bytes_per_second
         keep_time(node, agreed)
         node.requests.reported[RESOURCES] = ResourceUse(folder.path, clock).report

@@ -17,14 +17,11 @@ from stator_node.pending import doubling_pauses
 QUICK_SECONDS = 0.002  # on average. Above it, waking the thread (0.1 ms) hardly counts.
 WEIGHT = 0.1  # of the newest sync in the average: forty quick ones offset a second
 STALL_SECONDS_MIN = 0.001
-STALL_SECONDS_MAX = 0.25
+STALL_SECONDS_MAX = 0.05
 
 
 def stall_pauses() -> Iterator[float]:
-    """Yield the pauses between offers of one batch to a store that stalls.
-
-    They grow, because RocksDB's rate limiter also charges for each offer that it refuses.
-    """
+    """Yield the pauses between offers of one batch to a store that stalls."""
     return doubling_pauses(STALL_SECONDS_MIN, STALL_SECONDS_MAX)
 
 

@@ -2,11 +2,13 @@
 
 A process that was starved or stopped finds afterwards that its last sync began long ago, which says
 nothing about its disk. So a sync's time is counted in calls of `look`, not read from a clock.
+The time in which RocksDB's write slowdown holds a sync back is not the disk's either.
 """
 
 from __future__ import annotations
 
 from collections import deque
+from collections.abc import Callable
 
 from stator_core.engine.hanging_disk import OVERDUE_SECONDS
 
@@ -21,6 +23,9 @@ class SyncTimes:
         self.is_syncing = False
         self.begun = 0  # how many syncs have begun
         self.waited_seconds = 0.0  # for the sync under way, as of the last look
+        self.throttled: Callable[[], int] = int  # counts the writes that the slowdown has refused
+        self._throttled = 0  # that count at the last look
+        self._total_seconds = 0.0  # of the sync under way, including the slowdown
         self._seen = 0  # `begun` at the last look
         self._recent: deque[float] = deque([0.0], REMEMBERED_LOOKS)
 
@@ -32,7 +37,7 @@ class SyncTimes:
     @property
     def is_overdue(self) -> bool:
         """Whether the sync under way takes so long that the disk should get no bulk work."""
-        return self.waited_seconds >= OVERDUE_SECONDS
+        return self._total_seconds >= OVERDUE_SECONDS
 
     def begin(self) -> None:
         self.is_syncing = True
@@ -43,6 +48,9 @@ class SyncTimes:
 
     def look(self) -> None:
         is_same_sync = self.is_syncing and self.begun == self._seen
-        self.waited_seconds = self.waited_seconds + LOOK_SECONDS if is_same_sync else 0.0
+        before, self._throttled = self._throttled, self.throttled()
+        is_the_disk = is_same_sync and self._throttled == before
+        self._total_seconds = self._total_seconds + LOOK_SECONDS if is_same_sync else 0.0
+        self.waited_seconds = self.waited_seconds + LOOK_SECONDS if is_the_disk else 0.0
         self._seen = self.begun
         self._recent.append(self.waited_seconds)

@@ -41,6 +41,7 @@ from rocksdict import (
 
 from stator_node.engine.storage import log_files, log_holes
 from stator_node.engine.storage.memory_budget import MemoryBudget, allowance
+from stator_node.engine.storage.write_throttle import WriteThrottle
 from stator_node.interfaces import FAMILIES, Family, Operation, StorageDamaged, StorageFailed
 
 logger = logging.getLogger(__name__)
@@ -64,7 +65,6 @@ OPENING_THREADS_MAX = 16  # RocksDB's default
 WALK_ENTRIES = 100  # how many entries `RocksCursor.__iter__` fetches at a time
 # Opening writes what the logs hold into table files, and a new log, before it deletes the old ones.
 REOPEN_BYTES_FREE_MIN = 8 * 1024 * 1024
-STALLED = "Result incomplete"  # how RocksDB's refusal to wait begins
 OVERLAPS = "External file requires flush"  # in its refusal to flush for an ingestion
 CLOSED = "the database is closed"
 # Transactions share a column family, under keys of their own: a release that does not know one of
@@ -251,6 +251,7 @@ class RocksItemStore:
         """
         self.path = path
         self.failures = ReadFailures()
+        self.throttle = WriteThrottle()
         self._strict_log = strict_log
         self._create = create and not read_only
         self._read_only = read_only
@@ -369,6 +370,8 @@ class RocksItemStore:
         """Like `write`, but return False instead of waiting for flushes or compactions."""
         if self._buffers.get_usage() > self._budget.write_buffers_bytes and self._is_flushing():
             return False
+        if not self.throttle.admits(self._database):
+            return False
         return self._write(self._batch(operations), self._at_once[sync])
 
     def delete_range(self, family: Family, start: bytes, end: bytes) -> None:
@@ -377,6 +380,8 @@ class RocksItemStore:
 
     def offer_deletion(self, family: Family, start: bytes, end: bytes) -> bool:
         """Like `delete_range`, but without a sync, and returning False instead of waiting."""
+        if not self.throttle.admits(self._database):
+            return False
         return self._write(self._deletion(family, start, end), self._at_once[False])
 
     def ingest(self, family: Family, path: Path) -> Ingestion:
@@ -426,13 +431,7 @@ class RocksItemStore:
         return batch
 
     def _write(self, batch: WriteBatch, options: WriteOptions) -> bool:
-        try:
-            self._database.write(batch, options)
-        except Exception as error:
-            if options.no_slowdown and str(error).startswith(STALLED):
-                return False
-            raise StorageFailed(str(error)) from error
-        return True
+        return self.throttle.write(self._database, batch, options)
 
     def sync(self) -> None:
         """Make everything written so far durable. Releases the interpreter while it waits."""
