@@ -20,6 +20,7 @@ class Cause(Enum):
 
     CLOCK_WRONG = "ClockWrong"
     DISK_HANGING = "DiskHanging"
+    DISK_SLOW = "DiskSlow"
     DISK_FULL = "DiskFull"
     FILE_DAMAGED = "FileDamaged"
     LINK_CUT = "LinkCut"
@@ -37,7 +38,8 @@ class Problem:
 
 def forbid_leading(problems: Iterable[Problem]) -> bool:
     """Whether a storage node with these problems should lead nothing that a well one could."""
-    return any(each.cause in (Cause.CLOCK_WRONG, Cause.DISK_HANGING) for each in problems)
+    causes = Cause.CLOCK_WRONG, Cause.DISK_HANGING, Cause.DISK_SLOW
+    return any(each.cause in causes for each in problems)
 
 
 def to_json(problems: Iterable[Problem]) -> list[dict[str, str]]:

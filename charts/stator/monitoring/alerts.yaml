@@ -55,6 +55,14 @@ groups:
         annotations:
           summary: The disk of pod {{ $labels.namespace }}/{{ $labels.pod }} hangs.
           description: Others lead its partitions, which have two good copies. Mend or replace its volume.
+      - alert: StatorDiskSlow
+        expr: max by (namespace, pod) (stator_problem{cause="DiskSlow"}) == 1
+        for: 30s
+        labels:
+          severity: warning
+        annotations:
+          summary: The disk of pod {{ $labels.namespace }}/{{ $labels.pod }} is much slower than its peers'.
+          description: Other pods lead its partitions. Check the volume's IOPS and throughput limits, or replace it.
       - alert: StatorDiskFull
         expr: max by (namespace, pod) (stator_problem{cause="DiskFull"}) == 1
         for: 30s

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from stator_core.engine.hanging_disk import Syncs, is_hanging
+from stator_core.engine.hanging_disk import Syncs, is_hanging, is_slow
 
 
 @pytest.mark.parametrize(
@@ -36,3 +36,20 @@ def test_when_a_disk_begins_to_hang(syncs, expected):
 )
 def test_when_it_goes_on_hanging(syncs, expected):
     assert is_hanging(syncs, was_hanging=True) is expected
+
+
+@pytest.mark.parametrize(
+    "mean, of_peers, begins, goes_on",
+    [
+        (0.4, (0.1, 9), True, True),
+        (0.4, (0.2, 0.2), False, True),
+        (0.4, (0.3, 0.3), False, False),
+        (0.4, (0.01, 9, 9), False, False),
+        (0.4, (), False, False),
+        (0.1, (0, 0), True, True),
+        (0.05, (0, 0), False, True),
+        (0.04, (0, 0), False, False),
+    ],
+)
+def test_a_disk_is_slow_only_compared_with_its_peers(mean, of_peers, begins, goes_on):
+    assert [is_slow(mean, of_peers, was_slow=it) for it in (False, True)] == [begins, goes_on]

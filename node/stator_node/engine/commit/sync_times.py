@@ -19,7 +19,11 @@ REMEMBERED_LOOKS = 20  # five seconds
 class SyncTimes:
     """Call `look` every LOOK_SECONDS. A sync that no look has met twice counts as instant."""
 
-    def __init__(self) -> None:
+    def __init__(self, now: Callable[[], float] = float) -> None:
+        """`now` is only for `take_mean_seconds`."""
+        self._now = now
+        self._began_at = self._sum_seconds = 0.0
+        self._ended = self._throttled_before = 0
         self.is_syncing = False
         self.begun = 0  # how many syncs have begun
         self.waited_seconds = 0.0  # for the sync under way, as of the last look
@@ -42,9 +46,23 @@ class SyncTimes:
     def begin(self) -> None:
         self.is_syncing = True
         self.begun += 1
+        self._began_at = self._now()
 
     def end(self) -> None:
         self.is_syncing = False
+        self._ended += 1
+        self._sum_seconds += self._now() - self._began_at
+
+    def take_mean_seconds(self) -> float | None:
+        """Return the mean time, by the clock, of the syncs that have ended since the last call.
+
+        Returns None if there were none, or if the slowdown has held one back.
+        """
+        if not self._ended:
+            return None
+        mean, self._sum_seconds, self._ended = self._sum_seconds / self._ended, 0.0, 0
+        before, self._throttled_before = self._throttled_before, self.throttled()
+        return mean if self._throttled_before == before else None
 
     def look(self) -> None:
         is_same_sync = self.is_syncing and self.begun == self._seen

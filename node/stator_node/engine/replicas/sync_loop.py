@@ -43,7 +43,7 @@ class SyncLoop:
         self._syncing: list[Done] | None = None
         self._scheduled = False
         self._broken = False
-        self.times = SyncTimes()
+        self.times = SyncTimes(loop.time)
         self.on_synced: Done = lambda: None  # Called after the callbacks of each sync.
         self._thread = thread(self._sync, loop, self._synced)
 

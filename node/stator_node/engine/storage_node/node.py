@@ -241,7 +241,7 @@ class Node:
         return server
 
     def _watch_disks(self) -> PeerHealth:
-        """Start watching for disks that hang or fill, here and at peers."""
+        """Start watching for disks that hang, are slow or fill, here and at peers."""
         host, peers = self.host, PeerHealth(self.host, self.view)
         host.may_lead = peers.may_lead
         self.requests.register({OperationCode.NODE_HEALTH: peers.answer})
@@ -251,7 +251,9 @@ class Node:
             return peers.sync_seconds(), len(peers.in_reach())
 
         owner, probe = f"node {host.node_id}", lambda: host.sync.probe(lambda: None)
-        self.run(sync_watch.run, host.sync.times, host.problems, owner, ask_peers, probe)
+        watched = host.sync.times, host.problems, owner
+        self.run(sync_watch.run, *watched, ask_peers, probe)
+        self.run(sync_watch.compare_speed, *watched, peers.time_syncs, probe)
         self.run(UnfitLeader(host, peers).run)
         return peers
 

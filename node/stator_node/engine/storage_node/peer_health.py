@@ -1,12 +1,14 @@
 """Asks the other nodes how they are, and answers that question for this one.
 
-A node asks only while it needs to know: when it must hand over leaderships, when one of its syncs
-is late, or when a disk is full. A node answers only after it has synced a small write, so an answer
-also proves that its disk works now. Question and answer both say how full the sender's disk is.
+A node asks only while it needs to know: when it must hand over leaderships, when its syncs are
+late or slow, or when a disk is full. A node answers only after it has synced a small write, so an
+answer also proves that its disk works now. Question and answer say how full the sender's disk is.
 """
 
 from __future__ import annotations
 
+import asyncio
+import math
 from collections.abc import Callable, Container
 from dataclasses import dataclass
 from functools import partial
@@ -20,6 +22,7 @@ from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.replicas.replica_host import ReplicaHost
 from stator_node.engine.transport.frame_format import Status
 from stator_node.engine.transport.server import Request
+from stator_node.pending import wait
 
 ASK_SECONDS = 0.2  # between a peer's answer and the next question
 ANSWER_SECONDS_MAX = 10.0
@@ -51,13 +54,27 @@ class PeerHealth:
     def ask(self, seconds: float = ASK_SECONDS, only: Container[str] | None = None) -> None:
         """Ask each peer that has no question open and has not answered within these seconds."""
         host, code = self._host, OperationCode.NODE_HEALTH
-        body = orjson.dumps({"node_id": host.node_id, "space": host.space})
+        body = self._question()
         for node_id in self.in_reach():
             is_due = node_id not in self._asked and self._answer_of(node_id, seconds) is None
             if is_due and (only is None or node_id in only):
                 self._asked.add(node_id)
                 answered = partial(self._answered, node_id)
                 host.links.ask(node_id, 0, code, 0, body, ANSWER_SECONDS_MAX, answered)
+
+    async def time_syncs(self) -> list[float]:
+        """Return how many seconds each peer takes to sync and answer, or infinity if too many."""
+        host, began = self._host, self._host.loop.time()
+        asked = OperationCode.NODE_HEALTH, 0, self._question(), BELIEVED_SECONDS
+
+        async def seconds_of(node_id: str) -> float:
+            answer = await wait(host.links.request(node_id, 0, *asked))
+            return host.loop.time() - began if answer.status is Status.RESULT else math.inf
+
+        return await asyncio.gather(*map(seconds_of, self.in_reach()))
+
+    def _question(self) -> bytes:
+        return orjson.dumps({"node_id": self._host.node_id, "space": self._host.space})
 
     def has_synced(self, node_id: str) -> bool:
         """Whether the peer has just answered, and so could store a vote."""

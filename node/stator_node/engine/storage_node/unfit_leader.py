@@ -1,4 +1,4 @@
-"""Hands over the partitions that a node leads while its disk hangs or its clock is wrong.
+"""Hands over a node's leads while its disk hangs or is slow, or its clock is wrong.
 
 A transfer needs nothing from the old leader's disk. It is made only if a healthy peer can win the
 election, so partitions keep their leaders when a majority has a problem. Raft has the other half of

@@ -23,3 +23,17 @@ def test_only_a_sync_that_several_looks_meet_takes_time_and_it_is_forgotten_late
     for _ in range(REMEMBERED_LOOKS):
         times.look()
     assert times.slowest_seconds == 0
+
+
+def test_the_mean_leaves_out_syncs_that_the_slowdown_has_held_back():
+    times = SyncTimes(iter((0, 9, 10, 11, 12, 15)).__next__)
+    times.begin()
+    times.throttled = lambda: 1
+    assert times.take_mean_seconds() is None
+    times.end()
+    assert times.take_mean_seconds() is None
+
+    for _ in range(2):
+        times.begin()
+        times.end()
+    assert times.take_mean_seconds() == 2

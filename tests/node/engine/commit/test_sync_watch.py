@@ -160,3 +160,48 @@ def test_without_peers_a_sync_that_does_not_return_is_a_problem_until_syncs_are_
         looking.cancel()
 
     virtual_time.run(story())
+
+
+def causes(cluster):
+    return [(pod, each.cause.value) for pod in cluster.pods for each in pod.node.host.problems]
+
+
+@pytest.mark.parametrize(
+    "seconds", [0.4, *(pytest.param(each, marks=pytest.mark.long) for each in (0.15, 1.5))]
+)
+def test_a_slow_disk_is_named_and_its_leads_move_until_it_recovers(seconds):
+    async def run():
+        async with SmallCluster(settings=Settings()) as cluster:
+            await cluster.create_table()
+            pod = cluster.leader()
+            syncs = SlowSyncs(pod, seconds)
+            await asyncio.sleep(1)
+            await put(cluster)
+
+            await cluster.until(lambda: not pod.partitions[1].raft.leads)
+            await asyncio.sleep(2)
+            async with asyncio.timeout(0.1):
+                await put(cluster)
+            assert causes(cluster) == [(pod, "DiskSlow")]
+
+            syncs.seconds = 0
+            await cluster.until(lambda: not causes(cluster))
+
+    virtual_hosts.run(run())
+
+
+@pytest.mark.long
+def test_neither_a_short_slowness_nor_one_of_all_disks_is_named(caplog):
+    async def run():
+        async with SmallCluster(settings=Settings()) as cluster:
+            await cluster.create_table()
+            leader = cluster.leader()
+            SlowSyncs(leader, 0.4)
+            for number in range(40):
+                await put(cluster)
+                if number == 5:
+                    for pod in cluster.pods:
+                        SlowSyncs(pod, 0 if pod is leader else 0.3)
+
+    virtual_hosts.run(run())
+    assert "DiskSlow" not in caplog.text
