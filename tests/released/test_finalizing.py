@@ -20,7 +20,7 @@ from stator_node.cli.endpoint import Endpoint, Refused
 from support.blackbox import ServerFailed
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(600)]
-REFUSED = r"has format 4; .* Use the version that wrote it"
+REFUSED = r"(?s)^exit code 1:.*has format 4; .* Use the version that wrote it"
 
 
 def level_of(folder):

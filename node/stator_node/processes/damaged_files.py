@@ -91,7 +91,7 @@ def explained(damage: BaseException, folder: Path, advice: str) -> Problem:
 def of_control_store(error: Exception, folder: DataFolder) -> str:
     """Why a supervisor ends. A folder that is no copy yet may be the only one, so it is kept."""
     with contextlib.suppress(FolderRefused, OSError):
-        if (damage := damage_in(error)) and folder.version == COPY_VERSION:
+        if (damage := damage_in(error)) and folder.version >= COPY_VERSION:
             return PREFIX + explained(damage, folder.path, OF_SUPERVISOR).detail
     return f"the control store cannot be read: {error}"
 

@@ -32,6 +32,7 @@ from stator_node.engine.storage.control_store import ControlStore
 from stator_node.engine.storage.folder import DataFolder, FolderRefused, make_private
 from stator_node.engine.storage.memory_budget import allowance
 from stator_node.engine.storage.pool_key import PoolKey, PoolKeyRefused
+from stator_node.engine.storage.stored_level import StoredLevel
 from stator_node.engine.supervisor import status
 from stator_node.engine.supervisor.election import Election, Surroundings
 from stator_node.engine.supervisor.membership import Membership
@@ -52,7 +53,7 @@ from stator_node.processes.features import Features
 from stator_node.processes.gateway import cluster_router
 from stator_node.processes.node_processes import HOST, NodeProcesses, folder_of
 from stator_node.processes.serving import gateway_beside, serve_locally
-from stator_node.roles.control import ClusterData
+from stator_node.roles.control import ClusterData, FormatLevel
 from stator_node.roles.role import CannotStart, cannot_start
 from stator_node.roles.settings import LocalSettings
 from stator_node.telemetry.settings import TelemetrySettings
@@ -271,6 +272,8 @@ class _Zones:
         role.run(partial(self._lost.give_up, control.data.supervisor.membership))
         role.run(partial(_stop_if_replaced, leadership, self._stopped))
         role.at_start(partial(self._record.serve, control.server))
+        for moment in (role.at_start, role.at_stop):
+            moment(partial(_copy_level, role.format_level, self._folder))
         if isinstance(clock, MovableClock):
             role.run(ClusterClock(clock, view).run)
         router = partial(cluster_router, features, partition_calls, role.catalog, clock)
@@ -281,6 +284,17 @@ class _Zones:
             return 1 if leadership.ended.is_set() else 0
         finally:
             await leadership.stop()
+
+
+async def _copy_level(level: FormatLevel, control: DataFolder) -> None:
+    """Mark the control folder with the cluster's format level.
+
+    An older release then ends at once. Otherwise it would restart its refusing nodes for ever.
+    """
+    try:
+        await StoredLevel(control.level, control.mark_level).raise_to(level.number)
+    except (OSError, FolderRefused, StorageFailed) as error:
+        logger.warning("the control folder is not marked with the format level: %s", error)
 
 
 def _placement(settings: LocalSettings) -> Configuration:

@@ -98,7 +98,7 @@ class DataFolder:
 
     def mark_level(self, level: int) -> None:
         """Store a higher format level, which shuts older releases out. Raises StorageFailed."""
-        self._mark({"format": LEVEL_VERSION, "level": level})
+        self._raise({"format": LEVEL_VERSION, "level": level})
 
     @property
     def is_encrypted(self) -> bool:
@@ -113,13 +113,14 @@ class DataFolder:
 
     def mark_copy(self) -> None:
         """Mark the folder before its control record is moved or replaced. Raises StorageFailed."""
-        self._mark({"format": COPY_VERSION})
+        self._raise({"format": COPY_VERSION})
 
-    def _mark(self, members: dict[str, object]) -> None:
-        """Move to a version in which a member says whether the folder is encrypted."""
+    def _raise(self, numbers: dict[str, int]) -> None:
+        """Raise these members of FORMAT. From version 3 on, encryption is a member of its own."""
         try:
-            if not members.items() <= without_checksum(self.path / "FORMAT").items():
-                self._change_format({**members, "encrypted": self._is_marked_encrypted()})
+            stored = without_checksum(self.path / "FORMAT")
+            if any(stored.get(name, 0) < number for name, number in numbers.items()):
+                self._change_format({**numbers, "encrypted": self._is_marked_encrypted()})
         except OSError as error:
             raise StorageFailed(f"cannot write {self.path / 'FORMAT'}: {error}") from error
 

@@ -156,9 +156,11 @@ def test_only_a_new_folder_gets_the_level_that_it_is_opened_with(tmp_path):
 
 
 @pytest.mark.parametrize("order", [1, -1])
-def test_the_level_and_the_mark_of_encryption_keep_each_other(tmp_path, order):
+def test_the_level_and_the_other_marks_keep_each_other(tmp_path, order):
     with DataFolder(tmp_path, create=True, now=NOW) as folder:
-        for mark in (folder.mark_encrypted, lambda: folder.mark_level(2))[::order]:
+        for mark in (folder.mark_encrypted, lambda: folder.mark_level(2), folder.mark_copy)[
+            ::order
+        ]:
             mark()
     content = json.loads((tmp_path / "FORMAT").read_text())
     assert (content["format"], content["level"], content["encrypted"]) == (4, 2, True)
