@@ -1,0 +1,90 @@
+"""The CPU time of a quiet server's minute after days of trims, compared with its first trims.
+
+    python benchmarks/quiet_server.py [--tables 1] [--days 1]
+
+Each table has a stream and gets one write a minute. The engine of `stator local` runs on RocksDB,
+with a clock that this program moves. A minute is its writes and trims, with RocksDB's own threads.
+The two servers alternate, because a machine's speed drifts by more than their difference.
+"""
+
+from __future__ import annotations
+
+import argparse
+import asyncio
+import tempfile
+import time
+from pathlib import Path
+from typing import Any
+
+from stator_node.cli import commands
+from stator_node.engine.local.router import Router
+from stator_node.engine.operations.streams import StreamOperations
+from stator_node.engine.storage.housekeeping import flush_if_logs_pile_up
+from stator_node.engine.storage.rocksdb import RocksItemStore
+from stator_node.movable_clock import MovableClock
+from stator_node.pending import answer_to
+from stator_node.processes.features import Features
+from stator_node.processes.local import local_control
+from stator_node.roles.settings import LocalSettings
+
+DAY_MINUTES = 24 * 60
+MEASURED_MINUTES = 256  # as many trims of one table as lie between two flushes
+STEP_SECONDS = 61  # A feed is trimmed when it is more than a minute behind.
+TABLE = {
+    "BillingMode": "PAY_PER_REQUEST",
+    "AttributeDefinitions": [{"AttributeName": "pk", "AttributeType": "S"}],
+    "KeySchema": [{"AttributeName": "pk", "KeyType": "HASH"}],
+    "StreamSpecification": {"StreamEnabled": True, "StreamViewType": "NEW_IMAGE"},
+}
+
+
+class QuietServer:
+    def __init__(self, folder: Path) -> None:
+        flags = f"--folder={folder}", "--test-clock", "--no-sync", "--table-delay-seconds=0"
+        settings = commands.parse(["local", *flags])
+        assert isinstance(settings, LocalSettings)
+        self.store = RocksItemStore(folder)
+        self._role, self._data = role, data = local_control(
+            settings, Features(settings), self.store
+        )
+        streams = StreamOperations(data.streams, role.clock, data.executor)
+        self._router = Router(role.catalog, data.executor, role.life, streams, role.operations)
+        self._minutes = 0
+
+    async def call(self, operation: str, **body: Any) -> None:
+        await answer_to(self._router.execute(operation, body, self._role.caller))
+
+    async def minute(self) -> float:
+        """Live through one minute, and return its CPU time."""
+        began, clock = time.process_time(), self._role.clock
+        assert isinstance(clock, MovableClock)
+        self._minutes += 1
+        clock.follow(self._minutes * STEP_SECONDS)
+        item = {"pk": {"S": "only"}, "minute": {"N": str(self._minutes)}}
+        for name in self._role.catalog.tables:
+            await self.call("PutItem", TableName=name, Item=item)
+        self._data.streams.keep()
+        flush_if_logs_pile_up(self.store)
+        return time.process_time() - began
+
+
+async def compare(folder: Path, tables: int, days: int) -> None:
+    young, aged = QuietServer(folder / "young"), QuietServer(folder / "aged")
+    for server, trimmed_days in ((young, 0), (aged, days)):
+        for number in range(tables):
+            await server.call("CreateTable", TableName=f"Quiet{number}", **TABLE)
+        for _ in range((1 + trimmed_days) * DAY_MINUTES):  # A stream keeps its first day.
+            await server.minute()
+    pairs = [(await young.minute(), await aged.minute()) for _ in range(MEASURED_MINUTES)]
+    first, later = (1000 * sum(each) / len(pairs) for each in zip(*pairs, strict=True))
+    print(f"a minute: {first:.2f} ms at first, {later:.2f} ms on day {days}: {later / first:.2f}")
+    young.store.close()
+    aged.store.close()
+
+
+if __name__ == "__main__":
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--tables", type=int, default=1)
+    parser.add_argument("--days", type=int, default=1)
+    with tempfile.TemporaryDirectory() as scratch:
+        asyncio.run(compare(Path(scratch), **vars(parser.parse_args())))
