@@ -25,6 +25,7 @@ from pathlib import Path
 from cluster.frames import FramePeer, OperationCode, Status
 from cluster.zones import ZONES
 from released import answers, features, migrations, releases, stores, story, surface, workloads
+from released.account_policies import recording as account_policies
 from released.deployments import DEPLOYMENTS, Pool, Replicated
 from released.known_faults import aged_directory, stuck_partition
 from stator_node.processes import cluster_file
@@ -189,6 +190,8 @@ def record_story(release, name, module, target):
     """Have the deployment of this name go through a module's `write_folders`."""
     then = time.time() - story.YEAR / 12
     with tempfile.TemporaryDirectory() as scratch, DEPLOYMENTS[name](Path(scratch), then) as made:
+        if isinstance(made, Pool):
+            made.pods.ports = dict(zip(ZONES, POOL_PORTS, strict=True))
         found = module.write_folders(made, release)
         _pack(Path(scratch), found, stores.under(made.data), target)
 
@@ -217,6 +220,9 @@ def main(release):
                 record_workloads(release, name, target)
         if not (target := folder / "migrations.tar.gz").exists():
             record_story(release, "one-process", migrations, target)
+    target = folder / "account-policies.tar.gz"
+    if release in releases.WITH_ACCOUNT_POLICIES and not target.exists():
+        record_story(release, "pool", account_policies, target)
     for file, name, module in KNOWN_FAULTS.get(release, ()):
         if not (target := folder / f"{file}.tar.gz").exists():
             record_story(release, name, module, target)

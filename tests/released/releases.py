@@ -29,6 +29,7 @@ LATEST = RELEASES[-1]
 # cache, bulk puts, vectors and `stator migrate`.
 WITHOUT_SYSTEM_PARTITION = [FIRST, SECOND]
 WITH_SYSTEM_PARTITION = [each for each in RELEASES if each not in WITHOUT_SYSTEM_PARTITION]
+WITH_ACCOUNT_POLICIES = RELEASES[RELEASES.index(THIRD) + 1 :]
 PACKAGES = ("core", "node", "operator")
 
 

@@ -13,7 +13,7 @@ from released.known_faults.aged_directory import MINUTES, TABLES
 from released.releases import unpack
 from released.test_folders import records_of
 
-PEAK_MEGABYTES_MAX = 200  # The release needs over 500 to open it.
+PEAK_MEGABYTES_MAX = 200  # The release needs over 450 to open it.
 
 
 @pytest.mark.long
