@@ -56,7 +56,8 @@ class View:
     - `commit_time` is a transaction's.
     - `is_promised`: a transaction or another Region has committed the write, so no limit refuses
       it.
-    - `arrived` is the version of a write from another Region.
+    - `arrived` is the version of a write from another Region, and `expired_at` the timestamp at
+      which time to live made it there.
     """
 
     item: Callable[[bytes], bytes | None]
@@ -67,6 +68,7 @@ class View:
     is_promised: bool = False
     record: Callable[[bytes], bytes | None] = lambda _: None
     arrived: Version | None = None
+    expired_at: int = 0
 
 
 @dataclass(slots=True)
@@ -167,7 +169,10 @@ def evaluate_write(
         flags = (_BY_SERVICE if by_service else 0) | (0 if is_recorded else _SILENT)
         beside.append(_change_write(table, view, key, timestamp, images, flags, versions))
     if versions:
-        beside += tombstone_writes(key, *versions, existed=bool(stored), exists=bool(value))
+        expired_at = timestamp if by_service else view.expired_at
+        beside += tombstone_writes(
+            key, *versions, existed=bool(stored), exists=bool(value), expired_at=expired_at
+        )
     if table.expires_by is not None:
         seconds = (expiry.second_of(item, table.expires_by) for item in (before, after))
         beside += expiry.changes(_partition_of(table, view), key, *seconds)
@@ -218,6 +223,20 @@ def evaluate_plain_put(
         beside += tombstone_writes(key, *versions, existed=False, exists=True)
     value = item_format.encode(key, payload, size, stamp, region)
     return Evaluation(key, value, beside, NOTHING, False, max(size, before_size))
+
+
+def version_change(
+    table: Table,
+    key: bytes,
+    stored: bytes,
+    view: View,
+    stamp: int,
+    versions: tuple[Version, Version],
+) -> list[StoredWrite]:
+    """Return the writes that give an item the first of `versions`, which no stream shows."""
+    payload, size = item_format.payload_and_size(key, stored)
+    record = _change_write(table, view, key, stamp, (payload, payload), _SILENT, versions)
+    return [("items", key, item_format.encode(key, payload, size, *versions[0])), record]
 
 
 def _version(table: Table, view: View, replaced: Version, stamp: int, by_service: bool) -> Version:

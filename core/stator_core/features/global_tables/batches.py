@@ -23,7 +23,7 @@ from stator_core.errors import ResourceNotFoundException, ValidationException
 from stator_core.features.global_tables.membership.repair_rounds import TOMBSTONE_MILLISECONDS
 from stator_core.model.formats.change_format import Version
 from stator_core.model.keys.key_format import IDENTIFIER_BYTES, PREFIX_BYTES
-from stator_core.model.replicas.versions import NEVER_WRITTEN
+from stator_core.model.replicas.versions import NEVER_WRITTEN, is_expiry
 from stator_core.model.tables.replication import Replication
 from stator_core.model.tables.table import Table
 
@@ -31,6 +31,7 @@ VERSION: Final = 1
 WRITES_MAX: Final = 512
 STAMP_MAX: Final = 2**63
 DELETION: Final = xxh3_64_intdigest(b"")
+_OPTIONAL: Final = {"is_copy": False, "ttl_version": 0}
 _HEAD = struct.Struct(">BH")
 _WRITE = struct.Struct(">QHQHQHI")
 
@@ -45,16 +46,26 @@ class Head(NamedTuple):
     is_offer: bool = False
     forgets_before: int = 0  # of the sender, which tells the age of its data; 0: unknown
     is_copy: bool = False  # part of a new replica's copy; sent only if so
+    ttl_version: int = 0  # of the time to live setting that the sender knows; sent only if any
 
 
 class Write(NamedTuple):
-    """`replaced` is the version that its writer saw. `digest` is of the item, and breaks ties."""
+    """`replaced` is the version that its writer saw. `digest` is of the item, and breaks ties.
+
+    An expiry causes no conflict, so its `replaced` carries the timestamp of the deletion instead.
+    """
 
     key: bytes
     version: Version
     replaced: Version
     digest: int
     item: bytes
+
+    @property
+    def expired_at(self) -> int:
+        """When time to live deleted the item. 0 for other writes, and from releases up to 0.3."""
+        has_time = self.digest == DELETION and self.replaced > self.version
+        return self.replaced[0] if has_time and is_expiry(self.version) else 0
 
 
 def write_of(key: bytes, version: Version, item: bytes, replaced: Version = NEVER_WRITTEN) -> Write:
@@ -67,10 +78,7 @@ def stored_key(table: Table, write: Write) -> bytes:
 
 
 def encode(head: Head, writes: Iterable[Write]) -> bytes:
-    members = head._asdict()
-    if not head.is_copy:
-        del members["is_copy"]
-    text = orjson.dumps(members)
+    text = orjson.dumps(members_of(head))
     parts = [_HEAD.pack(VERSION, len(text)), text]
     for key, version, replaced, digest, item in writes:
         sent = b"" if head.is_offer else item
@@ -86,11 +94,15 @@ def decode(data: bytes) -> tuple[Head, list[Write]]:
         raise ValidationException(f"This is no batch of replicated writes: {error}") from None
 
 
+def members_of(head: Head) -> dict[str, Any]:
+    return {name: it for name, it in head._asdict().items() if it or name not in _OPTIONAL}
+
+
 def head_of(members: Any) -> Head:
     """Raises ValueError, KeyError or TypeError."""
-    members = {"is_copy": False} | members
+    members = _OPTIONAL | members
     head = Head(*(members[name] for name in Head._fields))
-    if list(map(type, head)) != [str, str, str, str, bool, int, bool]:
+    if list(map(type, head)) != [str, str, str, str, bool, int, bool, int]:
         raise ValueError("a member of its head has the wrong type")
     return head
 

@@ -12,20 +12,26 @@ from typing import NamedTuple
 import orjson
 from xxhash import xxh3_64_intdigest
 
+from stator_core.clock import milliseconds_of
 from stator_core.engine.partitions.partition import (
     Evaluation,
     View,
     WriteRequest,
     evaluate_plain_put,
     evaluate_write,
+    version_change,
 )
 from stator_core.errors import DynamoDBError, ValidationException
-from stator_core.features.global_tables.batches import DELETION, Write
+from stator_core.features.global_tables.batches import DELETION, Head, Write
+from stator_core.model.feeds import expiry
 from stator_core.model.formats import item_format
 from stator_core.model.formats.change_format import Version
+from stator_core.model.formats.entry_format import StoredWrite
 from stator_core.model.keys import keys, rules
+from stator_core.model.replicas.agreement import Agreement
+from stator_core.model.replicas.time_to_live import SETTING
 from stator_core.model.replicas.versions import NEVER_WRITTEN, version_of
-from stator_core.model.tables.replication import Replication
+from stator_core.model.tables.replication import Replication, region_number
 from stator_core.model.tables.table import Table
 from stator_core.model.values.item import validate_item
 from stator_core.requests.items.delete_item import DeleteItem
@@ -47,8 +53,8 @@ def beaten_by(
     here = version_of(key, stored, view.record)
     if (write.version, write.digest) <= (here, digest):
         return None
-    is_forgotten = write.digest == DELETION and write.version[0] < replication.forgets_before
-    if is_forgotten and here == NEVER_WRITTEN:
+    is_news = write.digest != DELETION or here != NEVER_WRITTEN
+    if not is_news and (write.expired_at or write.version[0]) < replication.forgets_before:
         return None
     return Beaten(here, write.replaced < here and digest != write.digest)
 
@@ -58,10 +64,42 @@ def evaluate_winner(
 ) -> Evaluation:
     """Raises ValidationException where it is no item of this table."""
     request, view.arrived = _request_of(table, write, key), write.version
+    view.expired_at = write.expired_at
     if table.has_only_feed and type(request) is PutItem:
         payload = orjson.dumps(request.item)
         return evaluate_plain_put(table, key, stored, payload, request.item_size, view, stamp)
     return evaluate_write(table, request, view, stamp)
+
+
+def is_outdated_expiry(table: Table, head: Head, write: Write, key: bytes, stored: bytes) -> bool:
+    """Return whether another Region expired this item after its time to live was switched off.
+
+    A Region that is cut off, or has just started, sweeps by the setting that it knew last.
+    """
+    if not write.expired_at or table.is_being_filled or not (agreement := Agreement.of(table)):
+        return False
+    expired, attribute = milliseconds_of(write.expired_at), agreement.get(SETTING)
+    # If the sender knows a newer setting, it is this Region's that is outdated.
+    if not 0 < head.ttl_version <= agreement.version(SETTING) < expired:
+        return False
+    if item_format.version_of(stored)[0] + 1 != write.version[0]:
+        return False  # The item that expired had already replaced this one.
+    item = orjson.loads(item_format.payload_of(key, stored))
+    second = expiry.second_of(item, attribute) if attribute else None
+    return second is None or second > expired / 1000
+
+
+def overruling_writes(
+    table: Table, write: Write, key: bytes, stored: bytes, view: View, stamp: int
+) -> list[StoredWrite]:
+    """Return the writes that keep an item against an outdated expiry, and send it to all Regions.
+
+    Its new version only just beats the expiry, so whatever a client has written since still wins.
+    """
+    assert table.replication is not None
+    version = write.version[0], region_number(table.replication.region)
+    view.arrived = None
+    return version_change(table, key, stored, view, stamp, (version, write.version))
 
 
 def _request_of(table: Table, write: Write, key: bytes) -> WriteRequest:

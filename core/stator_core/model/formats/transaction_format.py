@@ -9,7 +9,7 @@ tests/core/model/formats/test_transaction_format.py pin the layout: DO NOT CHANG
     "lock/" item key              prepared at   attempt | primary | token | effect u8 | item's JSON
     "decision/" anchor attempt    commit time   the anchors of the items that were locked
     "memo/" anchor name           kept until    fingerprint | answer
-    "tombstone/" item key         deleted at    nothing; the header has the Region
+    "tombstone/" item key         its version   [expired at u64]; the header has the Region
     "journal/" anchor ...         a term        see `strong/log.py`
 
 An anchor is the 12 bytes of table and hash that begin an item's key; `primary` is one. So every
@@ -126,13 +126,20 @@ def read_memo(key: bytes, stored: bytes) -> Memo:
     return Memo(until, content[:DIGEST_BYTES], content[DIGEST_BYTES:])
 
 
-def tombstone_write(item_key: bytes, version: tuple[int, int]) -> StoredWrite:
+def tombstone_write(item_key: bytes, version: tuple[int, int], expired_at: int = 0) -> StoredWrite:
+    """`expired_at` is the timestamp of a deletion by time to live. Releases up to 0.3 skip it."""
     key = TOMBSTONE + item_key
-    return "transactions", key, item_format.encode(key, VERSION, 0, *version)
+    payload = VERSION + expired_at.to_bytes(8, "big") if expired_at else VERSION
+    return "transactions", key, item_format.encode(key, payload, 0, *version)
 
 
 def read_tombstone(key: bytes, stored: bytes) -> tuple[int, int]:
     return _read(key, stored)[2:]
+
+
+def read_expired_at(key: bytes, stored: bytes) -> int:
+    """Return when a tombstone's item expired, or 0 if the tombstone does not say."""
+    return int.from_bytes(_read(key, stored).payload[:8], "big")
 
 
 def region_log_write(key: bytes, term: int, content: bytes) -> StoredWrite:

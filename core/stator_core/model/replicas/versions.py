@@ -3,6 +3,9 @@
 A version is the stamp and the Region's number in an item's header. A deleted item leaves them in a
 tombstone. Invariant: a write beats what it replaces here, whatever any clock says. So no clock has
 to follow another Region's, and a wrong one there moves no stream or backup here.
+
+The version of an expiry is as old as its item, so it does not say how long the tombstone must be
+kept. Such a tombstone also stores when the item expired.
 """
 
 from __future__ import annotations
@@ -34,9 +37,20 @@ def following(replaced: Version, stamp: int, region: int, *, by_service: bool) -
     return (least, 0) if by_service else (max(least, stamp), region)
 
 
+def is_expiry(deletion: Version) -> bool:
+    """Return whether the deletion with this version was made by time to live."""
+    return deletion[1] == 0
+
+
 def tombstone_writes(
-    key: bytes, version: Version, replaced: Version, *, existed: bool, exists: bool
+    key: bytes,
+    version: Version,
+    replaced: Version,
+    *,
+    existed: bool,
+    exists: bool,
+    expired_at: int = 0,
 ) -> list[StoredWrite]:
     if not exists:
-        return [tombstone_write(key, version)]
+        return [tombstone_write(key, version, expired_at)]
     return [] if existed or replaced == NEVER_WRITTEN else [("transactions", TOMBSTONE + key, None)]

@@ -21,6 +21,7 @@ from stator_core.engine.partitions.state import EXPIRIES, FeedCursor, place_key
 from stator_core.model.formats.entry_format import EntryKind
 from stator_core.model.formats.item_format import Damaged
 from stator_core.model.keys.key_format import hash_of, identifier_of
+from stator_core.model.replicas.time_to_live import may_expire
 from stator_core.model.tables.table import Table
 from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.commit.raft_commit import NotLeading
@@ -109,7 +110,7 @@ class ClusterSweptPartition:
         assert self.hosted.state is not None
         table = self.hosted.state.table
         late = self._feeder.late(self.partition_id, table)
-        return table if table.status in SERVING and late is None else None
+        return table if table.status in SERVING and late is None and may_expire(table) else None
 
     def holds(self, item_key: bytes) -> bool:
         assert self.hosted.state is not None

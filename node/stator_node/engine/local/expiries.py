@@ -17,6 +17,7 @@ from stator_core.model.feeds import expiry
 from stator_core.model.formats.item_format import Damaged
 from stator_core.model.keys import keys
 from stator_core.model.keys.key_format import IDENTIFIER_BYTES, identifier_of
+from stator_core.model.replicas.time_to_live import may_expire
 from stator_core.model.tables.table import Table
 from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.commit.storage_errors import name_of
@@ -112,7 +113,7 @@ class LocalSweptPartition:
 
     def table(self) -> Table | None:
         table = self.served()
-        return None if table is None or table.expires_by is None else table
+        return table if table is not None and may_expire(table) else None
 
     def holds(self, item_key: bytes) -> bool:
         return identifier_of(item_key) == self.partition_id
@@ -120,7 +121,7 @@ class LocalSweptPartition:
     def damaged(self, error: Damaged | StorageDamaged) -> None:
         if isinstance(error, StorageDamaged):
             return  # The round logs the error, and ends this pass.
-        table = self.table()
+        table = self.served()
         name = name_of(error.key, [] if table is None else [table])
         logger.error("%s is left alone by time to live: %s", name, error)
 
@@ -156,7 +157,7 @@ class FillPass(Pass):
                 self._position or start,
                 end,
                 partition.damaged,
-                lambda: partition.table() is table,
+                lambda: partition.served() is table,
             )
             if self._position is not None:
                 return False

@@ -12,7 +12,7 @@ from typing import Any
 
 from stator_core.errors import ValidationException
 from stator_core.features.global_tables.membership import copying, repair_rounds
-from stator_core.model.replicas import settings
+from stator_core.model.replicas import settings, time_to_live
 from stator_core.model.replicas.agreement import Agreement, Member, State
 from stator_core.model.tables.description import DAY_SECONDS, stream_label
 from stator_core.model.tables.replication import NO_MORE, Peer, Replication, region_number
@@ -90,6 +90,7 @@ def described(
             why = LEFT
         elif me.state is State.GONE and why == ALONE:
             why = GIVEN_UP
+        table = time_to_live.without_outdated(table, agreement, now)
         return table.changed(replication=None, parted=table.parted and why)
     table = with_stream(table, now)
     if me.is_made and was < me.state == State.FILLED:

@@ -15,7 +15,12 @@ from stator_core.engine.transactions.evaluation import WriteView
 from stator_core.exposition import Family
 from stator_core.features.global_tables import batches
 from stator_core.features.global_tables.batches import Head, Write
-from stator_core.features.global_tables.replicated_writes import beaten_by, evaluate_winner
+from stator_core.features.global_tables.replicated_writes import (
+    beaten_by,
+    evaluate_winner,
+    is_outdated_expiry,
+    overruling_writes,
+)
 from stator_core.model.keys import keys
 from stator_core.model.tables.replication import region_number
 from stator_core.model.tables.table import Table
@@ -63,7 +68,11 @@ class BatchApplier:
                     winners.append(number)
                 if beaten is None or head.is_offer:
                     continue
-                done = evaluate_winner(table, write, key, stored, view, write_view.stamp())
+                stamp = write_view.stamp()
+                if stored and is_outdated_expiry(table, head, write, key, stored):
+                    executor.stage(overruling_writes(table, write, key, stored, view, stamp))
+                    continue
+                done = evaluate_winner(table, write, key, stored, view, stamp)
                 beside = done.beside
                 if table.is_being_filled:  # Like a file, it leaves no record and no index entry.
                     beside = [each for each in beside if each[0] == "transactions"]

@@ -7,7 +7,8 @@ from __future__ import annotations
 
 from stator_core.features.global_tables.batches import Write, write_of
 from stator_core.model.formats import change_format, item_format
-from stator_core.model.formats.transaction_format import TOMBSTONE, read_tombstone
+from stator_core.model.formats.transaction_format import TOMBSTONE, read_expired_at, read_tombstone
+from stator_core.model.replicas.versions import is_expiry
 from stator_node.engine.disk_reads.background import load_range
 from stator_node.engine.feeds.portions import Changes, FeedReader, Items, Limit
 from stator_node.features.global_tables.replication.copy_reading import Tombstone, among_tombstones
@@ -19,7 +20,10 @@ async def own_writes(changes: Changes) -> tuple[list[Write], int]:
     oldest = 0
     async for key, value in changes:
         if (own := change_format.own_write(key, value)) is not None:
-            writes.append(write_of(*own))
+            item_key, version, item, replaced = own
+            if not item and is_expiry(version):
+                replaced = max(version, (change_format.stamp_of(key), 0))
+            writes.append(write_of(item_key, version, item, replaced))
             oldest = oldest or change_format.stamp_of(key)
     return writes, oldest
 
@@ -45,6 +49,9 @@ def held_write(entry: tuple[bytes, bytes]) -> Write:
     key, stored = entry
     if isinstance(entry, Tombstone):
         item, version = b"", read_tombstone(TOMBSTONE + key, stored)
+        if is_expiry(version):
+            expired = read_expired_at(TOMBSTONE + key, stored), 0
+            return write_of(key, version, item, max(version, expired))
     else:
         item, version = item_format.payload_of(key, stored), item_format.version_of(stored)
     # What its writer saw is not known any more, so it counts as no conflict.

@@ -19,6 +19,7 @@ from stator_core.features.global_tables import batches
 from stator_core.features.global_tables.batches import WRITES_MAX, Head, Write
 from stator_core.features.global_tables.membership import copying
 from stator_core.features.global_tables.membership.copying import Duty
+from stator_core.model.replicas.time_to_live import setting_version
 from stator_core.model.samples import Point, value
 from stator_core.model.tables.replication import Peer
 from stator_core.model.tables.table import Table
@@ -205,7 +206,8 @@ class Sender(BatchConsumer):
         table, peer = self.source.table(), self._peer()
         assert table.replication is not None
         ends = table.replication.region, table.table_id, peer.table_id
-        return Head(table.name, *ends, is_offer, table.replication.forgets_before, is_copy)
+        forgets_before = table.replication.forgets_before
+        return Head(table.name, *ends, is_offer, forgets_before, is_copy, setting_version(table))
 
     async def _carry(self, body: bytes) -> bytes:
         return await self._carrier(self._peer(), body)

@@ -10,13 +10,16 @@ from stator_core.engine.partitions.state import place_key
 from stator_core.engine.scheduling import WorkClass
 from stator_core.errors import DynamoDBError
 from stator_core.features.global_tables.strong.log import prefix_of
+from stator_core.model.formats.entry_format import StoredWrite
 from stator_core.model.formats.transaction_format import (
     REGION_LOG,
     TOMBSTONE,
+    read_expired_at,
     read_tombstone,
     removal,
+    tombstone_write,
 )
-from stator_core.model.tables.table import Table
+from stator_core.model.replicas.versions import is_expiry
 from stator_node.engine.commit.group_commit import Group
 from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.commit.sliced_walk import Entries, SlicedWalk
@@ -40,21 +43,30 @@ async def run(led: Callable[[], Iterable[Source]]) -> None:
 
 
 async def sweep(source: Source) -> None:
-    await _sweep(source, TOMBSTONE, _is_forgotten)
-    await _sweep(source, REGION_LOG, _has_ended)
+    await _sweep(source, TOMBSTONE, _swept_tombstone)
+    await _sweep(source, REGION_LOG, _swept_log_entry)
 
 
-def _is_forgotten(table: Table, key: bytes, stored: bytes) -> bool:
-    replication = table.replication
-    return replication is None or read_tombstone(key, stored)[0] < replication.forgets_before
+def _swept_tombstone(source: Source, key: bytes, stored: bytes) -> StoredWrite | None:
+    replication = source.table().replication
+    if replication is None:
+        return removal(key)
+    version, expired_at = read_tombstone(key, stored), read_expired_at(key, stored)
+    if max(version[0], expired_at) >= replication.forgets_before:
+        return None
+    if is_expiry(version) and not expired_at:  # An earlier release wrote it, perhaps only today.
+        return tombstone_write(key.removeprefix(TOMBSTONE), version, source.stamps.last)
+    return removal(key)
 
 
-def _has_ended(table: Table, key: bytes, _: bytes) -> bool:
-    return table.strong is None or not key.startswith(prefix_of(table))
+def _swept_log_entry(source: Source, key: bytes, _: bytes) -> StoredWrite | None:
+    table = source.table()
+    has_ended = table.strong is None or not key.startswith(prefix_of(table))
+    return removal(key) if has_ended else None
 
 
 async def _sweep(
-    source: Source, kind: bytes, is_over: Callable[[Table, bytes, bytes], bool]
+    source: Source, kind: bytes, swept: Callable[[Source, bytes, bytes], StoredWrite | None]
 ) -> None:
     commit = source.commit
 
@@ -63,13 +75,13 @@ async def _sweep(
         return start, end
 
     def stage(found: Entries) -> Group | None:
-        table = source.table()
-        over = [
-            removal(key)
+        writes = [
+            write
             for key, stored in found
-            if is_over(table, key, stored) and not commit.is_in_flight("transactions", key)
+            if (write := swept(source, key, stored))
+            and not commit.is_in_flight("transactions", key)
         ]
-        return commit.stage_together(over) if over else None
+        return commit.stage_together(writes) if writes else None
 
     walk = SlicedWalk(commit.store, "transactions")
     await walk.write_all(commit, WorkClass.HOUSEKEEPING, SLICE_TOMBSTONES, bounds, stage)

@@ -1,0 +1,138 @@
+"""Time to live in a global table: no item expires by an outdated setting, and none comes back."""
+
+import asyncio
+
+import pytest
+
+from stator_core.model.formats.transaction_format import TOMBSTONE, bounds
+from stator_node.features.global_tables.replication import tombstone_sweep
+from support.global_tables.virtual_regions import DAY, in_regions, linked, together, until
+
+
+async def set_ttl(region, *, is_enabled, attribute="ends"):
+    setting = {"Enabled": is_enabled, "AttributeName": attribute}
+    await region.call("UpdateTimeToLive", TimeToLiveSpecification=setting)
+    await asyncio.sleep(2)
+
+
+async def expiring(west, *others):
+    """The item `b` is due. In these tests a Region sweeps only when `expire` is called."""
+    await linked(west, *others)
+    await set_ttl(west, is_enabled=True)
+    await west.put("b", ends=int(west.now()))
+    await asyncio.sleep(1)
+
+
+async def expire(region):
+    """Return how many items this Region has expired so far."""
+    await region.node.expiries.round()
+    await asyncio.sleep(1)
+    return sum(each.deleted for each in region.node.expiries.counts.values())
+
+
+async def days_pass(days, *regions):
+    for _ in range(days // 10):
+        for region in regions:
+            region.skew += 10 * DAY
+        await asyncio.sleep(3)
+
+
+async def tombstones_after_sweep(region):
+    await tombstone_sweep.sweep(region.node.streams.source(region.table.identifier))
+    return len(list(region.node.store.cursor("transactions", *bounds(TOMBSTONE))))
+
+
+@in_regions
+async def test_a_replica_expires_nothing_while_it_is_filled(west, east):
+    await expiring(west)
+    west.plane.progress, progress = lambda: asyncio.sleep(0, []), west.plane.progress
+    await west.change("Create", "east")
+    await asyncio.sleep(2)
+    assert await expire(east) == 0
+    await set_ttl(west, is_enabled=False)
+    assert (await expire(east), east.table.shown_status) == (0, "CREATING")
+
+    west.plane.progress = progress
+    await until(lambda: east.table.expires_by is None)
+    assert await west.held() == await east.held() == "ab"
+
+
+@in_regions
+async def test_a_replica_that_cannot_apply_the_setting_expires_nothing(west, east):
+    await expiring(west, east)
+    east.tables.change_by({"UpdateTimeToLive": lambda *_: b"{}"})
+    await set_ttl(west, is_enabled=False)
+
+    assert (east.table.expires_by, await expire(east)) == ("ends", 0)
+
+
+@in_regions
+async def test_a_replica_that_leaves_does_not_keep_an_outdated_setting(west, east):
+    await expiring(west, east)
+    west.takes_items = False
+    east.tables.want({"TableName": "Music"})
+    await set_ttl(west, is_enabled=False)
+    assert await expire(east) == 0
+
+    west.takes_items = True
+    await together(east)
+    assert (await expire(east), await east.held()) == (0, "ab")
+
+
+@pytest.mark.parametrize("days, attribute", [(0, None), (0, "other"), (10, None)])
+@in_regions
+async def test_an_expiry_by_a_setting_that_had_ended_is_undone(days, attribute, west, east, south):
+    await expiring(west, east, south)
+    east.cut = {"west", "south"}
+    await set_ttl(west, is_enabled=False)
+    if attribute:
+        await set_ttl(west, is_enabled=True, attribute=attribute)
+    assert await expire(east) == 1
+    await days_pass(days, west, east, south)
+
+    east.cut = set()
+    await asyncio.sleep(8)
+    assert [await each.held() for each in (west, east, south)] == ["ab"] * 3
+
+
+@in_regions
+async def test_an_expiry_holds_in_a_region_that_has_not_heard_of_the_setting(west, east):
+    await expiring(west, east)
+    await set_ttl(west, is_enabled=False)
+    west.answers = east.answers = lambda *_: asyncio.sleep(0, {})
+    await set_ttl(west, is_enabled=True)
+
+    assert (await expire(west), east.table.expires_by) == (1, None)
+    assert await west.held() == await east.held() == "a"
+
+
+@in_regions
+async def test_an_old_item_that_expires_while_a_region_is_away_does_not_come_back(west, east):
+    await expiring(west, east)
+    await days_pass(40, west, east)
+    west.cut = {"east"}
+    await expire(west)
+    await set_ttl(west, is_enabled=False)
+    await days_pass(10, west, east)
+    await tombstones_after_sweep(west)
+
+    west.cut = set()
+    await asyncio.sleep(8)
+    assert await west.held() == await east.held() == "a"
+
+
+@in_regions
+async def test_every_replica_keeps_the_tombstone_for_35_days_after_the_expiry(west, east, south):
+    await expiring(west, east)
+    regions = west, east, south
+    await days_pass(40, *regions)
+    await expire(west)
+    await days_pass(30, *regions)
+    await west.change("Create", "south")
+    await together(*regions)
+    assert [await tombstones_after_sweep(each) for each in regions] == [1, 1, 1]
+
+    await days_pass(10, *regions)
+    assert await tombstones_after_sweep(west) == 0
+    await days_pass(10, *regions)
+    assert [await tombstones_after_sweep(each) for each in regions] == [0, 0, 0]
