@@ -96,9 +96,23 @@ spec:
                     givenUp:
                       type: boolean
                       description: Whether it is lost for good. What it has not sent yet is lost too.
+                    acceptLoss:
+                      type: boolean
+                      description: Gives it up even if no other replica has been filled. The table is
+                        then incomplete.
+                    mergeTableId:
+                      type: string
+                      description: The TableId of its table, if that may join although it has items. They
+                        can replace newer items of other Regions, and bring deleted ones back.
+                      maxLength: 36
+                      pattern: ^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$
                   required:
                   - name
                   - endpoint
+                  x-kubernetes-validations:
+                  - rule: '!has(self.acceptLoss) || !self.acceptLoss || has(self.givenUp) && self.givenUp'
+                    message: acceptLoss needs givenUp
+                    fieldPath: .acceptLoss
                 maxItems: 16
                 x-kubernetes-list-type: map
                 minItems: 1

@@ -35,7 +35,9 @@ _REMEDIES: Final = {
     "WrongRegion": "correct its name or endpoint",
     "NotWanted": "apply this GlobalTable there, and the Table unless it is a witness",
     "TablesDiffer": "replicas need the same Table",
+    "HasItems": "or set that Region's mergeTableId to its TableId, in every cluster",
 }
+_OF_LOST_ITEMS: Final = ("Incomplete", "OnlyFullCopy")
 
 
 def is_strong(body: Object) -> bool:
@@ -72,6 +74,10 @@ def request(body: Object, own: str) -> Object:
         ],
         "GivenUp": [each["name"] for each in regions if each.get("givenUp")],
     }
+    if merged := [each["mergeTableId"] for each in regions if "mergeTableId" in each]:
+        asked["MergeTableIds"] = merged
+    if accepted := [each["name"] for each in regions if each.get("acceptLoss")]:
+        asked["AcceptLossOf"] = accepted
     if is_strong(body):
         asked["Consistency"] = "STRONG"
     if witness := _witness(body):
@@ -100,7 +106,8 @@ def blocked(held: Blocked) -> Outcome:
 def outcome(body: Object, pool: str, own: str, table: Object) -> Outcome:
     """`table`: the answer to `request`."""
     listed = {each["name"]: each for each in body["spec"]["regions"]}
-    found, regions = [_strong_state(body, own, table) or _own_state(own, listed, table)], []
+    here = _loss_state(own, table) or _strong_state(body, own, table)
+    found, regions = [here or _own_state(own, listed, table)], []
     for link in table["Regions"]:
         found.append(_link_state(link, listed))
         regions.append({"name": link["Name"], "state": found[-1].reason})
@@ -121,6 +128,12 @@ def outcome(body: Object, pool: str, own: str, table: Object) -> Outcome:
     fields = {"pool": pool, "region": own, "regions": regions or None, "summary": summary or None}
     again = AT_REST_SECONDS if replicating.is_so else HELD_SECONDS
     return Outcome((ready, replicating), fields, again)
+
+
+def _loss_state(own: str, table: Object) -> Condition | None:
+    """No other state may hide which copy lacks items, since people delete tables by it."""
+    trouble = table.get("Trouble")
+    return _troubled(own, trouble) if trouble and trouble["Reason"] in _OF_LOST_ITEMS else None
 
 
 def _strong_state(body: Object, own: str, table: Object) -> Condition | None:

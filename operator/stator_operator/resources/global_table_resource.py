@@ -38,8 +38,24 @@ _WANTED = Structure(
         ),
         "paused": Boolean("Whether nothing passes to or from it for now. Changes are kept for it."),
         "givenUp": Boolean("Whether it is lost for good. What it has not sent yet is lost too."),
+        "acceptLoss": Boolean(
+            "Gives it up even if no other replica has been filled. The table is then incomplete."
+        ),
+        "mergeTableId": Text(
+            "The TableId of its table, if that may join although it has items. They can replace "
+            "newer items of other Regions, and bring deleted ones back.",
+            36,
+            pattern="^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$",
+        ),
     },
     required=("name", "endpoint"),
+    rules=(
+        Rule(
+            "!has(self.acceptLoss) || !self.acceptLoss || has(self.givenUp) && self.givenUp",
+            "acceptLoss needs givenUp",
+            at=".acceptLoss",
+        ),
+    ),
 )
 
 _WITNESS = Structure(

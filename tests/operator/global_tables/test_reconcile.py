@@ -29,6 +29,7 @@ KIND = "GlobalTable"
 class Regions:
     def __init__(self):
         self.is_cut = False
+        self.carries_items = True
         self.kept = []
         self._endpoints = {}
 
@@ -63,6 +64,8 @@ class Regions:
         return orjson.loads(orjson.dumps(answer))
 
     async def _carry(self, own, peer, body):
+        if not self.carries_items:
+            raise RegionUnreachable(f"{peer.region} takes no items")
         return await self._reach(peer.region)[1](own, body)
 
     async def apply(self, *reasons, **spec):
@@ -163,6 +166,45 @@ def test_a_region_that_was_given_up_joins_again_with_a_new_table():
         await eu.until_rest()
         await regions.until("Active", "Active")
         assert await artists(eu) == {"Nina"}
+
+    play_regions(scene)
+
+
+def event_text(kept, reason):
+    return str([each for each in kept.server.of("Event") if each["reason"] == reason])
+
+
+def test_a_second_table_with_items_joins_only_when_the_object_names_it():
+    async def scene(regions, eu, us):
+        await write(eu, "Nina")
+        await write(us, "Ella")
+        await regions.apply("HasItems", "HasItems")
+        table_id = us.cluster.catalog.tables["Music"].table_id
+        for kept in (eu, us):
+            assert all(it in event_text(kept, "HasItems") for it in (table_id, "mergeTableId"))
+        assert await artists(eu) == {"Nina"}
+
+        spec = global_table_spec()
+        spec["regions"][1]["mergeTableId"] = table_id
+        await regions.apply("Active", "Active", whole=spec)
+        assert await artists(eu) == await artists(us) == {"Nina", "Ella"}
+
+    play_regions(scene)
+
+
+def test_a_source_is_given_up_during_a_fill_only_when_the_object_accepts_the_loss():
+    async def scene(regions, eu, us):
+        await write(us, "Nina")
+        regions.carries_items = False
+        await regions.apply("Joining", "Stalled")
+        regions.is_cut = True
+        put(eu, givenUp=US)
+        await regions.until("LossNotAccepted", "Unreachable")
+        assert "acceptLoss" in event_text(eu, "LossNotAccepted")
+
+        await regions.apply("Incomplete", "OnlyFullCopy", givenUp=US, acceptLoss=US)
+        assert "dismiss-loss" in event_text(eu, "Incomplete")
+        assert "Keep it" in event_text(us, "OnlyFullCopy")
 
     play_regions(scene)
 

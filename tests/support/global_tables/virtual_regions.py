@@ -162,6 +162,25 @@ async def linked(first, *others, **members):
         await together(first, *others[:count])
 
 
+def want(region, *wanted, paused=None, **members):
+    regions = [{"Name": it.name, "Endpoint": "e:1", "Paused": it is paused} for it in wanted]
+    return region.tables.want({"TableName": "Music", "Regions": regions, **members})
+
+
+async def wanting(*regions, **members):
+    for each in regions:
+        if each.table is None:
+            await each.create()
+    for each in regions:
+        want(each, *regions, **members)
+    await asyncio.sleep(3)
+
+
+def merge(asked, other):
+    members = {"Action": "MERGE", "RegionName": other.name, "AcceptLoss": True}
+    return asked.call("StatorUpdateReplication", **members)
+
+
 async def make_strong(first, *others, witness=None):
     """UpdateTable's answer. `witness` is one of the others."""
     return await change_strong("Create", first, others, witness, MultiRegionConsistency="STRONG")

@@ -5,9 +5,11 @@
     compare        a person has asked for a round         updating:KEY   it has overrides to apply
     legacy         when CreateGlobalTable made the table  unguarded:KEY  it may be disassociated
     evacuated:KEY  a person has sent its Region's clients away; see `region_health.py`
+    merges:KEY     a person has accepted that it joins with its items
 
-The others are those of `settings.py`, `strong.py` and `copying.py`. Of two facts with one name the
-greater stays, so Regions agree whatever the order of their messages, and hand on unknown facts.
+The others are those of `settings.py`, `strong.py`, `copying.py` and `incomplete.py`. Of two facts
+with one name the greater stays, so Regions agree whatever the order of their messages, and hand on
+unknown facts.
 """
 
 from __future__ import annotations
@@ -26,7 +28,7 @@ VERSION_MAX = 2**62
 TYPES: dict[str, type] = {
     **dict.fromkeys(("form", "index", "strong"), dict),
     "ends": list,
-    **dict.fromkeys(("mode", "class", "key", "expires_by"), str),
+    **dict.fromkeys(("mode", "class", "key", "expires_by", "incomplete"), str),
     **dict.fromkeys(("compared", "legacy", "read", "write", "max_read", "max_write"), int),
 }
 

@@ -254,7 +254,8 @@ class Table:
     recovery_days: int = 0  # 0: no point-in-time recovery; a timeline then serves only a backup
     replication: Replication | None = None  # None: no global table. One has a stream.
     parted: str | None = None  # None: it never had another replica; else why it has none now
-    # The changes that `strict/change_limits.py` still counts.
+    # The changes that `strict/change_limits.py` still counts, and the marks of
+    # `membership/incomplete.py`.
     history: tuple[tuple[str, float], ...] = ()
     insights: tuple[Insight, ...] = ()  # may name an index that is gone
     triggers: tuple[TableTrigger, ...] = ()

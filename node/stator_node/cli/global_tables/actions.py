@@ -37,10 +37,10 @@ def carry_out(settings: ReplicationSettings, call: Call) -> int:
         print(json.dumps(answer))
     else:
         print((_conflicts if action == "conflicts" else _status)(answer).rstrip())
-    problems = list(_troubles(answer)) if action == "status" else []
+    problems = list(_troubles(answer)) if action in ("status", "give-up") else []
     for each in problems:
         print(each, file=sys.stderr)
-    return 1 if problems else 0
+    return 1 if problems and action == "status" else 0
 
 
 def _status(answer: Json) -> str:

@@ -41,8 +41,20 @@ def add(parser: argparse.ArgumentParser) -> None:
         action.add_argument("--table", help="only this table (all global tables)")
     for name, purpose in OF_A_WHOLE_REGION.items():
         actions.add_parser(name, help=purpose).add_argument("region", metavar="REGION")
-    purpose = "give up a second Region of a strong table; acknowledged writes may be lost"
+    purpose = (
+        "give up the last full replica during a fill, or a second Region of a strong table; "
+        "acknowledged writes may be lost"
+    )
     actions.choices["give-up"].add_argument("--accept-loss", action="store_true", help=purpose)
+    merge = actions.add_parser(
+        "merge", help="add another Region's table with the items that it has"
+    )
+    merge.add_argument("region", metavar="REGION")
+    purpose = "accept that its items may replace newer ones, and that deleted items come back"
+    merge.add_argument("--accept-loss", action="store_true", help=purpose)
+    dismiss = actions.add_parser("dismiss-loss", help="stop reporting a table as incomplete")
+    for action in (merge, dismiss):
+        action.add_argument("--table", required=True, help="the table's name")
     conflicts = actions.add_parser(
         "conflicts", help="list this Region's writes that lost a conflict in the last hour"
     )

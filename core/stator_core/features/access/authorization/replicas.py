@@ -120,10 +120,15 @@ def _global_table(operation: str, body: Body, table_lookup: TableLookup) -> list
 
 def of_steering(name: str, body: Body, table_lookup: TableLookup) -> list[Permission]:
     """Of StatorUpdateReplication. Giving up a Region of a strong table deletes both others."""
+    if body.get("Action") == "MERGE" and isinstance(region := body.get("RegionName"), str):
+        there = table_lookup.on_replica("StatorUpdateReplication", name, region)
+        peers = table_lookup.on_peers("StatorUpdateReplication", name)
+        return [there, *peers, *_joining(name, [region], table_lookup)]
     table, is_given_up = table_lookup.find(name), body.get("Action") == "GIVE_UP"
     actions = ("StatorUpdateReplication", "DeleteTableReplica")[: 1 + is_given_up]
     needs = [need for action in actions for need in table_lookup.on_peers(action, name)]
-    if body.get("Action") == "COMPARE" or (is_given_up and table is not None and table.strong):
+    changes_all = body.get("Action") in ("COMPARE", "DISMISS_LOSS")
+    if changes_all or (is_given_up and table is not None and table.strong):
         return needs
     return [need for need in needs if need.region == body.get("RegionName")]
 

@@ -136,7 +136,11 @@ def plan(
         for table in sorted(record.tables, key=lambda each: each.name)
     ]
     if shared := [each.name for each in record.tables if each.replication is not None]:
-        warnings.append(f"These come back without their replicas: {', '.join(sorted(shared))}.")
+        warnings.append(
+            f"These come back without their replicas: {', '.join(sorted(shared))}. Where another "
+            "Region still has a full replica, that is the newer copy: add this Region to it with a "
+            "new table, and do not merge the restored one."
+        )
     return PoolPlan(record.owner, record.stamp, instant, tables, warnings)
 
 

@@ -11,7 +11,7 @@ from dataclasses import replace
 from typing import Any
 
 from stator_core.errors import ValidationException
-from stator_core.features.global_tables.membership import copying, repair_rounds
+from stator_core.features.global_tables.membership import copying, incomplete, repair_rounds
 from stator_core.model.replicas import settings, time_to_live
 from stator_core.model.replicas.agreement import Agreement, Member, State
 from stator_core.model.tables.description import DAY_SECONDS, stream_label
@@ -70,7 +70,10 @@ def advance(
     elif me.state is State.FILLED and table.status == "ACTIVE":
         agreement.move(me.key, State.ACTIVE)
     elif me.state >= State.LEAVING and all(each.key in delivered for each in partners):
-        agreement.move(me.key, State.GONE)
+        # A replica that loses its last source while it is FILLING counts as incomplete.
+        is_needed = any(each.state is State.FILLING for each in partners)
+        if not is_needed or incomplete.full_others(agreement):
+            agreement.move(me.key, State.GONE)
     for each in agreement.others():
         if each.state is State.INVITED and agreement.is_gone(each.source):
             agreement.move(each.key, State.GONE)
@@ -82,7 +85,7 @@ def described(
     """The table under this agreement. `why` is kept where that ends its time as a replica."""
     me, before = agreement.me, Agreement.of(table)
     was = before.me.state if before else State.INVITED
-    table = copying.described(table, agreement)
+    table = incomplete.noted(copying.described(table, agreement), agreement, was, now)
     if me.state is State.GONE or not agreement.others():
         if State.DELETING in (was, me.state):
             return table.changed(replication=None, status="DELETING", fill=None)
@@ -90,6 +93,8 @@ def described(
             why = LEFT
         elif me.state is State.GONE and why == ALONE:
             why = GIVEN_UP
+        if before and why == GIVEN_UP:
+            table = incomplete.given_up(table, before, agreement, now)
         table = time_to_live.without_outdated(table, agreement, now)
         return table.changed(replication=None, parted=table.parted and why)
     table = with_stream(table, now)
@@ -98,6 +103,10 @@ def described(
     peers = [as_peer(table, each, endpoints, now) for each in agreement.partners()]
     if me.state > was and me.state >= State.LEAVING:
         peers = [repair_rounds.begun(each, now) for each in peers]
+    elif was is State.FILLING and me.state is State.FILLED:
+        # Its first round had only some items, and another new replica may yet lose its source.
+        filling = {each.region for each in agreement.partners() if each.state is State.FILLING}
+        peers = [repair_rounds.begun(it, now) if it.region in filling else it for it in peers]
     replication = Replication(
         me.region,
         tuple(peers),

@@ -13,6 +13,7 @@ from typing import Any, NamedTuple
 
 from stator_core.errors import DynamoDBError, InternalServerError
 from stator_core.features.global_tables.membership import membership, strong
+from stator_core.features.global_tables.membership.incomplete import INCOMPLETE, mark_of
 from stator_core.model.replicas.agreement import Agreement
 from stator_core.model.tables.replication import Peer
 from stator_core.model.tables.status import not_found
@@ -131,6 +132,10 @@ class RegionsContext:
         if after != self.tables.get(table.name):
             self.life.save(after)
             self.wake()
+            if (mark := mark_of(after, INCOMPLETE)) and not mark_of(table, INCOMPLETE):
+                logger.error(
+                    "table %s is incomplete: it may lack items of %s", table.name, mark.regions
+                )
             if after.replication is None and after.status != "DELETING":
                 why = after.parted or "nobody has joined"
                 logger.warning("table %s is a plain table again (%s)", table.name, why)

@@ -68,8 +68,8 @@ class Controller:
         context, digest = self._context, agreement.digest()
         is_deleting = agreement.me.state is State.DELETING
         peers, received, delivered, completed = [], [], [], []
-        occasion, beginning = self._occasion(agreement), []
-        for member in agreement.partners():
+        occasion, beginning, partners = self._occasion(agreement), [], agreement.partners()
+        for member in partners:
             peer, link = peer_of(table, member.region), context.links[member.key]
             assert peer is not None
             before, state = link.state, link_state(reports, table, peer)
@@ -101,7 +101,10 @@ class Controller:
             it.endpoint != context.endpoints.get(it.region, it.endpoint) for it in peers
         )
         if has_moved or desired != (present.peers, present.agreed, present.forgets_before):
-            context.save(with_peers(table, peers), agreement)
+            saved = context.save(with_peers(table, peers), agreement)
+            for member, peer in zip(partners, peers, strict=True):
+                if peer_of(saved, member.region) != peer:  # A new round is not complete yet.
+                    context.links[member.key].state = None
         for link in beginning:  # Only now, because a round that could not be saved is still due.
             link.occasion = occasion
 

@@ -4,7 +4,7 @@
     answered  {"boot", "now", "tables": {NAME: WORD or END}, "looks": {NAME: LOOK}, "wanted"}
     WORD      {"from": KEY, "to": KEY, "table_id", "digest", "filled", "paused", "copies", "facts",
               "invites"}
-    END       {"end": "absent", "deleting", "parted", "refused" or "later", "why"}
+    END       {"end": "absent", "deleting", "parted", "refused" or "later", "why", "reason"}
 
 Facts are sent only while the digests differ. Unknown members are ignored. Any message may be lost,
 late or repeated. Invariant: nothing is believed of a member that was given up.
@@ -21,7 +21,7 @@ from stator_core.model.replicas import settings
 from stator_core.model.replicas.agreement import Agreement, Member, State
 from stator_core.model.tables.table import Table
 from stator_node.features.global_tables.links.calls import RegionUnreachable
-from stator_node.features.global_tables.membership import joining, strong_tables
+from stator_node.features.global_tables.membership import advice, joining, strong_tables
 from stator_node.features.global_tables.membership.context import (
     UNREADABLE,
     Contact,
@@ -58,7 +58,7 @@ class Exchange:
                 logger.warning("no contact with Region %s: %s", region, error)
             contact.trouble = Problem(reason, str(error))
             for name in names:
-                self._specs.seen(name, region, None)
+                self._specs.seen(name, region, None, {})
         else:
             if contact.trouble is not None:
                 logger.info("Region %s answers again", region)
@@ -67,18 +67,25 @@ class Exchange:
     async def receive(self, region: str, message: Members) -> Members:
         """Raises StorageFailed, or one of UNREADABLE."""
         tables, names, messages = self._context.tables, message.get("look", ()), {}
-        for name, word in message.get("tables", {}).items():
-            messages[name] = self._answer(region, name, word)
+        words = message.get("tables", {})
+        wanted = [name for name in names if region in self._specs.regions(name)]
+        invited = [name for name, word in words.items() if "invites" in word]
+        # The regular exchange repeats its looks every second, and uses only those that are wanted.
+        read = wanted if "tables" in message else names
+        found = await joining.find_items(self._context, (*read, *invited))
+        for name, word in words.items():
+            messages[name] = self._answer(region, name, word, found)
             await asyncio.sleep(0)
         looks = {
-            it: joining.summary_of(tables[it])._asdict() if it in tables else None for it in names
+            it: joining.summary_with_items(tables[it], found)._asdict() if it in tables else None
+            for it in names
         }
         return {
             "boot": self._boot,
             "now": self._context.clock.now(),
             "tables": messages,
             "looks": looks,
-            "wanted": [name for name in names if region in self._specs.regions(name)],
+            "wanted": wanted,
         }
 
     async def _talk(self, region: str, contact: Contact, names: list[str]) -> None:
@@ -100,9 +107,11 @@ class Exchange:
             for name, message in messages.items():
                 self._answered(region, name, message, answer["tables"][name])
                 await asyncio.sleep(0)
+            wanted = [name for name in names if name in answer["wanted"]]
+            found = await joining.find_items(context, wanted)
             for name in names:
                 there = joining.read_summary(answer["looks"][name])
-                self._specs.seen(name, region, there if name in answer["wanted"] else None)
+                self._specs.seen(name, region, there if name in wanted else None, found)
         except UNREADABLE:
             logger.debug("the answer of %s cannot be read", region, exc_info=True)
             raise bad_answer(region) from None
@@ -138,12 +147,14 @@ class Exchange:
             message["invites"] = settings.likeness_of(table)
         return message
 
-    def _answer(self, region: str, name: str, word: Members) -> Members:
+    def _answer(self, region: str, name: str, word: Members, items: joining.HasItems) -> Members:
         if "invites" in word and self._context.replica(name, word["to"]) is None:
             agreement = Agreement(word["to"], {})
             agreement.merge(word["facts"])
+            invitation, merged = (name, agreement, word["invites"]), self._specs.merged(name)
             try:
-                joining.accept(self._context, name, agreement, word["invites"])
+                if problem := joining.accept(self._context, *invitation, items, merged):
+                    return {"end": "later", "why": problem.message, "reason": problem.reason}
             except DynamoDBError as error:
                 return {"end": "refused" if error.http_status < 500 else "later", "why": str(error)}
         if found := self._context.replica(name, word["to"]):
@@ -179,7 +190,8 @@ class Exchange:
         elif end == "absent":
             link.trouble = member_missing(region)
         elif end == "later":
-            link.trouble = Problem("NotReady", str(why))
+            has_items = word.get("reason") == advice.HAS_ITEMS
+            link.trouble = Problem(advice.HAS_ITEMS if has_items else "NotReady", str(why))
 
     def _take(self, region: str, table: Table, before: Agreement, word: Members) -> None:
         context, key, merged = self._context, word["from"], Agreement(before.own, before.facts)

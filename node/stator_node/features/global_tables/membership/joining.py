@@ -2,16 +2,28 @@
 
 The invitation is a fact of the inviter's agreement, so it is repeated until it is answered. The
 invited Region makes the table, or joins with the one that it has.
+
+An item's version is the time at which it was stored, so the items of a restored, imported or copied
+table would beat the newer ones of other Regions. Therefore a table joins only if it is empty, or a
+person has asked to merge it. Both Regions check that, since either may run an earlier release.
 """
 
 from __future__ import annotations
 
+import asyncio
 import logging
 import uuid
+from collections.abc import Container, Iterable, Mapping
+from contextlib import suppress
 from typing import NamedTuple
 
-from stator_core.errors import ValidationException
+from stator_core.errors import DynamoDBError, ValidationException
 from stator_core.features.global_tables.membership import copying, membership, strong
+from stator_core.features.global_tables.membership.incomplete import (
+    INCOMPLETE,
+    ONLY_FULL_COPY,
+    mark_of,
+)
 from stator_core.features.operator_api.specs import replica_steps
 from stator_core.model.replicas import settings
 from stator_core.model.replicas.agreement import Agreement, Member, State
@@ -20,6 +32,7 @@ from stator_core.model.tables.arn import table_arn
 from stator_core.model.tables.table import Table, TimeToLive
 from stator_core.requests.tables.replica_updates import exists_already
 from stator_node.engine.ingestion import file_sinks
+from stator_node.features.global_tables.membership import advice
 from stator_node.features.global_tables.membership.context import (
     UNREADABLE,
     Members,
@@ -28,8 +41,12 @@ from stator_node.features.global_tables.membership.context import (
     bad_answer,
     new_key,
 )
+from stator_node.interfaces import StorageFailed
 
 logger = logging.getLogger(__name__)
+
+READ_SECONDS = 2.0
+HasItems = Mapping[str, bool]  # by TableId
 
 
 class TableSummary(NamedTuple):
@@ -40,6 +57,8 @@ class TableSummary(NamedTuple):
     parted: str
     members: dict[str, str]
     likeness: Members
+    has_items: bool | None = None  # None: it was not read, or its release does not report it
+    mark: str = ""  # see `membership/incomplete.py`
 
 
 def summary_of(table: Table) -> TableSummary:
@@ -51,17 +70,45 @@ def summary_of(table: Table) -> TableSummary:
         table.parted or "",
         {each.region: each.table_id for each in members},
         settings.likeness_of(table),
+        mark=next((kind for kind in (ONLY_FULL_COPY, INCOMPLETE) if mark_of(table, kind)), ""),
     )
+
+
+async def find_items(context: RegionsContext, names: Iterable[str]) -> HasItems:
+    """Read whether these tables have items, because their counts lag behind writes and restores.
+
+    The result lacks the tables that are not plain and ACTIVE, and those that cannot be read now.
+    """
+    found: dict[str, bool] = {}
+
+    async def read(table: Table) -> None:
+        with suppress(DynamoDBError, StorageFailed, TimeoutError):
+            async with asyncio.timeout(READ_SECONDS):
+                is_empty = not table.parted and await context.replicating.is_empty(table)
+                found[table.table_id] = not is_empty
+
+    tables = filter(None, map(context.tables.get, dict.fromkeys(names)))
+    await asyncio.gather(
+        *(read(it) for it in tables if it.status == "ACTIVE" and not it.replication)
+    )
+    return found
+
+
+def summary_with_items(table: Table, found: HasItems) -> TableSummary:
+    summary, has_items = summary_of(table), found.get(table.table_id)
+    is_known = bool(summary.members) or has_items is not None
+    return summary._replace(is_ready=summary.is_ready and is_known, has_items=has_items)
 
 
 def read_summary(encoded: Members | None) -> TableSummary | None:
     """Raises one of UNREADABLE."""
-    look = (
-        None
-        if encoded is None
-        else TableSummary._make(encoded[name] for name in TableSummary._fields)
+    if encoded is None:
+        return None
+    look = TableSummary(
+        **{name: it for name, it in encoded.items() if name in TableSummary._fields}
     )
-    if look and list(map(type, look)) != [str, bool, str, dict, dict]:
+    *kinds, items, mark = map(type, look)
+    if [*kinds, mark] != [str, bool, str, dict, dict, str] or items not in (bool, type(None)):
         raise ValueError("no table")
     return look
 
@@ -75,21 +122,38 @@ async def fetch_summary(context: RegionsContext, region: str, name: str) -> Tabl
         raise bad_answer(region) from None
 
 
-def obstacle(likeness: Members, joiner: TableSummary, region: str) -> Problem | None:
-    """What keeps the table in this Region from joining one like that."""
+def obstacle(
+    likeness: Members, joiner: TableSummary, region: str, *, merges: bool = False
+) -> Problem | None:
+    """What keeps the table in this Region from joining one like that, apart from its items."""
     if joiner.members:
         return Problem("AnotherGlobalTable", f"The table in {region} is of another global table")
-    if joiner.parted:
-        return Problem(
-            "Diverged",
-            f"The table in {region} was a replica before, and would bring deleted items back. "
-            "Save what you need of it, delete it, and add the Region again",
-        )
+    if joiner.parted and not merges:
+        return advice.diverged(region, joiner.parted, joiner.mark)
     if names := [name for name, it in likeness.items() if joiner.likeness.get(name, it) != it]:
         return Problem(
             "TablesDiffer", f"The table in {region} cannot join: the {' and '.join(names)} differ"
         )
-    return None if joiner.is_ready else Problem("NotReady", f"The table in {region} is not ACTIVE")
+    return None if joiner.is_ready else _not_ready(region)
+
+
+def items_obstacle(
+    joiner: TableSummary, region: str, merged: Container[str] = ()
+) -> Problem | None:
+    """`merged` has the TableIds of the tables that may join with their items."""
+    if not joiner.is_ready:
+        return _not_ready(region)
+    if joiner.has_items is False or joiner.table_id in merged:
+        return None
+    return advice.has_items(region, joiner.table_id, is_known=bool(joiner.has_items))
+
+
+def _not_ready(region: str) -> Problem:
+    return Problem(
+        "NotReady",
+        f"The table in {region} is not ACTIVE, or its storage nodes do not answer or still run an "
+        "earlier release",
+    )
 
 
 def invite(
@@ -138,8 +202,19 @@ def _inherit_key(context: RegionsContext, name: str, agreement: Agreement) -> No
     settings.override(agreement, agreement.own, {"key:": here}, context.clock.now())
 
 
-def accept(context: RegionsContext, name: str, agreement: Agreement, likeness: Members) -> None:
-    """Raises DynamoDBError, which ends the invitation unless it is a server's error."""
+def accept(
+    context: RegionsContext,
+    name: str,
+    agreement: Agreement,
+    likeness: Members,
+    found: HasItems,
+    merged: Container[str],
+) -> Problem | None:
+    """Accept an invitation, or return why it has to wait. `merged` is as for `items_obstacle`.
+
+    Raises DynamoDBError, which ends the invitation unless it is a server's error.
+    """
+    merges = agreement.get(f"merges:{agreement.own}") is True
     context.replicating.check_able()
     table, me = context.tables.get(name), agreement.me
     if me.region != context.region:
@@ -163,10 +238,14 @@ def accept(context: RegionsContext, name: str, agreement: Agreement, likeness: M
         raise ValidationException("The table was deleted meanwhile")
     elif agreement.is_strong and table.table_id in context.failures:
         raise ValidationException(context.failures[table.table_id].message)
-    elif problem := obstacle(likeness, summary_of(table), context.region):
+    elif problem := obstacle(likeness, summary_of(table), context.region, merges=merges):
         raise ValidationException(problem.message)
     else:
+        problem = items_obstacle(summary_with_items(table, found), context.region, merged)
+        if problem and not (merges or agreement.is_strong):  # A strong table makes its own check.
+            return problem
         own_key = {"key:": settings.settings_of(table).get("key:")}
         settings.override(agreement, me.key, own_key, context.clock.now())
     agreement.move(me.key, State.FILLING)
     context.save(table, agreement)
+    return None

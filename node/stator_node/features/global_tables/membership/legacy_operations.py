@@ -93,7 +93,10 @@ class LegacyOperations:
         check_at_rest(table)
         agreement, likeness = context.agreement(table), settings.likeness_of(table)
         for region, there in zip(regions, looks, strict=True):
-            if there and (problem := joining.obstacle(likeness, there, region)):
+            if there and (
+                problem := joining.obstacle(likeness, there, region)
+                or joining.items_obstacle(there, region)
+            ):
                 raise ValidationException(problem.message)
             joining.invite(context, agreement, region, there)
         now = context.clock.now()

@@ -24,6 +24,7 @@ from stator_core.requests.tables.replica_updates import (
     ONLY_ONE,
     ReplicaUpdate,
     check_at_rest,
+    check_known,
     exists_already,
     key_by_specification,
     protected,
@@ -107,6 +108,34 @@ class ReplicaChanges:
         member = joining.invite(context, agreement, region, None)
         joining.propose_copy(context, table, agreement, member)
         settings.override(agreement, member.key, overrides, context.clock.now())
+        context.save(table, agreement)
+
+    async def merge(self, name: str, region: str) -> None:
+        """Add the table of another Region as a replica, with the items that it has."""
+        context = self._context
+        check_known([region], context.endpoints)
+        with self.holding(name):
+            there = await joining.fetch_summary(context, region, name)
+        table = context.table(name)
+        if there is None:
+            raise ValidationException(
+                f"{region} has no table {name}. Add the replica with UpdateTable"
+            )
+        agreement = context.agreement(table)
+        member = agreement.in_region(region)
+        if member is None:
+            check_at_rest(table)
+            can_merge = there.has_items is not None or not there.is_ready
+            if there.parted and not (can_merge or there.members):
+                raise ValidationException(f"Upgrade {region}: its release merges no former replica")
+            if problem := joining.obstacle(settings.likeness_of(table), there, region, merges=True):
+                raise ValidationException(problem.message)
+            member = joining.invite(context, agreement, region, there)
+        elif table.strong or (member.state, member.table_id) != (State.INVITED, there.table_id):
+            raise ValidationException(
+                f"Table {name} already has a replica in {region}. If that is lost, give it up first"
+            )
+        agreement.put(f"merges:{member.key}", True, context.clock.now())
         context.save(table, agreement)
 
     async def remove(self, name: str, region: str, *, keeps: bool) -> None:

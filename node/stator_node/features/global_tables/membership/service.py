@@ -49,7 +49,7 @@ class GlobalTables:
         self._controller = Controller(context, self._tasks)
         self._strong = StrongChanges(context, self._tasks)
         self._changes = ReplicaChanges(context, self._strong)
-        own = StatorOperations(context, self._specs, self._strong, self._controller)
+        own = StatorOperations(context, self._specs, self._changes, self._strong, self._controller)
         self._operations = own.operations() | LegacyOperations(context, self._changes).operations()
         self.want = own.want
         self.listeners: dict[str, RegionListener] = {}  # of other features, by a message's member

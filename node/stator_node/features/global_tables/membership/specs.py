@@ -5,15 +5,16 @@ The operator repeats its specs, so they are kept in memory. None makes or delete
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from dataclasses import dataclass, field
 
 from stator_core.errors import DynamoDBError
 from stator_core.features.global_tables.membership.membership import ALONE
 from stator_core.model.replicas.agreement import Agreement
 from stator_core.model.tables.table import Table
-from stator_node.features.global_tables.membership import joining
+from stator_node.features.global_tables.membership import advice, joining
 from stator_node.features.global_tables.membership.context import Problem, RegionsContext
-from stator_node.features.global_tables.membership.joining import TableSummary
+from stator_node.features.global_tables.membership.joining import HasItems, TableSummary
 
 
 @dataclass(slots=True)
@@ -22,6 +23,8 @@ class GlobalTableSpec:
 
     table_id: str
     regions: list[str]
+    merged: Collection[str] = ()  # the TableIds of the tables that may join with their items
+    refusal: Problem | None = None  # of a Region that it gives up
     looks: dict[str, TableSummary | None] = field(default_factory=dict)
     problems: dict[str, Problem | None] = field(default_factory=dict)
 
@@ -31,11 +34,22 @@ class GlobalTableSpecs:
         self._context = context
         self._specs: dict[str, GlobalTableSpec] = {}
 
-    def put(self, table: Table, regions: list[str]) -> None:
+    def put(
+        self, table: Table, regions: list[str], merged: Collection[str], refusal: Problem | None
+    ) -> None:
         """`regions`: the other ones."""
-        if regions != self.regions(table.name):
+        if regions != self.regions(table.name) or table.name not in self._specs:
             self._specs[table.name] = GlobalTableSpec(table.table_id, regions)
             self._context.wake()
+        spec = self._specs[table.name]
+        spec.merged, spec.refusal = merged, refusal
+
+    def merged(self, name: str) -> Collection[str]:
+        return self._specs[name].merged if self.regions(name) else ()
+
+    def refusal(self, table: Table) -> Problem | None:
+        spec = self._specs.get(table.name)
+        return spec.refusal if spec and spec.table_id == table.table_id else None
 
     def regions(self, name: str) -> list[str]:
         spec, table = self._specs.get(name), self._context.tables.get(name)
@@ -56,22 +70,25 @@ class GlobalTableSpecs:
     def trouble(self, name: str, region: str) -> Problem | None:
         return self._specs[name].problems.get(region)
 
-    def seen(self, name: str, region: str, there: TableSummary | None) -> None:
+    def seen(self, name: str, region: str, there: TableSummary | None, found: HasItems) -> None:
         """`there` None: it is away, or has no table that wants this Region."""
         if region not in self.missing(name):
             return
         spec = self._specs[name]
         spec.looks[region] = there
         try:
-            spec.problems[region] = self._approach(self._context.tables[name], spec, region)
+            spec.problems[region] = self._approach(self._context.tables[name], spec, region, found)
         except DynamoDBError as error:
             spec.problems[region] = Problem("Refused", str(error))
-        if spec.problems[region]:
+        # A table that is refused for its items must not go on to invite a third Region.
+        if (problem := spec.problems[region]) and problem.reason != advice.HAS_ITEMS:
             spec.looks[region] = None
 
-    def _approach(self, table: Table, spec: GlobalTableSpec, region: str) -> Problem | None:
-        context, here, there = self._context, joining.summary_of(table), spec.looks[region]
-        own = context.region
+    def _approach(
+        self, table: Table, spec: GlobalTableSpec, region: str, found: HasItems
+    ) -> Problem | None:
+        context, own = self._context, self._context.region
+        here, there = joining.summary_with_items(table, found), spec.looks[region]
         if there is None:
             return Problem("NotWanted", f"No GlobalTable of this table in {region} names {own} yet")
         if own in there.members and there.members[own] != table.table_id:
@@ -82,13 +99,13 @@ class GlobalTableSpecs:
             )
         if here.members.items() & there.members.items():
             return None  # One global table, and the update is on its way.
-        if _rank(region, there) < _rank(own, here):
-            return joining.obstacle(there.likeness, here, own)
-        if problem := joining.obstacle(here.likeness, there, region):
+        if not _goes_first(own, here, region, there):
+            return _obstacle(spec, there, here, own)
+        if problem := _obstacle(spec, here, there, region):
             return problem
         # Only the first of all invites, lest two global tables arise.
         is_first = len(spec.looks) == len(spec.regions) and all(
-            _rank(own, here) < _rank(name, look) for name, look in spec.looks.items() if look
+            _goes_first(own, here, name, look) for name, look in spec.looks.items() if look
         )
         if here.is_ready and (here.members or is_first):
             agreement = context.agreement(table)
@@ -97,6 +114,19 @@ class GlobalTableSpecs:
         return None
 
 
-def _rank(region: str, look: TableSummary) -> tuple[bool, bool, bool, str]:
-    """The least one invites: a global table, then one that its replicas have left."""
-    return not look.members, look.parted != ALONE, not look.parted, region
+def _obstacle(
+    spec: GlobalTableSpec, inviter: TableSummary, joiner: TableSummary, region: str
+) -> Problem | None:
+    problem = joining.obstacle(inviter.likeness, joiner, region)
+    return problem or joining.items_obstacle(joiner, region, spec.merged)
+
+
+def _goes_first(own: str, here: TableSummary, region: str, there: TableSummary) -> bool:
+    """A global table invites, then one that its replicas have left, then one that has items."""
+    by_items = None not in (here.has_items, there.has_items)  # Earlier releases ignore the items.
+
+    def rank(name: str, look: TableSummary) -> tuple[bool, bool, bool, bool, str]:
+        is_empty = by_items and not look.has_items
+        return not look.members, look.parted != ALONE, not look.parted, is_empty, name
+
+    return rank(own, here) < rank(region, there)

@@ -3,6 +3,8 @@
 `want` is for the operator alone: {TableName, Regions: [{Name, Endpoint, Paused}], GivenUp: [NAME]}.
 It answers at once, with one table of StatorDescribeReplication. Where Regions lack the own one, the
 replica leaves in order and keeps its data. Another Region that they lack stays a member.
+MergeTableIds names the tables that may join with their items. While this replica is being filled,
+the last full one is given up only if AcceptLossOf names it too.
 
 With Consistency "STRONG" there are three Regions, and Witness may name one. All three get the same
 spec. The replicas' Regions need equal, empty tables; the witness's has none, and is ABSENT until it
@@ -20,15 +22,14 @@ from dataclasses import replace
 
 from stator_core.errors import ValidationException
 from stator_core.features.global_tables import region_health
-from stator_core.features.global_tables.membership import membership, strong
-from stator_core.features.global_tables.membership.repair_rounds import TOMBSTONE_DAYS
+from stator_core.features.global_tables.membership import incomplete, membership, strong
 from stator_core.model.replicas.agreement import Agreement, Member, State
 from stator_core.model.tables.table import Table
 from stator_core.requests.members.constraints import Violations
 from stator_core.requests.members.shapes import BOOLEAN, STRING, STRING_LIST, List, Structure, check
 from stator_core.requests.tables.members import read_table_name
 from stator_core.requests.tables.replica_updates import NOT_THREE
-from stator_node.features.global_tables.membership import strong_tables
+from stator_node.features.global_tables.membership import advice, strong_tables
 from stator_node.features.global_tables.membership.context import (
     Contact,
     Link,
@@ -41,6 +42,7 @@ from stator_node.features.global_tables.membership.context import (
     with_peers,
 )
 from stator_node.features.global_tables.membership.controller import Controller
+from stator_node.features.global_tables.membership.replica_changes import ReplicaChanges
 from stator_node.features.global_tables.membership.specs import GlobalTableSpecs
 from stator_node.features.global_tables.membership.strong_changes import StrongChanges
 
@@ -58,14 +60,12 @@ SPEC = Structure(
         "Consistency": STRING,
         "Witness": STRING,
         "Ends": BOOLEAN,
+        "MergeTableIds": STRING_LIST,
+        "AcceptLossOf": STRING_LIST,
     },
 )
-ACTIONS = ("PAUSE", "RESUME", "GIVE_UP", "COMPARE", "EVACUATE", "READMIT")
+ACTIONS = ("PAUSE", "RESUME", "GIVE_UP", "COMPARE", "EVACUATE", "READMIT", "MERGE", "DISMISS_LOSS")
 STALLED_SECONDS = 5.0
-PARTINGS = {
-    membership.GIVEN_UP: "This Region was given up",
-    membership.TOO_OLD: f"This Region was put back by more than {TOMBSTONE_DAYS} days",
-}
 
 
 class StatorOperations:
@@ -73,9 +73,11 @@ class StatorOperations:
         self,
         context: RegionsContext,
         specs: GlobalTableSpecs,
+        replicas: ReplicaChanges,
         changes: StrongChanges,
         controller: Controller,
     ) -> None:
+        self._replicas = replicas
         self._strong = changes
         self._context = context
         self._specs = specs
@@ -106,8 +108,14 @@ class StatorOperations:
         if name not in context.tables:
             return self._table(name)
         table, joins = context.tables[name], stays and not is_strong
-        self._specs.put(table, [each for each in desired if joins and each != context.region])
-        if agreement := Agreement.of(table):
+        agreement, refusal = Agreement.of(table), None
+        accepted = body.get("AcceptLossOf", ())
+        if stays and agreement and _needs_acceptance(agreement, given_up, accepted):
+            refusal = advice.loss(name, context.region, "set acceptLoss beside each givenUp")
+            given_up = ()
+        others = [each for each in desired if joins and each != context.region]
+        self._specs.put(table, others, body.get("MergeTableIds", ()), refusal)
+        if agreement:
             paused = [each for each in regions if regions[each].get("Paused")]
             for each in table.replication.peers if table.replication else ():
                 is_paused = stays and (each.region in paused or context.region in paused)
@@ -138,21 +146,31 @@ class StatorOperations:
 
     async def _update(self, body: Members) -> Members:
         check(body, SHAPE)
-        context, violations, changed = self._context, Violations(), []
+        context, violations = self._context, Violations()
         action, region = body.get("Action"), body.get("RegionName", "")
         violations.require("action", action)
         violations.enum("action", action, ACTIONS)
-        if action != "COMPARE":
+        if action in ("MERGE", "DISMISS_LOSS"):
+            violations.require("tableName", body.get("TableName"))
+        if action not in ("COMPARE", "DISMISS_LOSS"):
             violations.require("regionName", body.get("RegionName"))
         violations.raise_any()
         if action in ("EVACUATE", "READMIT"):
             return self._evacuate(body, region, is_evacuated=action == "EVACUATE")
         if region == context.region:
             raise ValidationException(f"{region} is this Region. Ask one of the others.")
+        if action == "DISMISS_LOSS":
+            return self._dismiss_loss(context.table(read_table_name(body)))
+        if action == "MERGE":
+            return await self._merge(context.table(read_table_name(body)).name, region, body)
+        return self._steer(body["Action"], region, body)
+
+    def _steer(self, action: str, region: str, body: Members) -> Members:
+        context, changed = self._context, []
         named = context.table(read_table_name(body)).name if "TableName" in body else None
         replicas = [each for each in context.replicas() if named in (None, each[0].name)]
         for table, agreement in replicas:
-            if action == "GIVE_UP" and table.strong and agreement.in_region(region):
+            if action == "GIVE_UP" and agreement.in_region(region):
                 _check_giving_up(table, agreement, body)
         for table, agreement in replicas:
             if action == "COMPARE":
@@ -171,6 +189,27 @@ class StatorOperations:
             subject = f"Table {named} has no" if named else "No table has a"
             raise ValidationException(f"{subject} replica in {region or 'another Region'}")
         return self._answer(changed)
+
+    async def _merge(self, name: str, region: str, body: Members) -> Members:
+        if not body.get("AcceptLoss"):
+            raise ValidationException(
+                "A merge keeps whichever copy of an item was stored last. So restored, imported or "
+                "copied items replace newer ones, and an item that was deleted from only one table "
+                f"comes back. To merge table {name} all the same, add --accept-loss."
+            )
+        await self._replicas.merge(name, region)
+        return self._answer([name])
+
+    def _dismiss_loss(self, table: Table) -> Members:
+        context, agreement = self._context, Agreement.of(table)
+        if not incomplete.mark_of(table, incomplete.INCOMPLETE):
+            raise ValidationException(f"Table {table.name} is not marked as incomplete")
+        table = incomplete.dismissed(table, agreement, context.clock.now())
+        if agreement:
+            context.save(table, agreement)
+        else:
+            context.life.save(table)
+        return self._answer([table.name])
 
     def _evacuate(self, body: Members, region: str, *, is_evacuated: bool) -> Members:
         """Note it in every table that the Region has, so it travels and is stored with them."""
@@ -194,7 +233,7 @@ class StatorOperations:
             name
             for name, table in self._context.tables.items()
             if table.replication
-            or table.parted in PARTINGS
+            or advice.of_table(table, self._context.region)
             or self._specs.regions(name)
             or name in self._strong.specs
             or table.table_id in self._context.failures
@@ -210,15 +249,13 @@ class StatorOperations:
         agreement, problem = Agreement.of(table), None
         context, more = self._context, {}
         if agreement:
-            problem = self._controller.problems.get(table.table_id)
+            problem = self._specs.refusal(table) or self._controller.problems.get(table.table_id)
             if table.strong:
                 more = strong_tables.shown(context, agreement)
                 problem = strong_tables.problem_of(context, agreement) or problem
-        elif table.parted in PARTINGS:
-            cure = "The table keeps its data. To be a replica again, it has to be deleted first"
-            problem = Problem(table.parted, f"{PARTINGS[table.parted]}. {cure}")
         else:
             problem = context.failures.get(table.table_id)
+        problem = problem or advice.of_table(table, context.region)
         problem = problem or self._strong.trouble(name, context.region)
         others = dict.fromkeys(each.region for each in agreement.others()) if agreement else {}
         regions = [
@@ -269,7 +306,21 @@ def _is_strong(spec: Members, regions: Collection[str], own: str) -> bool:
     return is_strong
 
 
+def _needs_acceptance(
+    agreement: Agreement, given_up: Collection[str], accepted: Collection[str]
+) -> bool:
+    """A strong table that is being filled has no items to lose."""
+    is_loss = not agreement.is_strong and incomplete.loses_items(agreement, given_up)
+    return is_loss and not incomplete.loses_items(agreement, accepted)
+
+
 def _check_giving_up(table: Table, agreement: Agreement, body: Members) -> None:
+    given_up = [body["RegionName"]]
+    if _needs_acceptance(agreement, given_up, given_up if body.get("AcceptLoss") else ()):
+        refusal = advice.loss(table.name, agreement.me.region, "add --accept-loss.")
+        raise ValidationException(refusal.message)
+    if not table.strong:
+        return
     if "TableName" not in body:
         raise ValidationException(
             f"Table {table.name} is strongly consistent. Giving up a Region leaves a plain table "

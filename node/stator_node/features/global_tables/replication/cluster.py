@@ -58,6 +58,9 @@ class ClusterReplication:
     def copying_nodes(self) -> int:
         return max(1, len(self._view.nodes)) if self._view.all_know(COPIES) else 0
 
+    async def is_empty(self, table: Table) -> bool:
+        return await self.region_logs.is_empty(table)
+
     async def progress(self) -> list[Progress]:
         return [Progress(*each) for each in await self._of_all(OperationCode.REPLICATION_PROGRESS)]
 

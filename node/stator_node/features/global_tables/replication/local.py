@@ -11,6 +11,7 @@ from stator_core.engine.scheduling import Clients
 from stator_core.errors import ServiceUnavailable
 from stator_core.features.global_tables import batches
 from stator_core.features.global_tables.batches import Head, Write
+from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.table import Table
 from stator_node.engine.commit.item_executor import ItemExecutor
 from stator_node.engine.commit.raft_commit import NotLeading
@@ -27,6 +28,7 @@ from stator_node.features.global_tables.replication.progress import Carrier, Con
 from stator_node.features.global_tables.replication.receiver import BatchReceiver
 from stator_node.features.global_tables.replication.region_log_client import RegionLogClient
 from stator_node.features.global_tables.replication.replicator import Replicator
+from stator_node.features.global_tables.strong.hosted_members import holds_nothing
 from stator_node.features.global_tables.strong.items import StrongItems
 from stator_node.interfaces import Clock
 from stator_node.pending import wait
@@ -82,6 +84,9 @@ class LocalReplication:
 
     def copying_nodes(self) -> int:
         return 1
+
+    async def is_empty(self, table: Table) -> bool:
+        return holds_nothing(self._executor.store, table.identifier, 0, HASH_SPACE)
 
     async def progress(self) -> list[Progress]:
         return self._replicator.progress()

@@ -68,6 +68,9 @@ class ReplicationInterface(Protocol):
     def copying_nodes(self) -> int:
         """How many storage nodes there are, if all can take part in a copy. Else 0."""
 
+    async def is_empty(self, table: Table) -> bool:
+        """Read whether a plain table is empty. Raises DynamoDBError, StorageFailed."""
+
     async def progress(self) -> list[Progress]:
         """Of all leaders that answer within a second."""
 

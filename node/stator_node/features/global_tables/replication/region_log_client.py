@@ -19,6 +19,7 @@ from stator_core.model.keys.key_format import HASH_SPACE
 from stator_core.model.tables.table import Table
 
 QUESTION = Struct(">B8sQ")
+NO_GROUP = bytes(8)  # for EMPTY_UNTIL of a plain table
 
 
 class Question(IntEnum):
@@ -74,7 +75,7 @@ class RegionLogClient:
         return sealed_by
 
     async def is_empty(self, table: Table) -> bool:
-        """True: every partition knows the group, and has no item, lock or tombstone."""
+        """True: every partition knows the group, if any, and has no item, lock or tombstone."""
         last: int | None = -1
         while last is not None and last + 1 < HASH_SPACE:
             last = await self._put(table, Question.EMPTY_UNTIL, place=last + 1)
@@ -88,6 +89,6 @@ class RegionLogClient:
         place: int = 0,
         once: bool = False,
     ) -> Any:
-        assert table.strong is not None
-        head = QUESTION.pack(question, bytes.fromhex(table.strong.group), place)
+        group = bytes.fromhex(table.strong.group) if table.strong else NO_GROUP
+        head = QUESTION.pack(question, group, place)
         return orjson.loads(await self.send(table, place, head + body, once))

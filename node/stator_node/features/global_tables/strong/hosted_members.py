@@ -19,9 +19,13 @@ from stator_node.engine.commit.raft_commit import NotLeading
 from stator_node.engine.feeds.sources import Source
 from stator_node.features.global_tables.replication.progress import Carrier
 from stator_node.features.global_tables.replication.receiver import Deliver
-from stator_node.features.global_tables.replication.region_log_client import QUESTION, Question
+from stator_node.features.global_tables.replication.region_log_client import (
+    NO_GROUP,
+    QUESTION,
+    Question,
+)
 from stator_node.features.global_tables.strong.hosted_member import HostedMember, hosts_member
-from stator_node.interfaces import Clock, StorageDamaged, StorageFailed
+from stator_node.interfaces import Clock, ItemStore, StorageDamaged, StorageFailed
 from stator_node.pending import Tasks, wait
 
 logger = logging.getLogger(__name__)
@@ -45,10 +49,14 @@ class HostedMembers:
         """What `replication/region_log_client.py` asks. Raises DynamoDBError, NotLeading."""
         (question, group, place), rest = QUESTION.unpack_from(body), body[QUESTION.size :]
         table, (start, end) = source.table(), source.held()
+        if question == Question.EMPTY_UNTIL and group == NO_GROUP:
+            return orjson.dumps(_empty_until(source, place))
         if table.strong is None or table.strong.group != group.hex() or not start <= place < end:
             raise NotLeading
         if question == Question.EMPTY_UNTIL:
-            return orjson.dumps(await _empty_until(source, place))
+            commit = source.commit  # Wait until the writes in flight are stored.
+            await wait(commit.answer_after(commit.stage_together(()), b""))
+            return orjson.dumps(_empty_until(source, place))
         self.wake(source)
         member = self._running.get(source.partition_id)
         if member is None or member.strong != table.strong:
@@ -89,14 +97,21 @@ class HostedMembers:
             del self._running[member.source.partition_id]
 
 
-async def _empty_until(source: Source, place: int) -> int | None:
-    """The partition's last hash, unless it holds something once the writes in flight are stored."""
-    commit = source.commit
-    await wait(commit.answer_after(commit.stage_together(()), b""))
+def _empty_until(source: Source, place: int) -> int | None:
+    """The partition's last hash, unless it holds something."""
     start, end = source.held()
     if not start <= place < end:
         raise NotLeading
-    low, high = (place_key(source.table().identifier, each) for each in (start, end))
-    walks = [commit.store.cursor("transactions", it + low, it + high) for it in (LOCK, TOMBSTONE)]
-    walks.append(commit.store.cursor("items", low, high))
-    return None if any(each.take(1) for each in walks) else end - 1
+    return (
+        end - 1
+        if holds_nothing(source.commit.store, source.table().identifier, start, end)
+        else None
+    )
+
+
+def holds_nothing(store: ItemStore, identifier: int, start: int, end: int) -> bool:
+    """Return whether these hashes of a table have no item, lock or tombstone."""
+    low, high = (place_key(identifier, each) for each in (start, end))
+    walks = [store.cursor("transactions", it + low, it + high) for it in (LOCK, TOMBSTONE)]
+    walks.append(store.cursor("items", low, high))
+    return not any(each.take(1) for each in walks)

@@ -54,3 +54,16 @@ def test_giving_up_a_region_counts_as_deleting_the_replicas_that_go(action, repl
     assert [each for each in found if "Delete" in each] == [
         f"[DeleteTableReplica {region}:Music]" for region in deleted
     ]
+
+
+def test_a_merge_is_judged_like_joining_and_a_dismissal_on_every_replica():
+    action, tables = "StatorUpdateReplication", [f"{it}:Music" for it in (EAST, WEST)]
+    on_peers = {f"[{action} {table}]" for table in tables}
+    joined = "Music", "sa-east-1:Music", *tables
+
+    assert set(needs(action, ON | {"Action": "DISMISS_LOSS"})) > on_peers
+    assert set(needs(action, ON | {"Action": "MERGE", "RegionName": "sa-east-1"})) > {
+        f"{action} sa-east-1:Music",
+        *on_peers,
+        *(f"[{each} {table}]" for each in ON_ITEMS for table in joined),
+    }

@@ -123,6 +123,10 @@ def test_nobody_joins_a_table_whose_policy_denies_her(regions, action):
 
     assert is_denied(here.ann[HERE]("CreateGlobalTable", **group))
     assert is_denied(here.ann[THERE]("CreateGlobalTable", **group))
+    if "GlobalTable" not in action:
+        merge = {"TableName": name, "Action": "MERGE", "AcceptLoss": True}
+        assert is_denied(here.ann[HERE]("StatorUpdateReplication", **merge, **FAR))
+        assert is_denied(here.ann[THERE]("StatorUpdateReplication", **merge, RegionName=HERE))
     there.admin[THERE].surely("DeleteResourcePolicy", ResourceArn=arn_of(THERE, name))
     here.ann[HERE].surely("CreateGlobalTable", **group)
 

@@ -16,13 +16,13 @@ def updating(region, kind, name):
 async def test_tables_are_joined_made_changed_and_let_go(west, east, south):
     await linked(west)
     await east.create()
-    await east.put("b")
     everybody = group("west", "east", "south")
 
     made = (await west.call("CreateGlobalTable", **everybody))["GlobalTableDescription"]
 
     assert made == made | everybody | {"GlobalTableStatus": "CREATING"}
     await together(west, east, south)
+    await east.put("b")
     shown = (await south.call("DescribeGlobalTable"))["GlobalTableDescription"]
     assert shown == made | {"GlobalTableStatus": "ACTIVE"}
     listed = await east.call("ListGlobalTables", RegionName="west")

@@ -2,23 +2,9 @@
 
 import asyncio
 
-from support.global_tables.virtual_regions import in_regions, together, until
+from support.global_tables.virtual_regions import in_regions, together, until, want, wanting
 from support.storage.slow_disk import SlowDisk
 from support.table_bodies import attributes
-
-
-def want(region, *wanted, paused=None, **members):
-    regions = [{"Name": it.name, "Endpoint": "e:1", "Paused": it is paused} for it in wanted]
-    return region.tables.want({"TableName": "Music", "Regions": regions, **members})
-
-
-async def wanting(*regions):
-    for each in regions:
-        if each.table is None:
-            await each.create()
-    for each in regions:
-        want(each, *regions)
-    await asyncio.sleep(3)
 
 
 @in_regions
@@ -27,7 +13,7 @@ async def test_three_tables_are_merged_and_one_that_left_must_begin_anew(west, e
         await each.create()
         await each.put(each.name[0])
     assert not west.tables.has_object("Music")
-    await wanting(west, east, south)
+    await wanting(west, east, south, MergeTableIds=[west.table.table_id, south.table.table_id])
     await together(west, east, south)
     assert west.tables.has_object("Music")
     assert {await each.held() for each in (west, east, south)} == {"esw"}

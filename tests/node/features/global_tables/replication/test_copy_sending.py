@@ -312,11 +312,15 @@ async def test_a_replica_that_is_given_up_meanwhile_is_a_plain_table(wire, asked
     await large(west)
     await half_copied(wire, west, east)
 
-    await west.world[asked].steer("GIVE_UP", lost)
+    assert "--accept-loss" in await refusal(east.steer("GIVE_UP", "west"))
+    members = {"Action": "GIVE_UP", "RegionName": lost, "AcceptLoss": asked == "east"}
+    await west.world[asked].call("StatorUpdateReplication", **members)
 
     await together(west)
     await together(east)
     assert (east.table.replication, east.table.fill, len(await east.held())) == (None, None, 6)
+    assert await east.problems() == {"east": "Incomplete"}
+    assert await west.problems() == ({"west": "OnlyFullCopy"} if asked == "east" else {})
 
 
 @pytest.mark.long

@@ -1,0 +1,106 @@
+"""Remembers that a table may lack items, because its source was lost before it was filled.
+
+    incomplete     a fact of the agreement: the Region whose items all replicas may lack
+    unfilled:KEY   this member began to leave before it was filled, so it cannot fill another
+
+An agreement ends with its last peer, so each replica also keeps a *mark* in `Table.history`, where
+every release preserves the entries that it does not know. The mark INCOMPLETE stays until a person
+dismisses it, or the missing items are merged in. A source that learns that it was given up during
+the fill gets the mark ONLY_FULL_COPY, so that nobody is advised to delete it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from typing import Final, NamedTuple
+
+from stator_core.model.replicas.agreement import Agreement, Member, State
+from stator_core.model.tables.table import Table
+
+INCOMPLETE: Final = "Incomplete"
+ONLY_FULL_COPY: Final = "OnlyFullCopy"
+_FACT: Final = "incomplete"
+
+
+class Mark(NamedTuple):
+    """`regions` names the other side: who had the missing items, or who lacks these."""
+
+    regions: str
+    since: float
+
+
+def mark_of(table: Table, kind: str) -> Mark | None:
+    for entry, since in table.history:
+        if entry.startswith(f"{kind} "):
+            return Mark(entry.removeprefix(f"{kind} "), since)
+    return None
+
+
+def marked(table: Table, kind: str, mark: Mark | None) -> Table:
+    """Return the table with this mark, or without one of this kind. An earlier mark is kept."""
+    if (mark_of(table, kind) is None) == (mark is None):
+        return table
+    if mark is not None:
+        return table.changed(history=(*table.history, (f"{kind} {mark.regions}", mark.since)))
+    others = (each for each in table.history if not each[0].startswith(f"{kind} "))
+    return table.changed(history=tuple(others))
+
+
+def full_others(agreement: Agreement) -> list[Member]:
+    """Return the other members that were filled."""
+    return [
+        each
+        for each in agreement.others()
+        if each.state >= State.FILLED and not agreement.get(f"unfilled:{each.key}")
+    ]
+
+
+def loses_items(agreement: Agreement, given_up: Collection[str]) -> bool:
+    """Return whether giving up these Regions would leave no replica that was filled."""
+    full = full_others(agreement) if agreement.me.state is State.FILLING else []
+    return bool(full) and all(each.region in given_up for each in full)
+
+
+def noted(table: Table, agreement: Agreement, was: State, now: float) -> Table:
+    """Record a loss in the agreement, and return the table with the marks that follow from it.
+
+    `was` is this member's stored state. A loss is derived from the states, and not recorded by the
+    request that accepts it, because that request may have gone to a Region of an earlier release.
+    """
+    me = agreement.me
+    if was is State.FILLING and me.state not in (State.FILLED, State.ACTIVE):
+        source = agreement.member(me.source).region
+        if me.state > State.ACTIVE:
+            agreement.put(f"unfilled:{me.key}", True, now)
+        elif full_others(agreement):
+            return table
+        elif not agreement.get(_FACT):
+            agreement.put(_FACT, source, now)
+        return marked(table, INCOMPLETE, Mark(source, now))
+    if me.state not in (State.FILLED, State.ACTIVE):
+        return table
+    mark = mark_of(table, INCOMPLETE)
+    if mark and not me.source and _FACT not in agreement.facts:  # Its new replicas inherit it.
+        agreement.put(_FACT, mark.regions, mark.since)
+    if mark_of(table, ONLY_FULL_COPY) and agreement.partners():
+        if me.source and not mark:  # It has been merged into the replicas that lacked its items.
+            agreement.put(_FACT, None, now)
+        table = marked(table, ONLY_FULL_COPY, None)
+    lost = agreement.get(_FACT)
+    return marked(table, INCOMPLETE, Mark(lost, agreement.version(_FACT) / 1000) if lost else None)
+
+
+def given_up(table: Table, before: Agreement, after: Agreement, now: float) -> Table:
+    """Return the table of a member that learns that it was given up."""
+    unfilled = [each.region for each in before.others() if each.state < State.FILLED]
+    is_loss = not full_others(before) or (after.get(_FACT) and not before.get(_FACT))
+    if before.me.state in (State.FILLED, State.ACTIVE) and unfilled and is_loss:
+        return marked(table, ONLY_FULL_COPY, Mark(" and ".join(unfilled), now))
+    return table
+
+
+def dismissed(table: Table, agreement: Agreement | None, now: float) -> Table:
+    """Forget the loss in the agreement, and return the table without its mark."""
+    if agreement is not None:
+        agreement.put(_FACT, None, now)
+    return marked(table, INCOMPLETE, None)

@@ -1,0 +1,90 @@
+"""What to tell a person who has two copies of a table, or an incomplete one.
+
+A Region seldom knows which copy is the better one. So no message tells anybody to delete a certain
+table, and each says what is known about the copies.
+"""
+
+from __future__ import annotations
+
+from stator_core.features.global_tables.membership.incomplete import (
+    INCOMPLETE,
+    ONLY_FULL_COPY,
+    mark_of,
+)
+from stator_core.features.global_tables.membership.membership import ALONE, GIVEN_UP, TOO_OLD
+from stator_core.features.global_tables.membership.repair_rounds import TOMBSTONE_DAYS
+from stator_core.model.tables.table import Table
+from stator_core.times import time_text
+from stator_node.features.global_tables.membership.context import Problem
+
+HAS_ITEMS = "HasItems"
+PARTINGS = {
+    GIVEN_UP: "This Region was given up",
+    TOO_OLD: f"This Region was put back by more than {TOMBSTONE_DAYS} days",
+}
+_CHOOSE = "Compare the copies, keep the better one, and add the other Region to it with a new table"
+
+
+def has_items(region: str, table_id: str, *, is_known: bool) -> Problem:
+    """Explain why a table that may have items does not join."""
+    subject = f"The table in {region} (TableId {table_id})"
+    if is_known:
+        why = (
+            f"{subject} has items. Restored, imported or copied items count as new writes, so they "
+            f"would undo updates and deletions in other Regions. {_CHOOSE}"
+        )
+    else:
+        why = f"{subject} may have items, which its release does not report. Upgrade that Region"
+    return Problem(HAS_ITEMS, f"{why}. To join with the items, use `stator regions merge {region}`")
+
+
+def diverged(region: str, parted: str, mark: str) -> Problem:
+    """Explain why a former replica does not join."""
+    said = f"The table in {region} was a replica before"
+    if mark == ONLY_FULL_COPY:
+        return Problem("Diverged", f"{said}, and may be the only full copy. {_keep(region)}")
+    known = ""
+    if mark == INCOMPLETE:
+        known = "It is incomplete. "
+    elif parted == ALONE:
+        known = "It is the one that remained, so it probably has the latest writes. "
+    return Problem("Diverged", f"{said}, and would bring deleted items back. {known}{_CHOOSE}")
+
+
+def loss(name: str, region: str, how_to_accept: str) -> Problem:
+    """Explain why the last full replica is not given up."""
+    return Problem(
+        "LossNotAccepted",
+        f"Table {name} in {region} is still being filled, and no full replica would remain. The "
+        "items that have not arrived would be lost. Wait for the source if it may return. To go on "
+        f"with an incomplete table, {how_to_accept}",
+    )
+
+
+def of_table(table: Table, region: str) -> Problem | None:
+    """Return what the loss of a Region has left wrong with the table in this Region."""
+    parted = table.parted if table.replication is None and table.parted in PARTINGS else None
+    if parted and (mark := mark_of(table, ONLY_FULL_COPY)):
+        return Problem(
+            ONLY_FULL_COPY,
+            f"This Region was given up while it filled {mark.regions}, so this table may be the "
+            f"only full copy. {_keep(region)}",
+        )
+    if mark := mark_of(table, INCOMPLETE):
+        return Problem(
+            INCOMPLETE,
+            f"The table may lack items: it was separated from {mark.regions} at "
+            f"{time_text(mark.since)}, before all had arrived. Keep the table there and its "
+            "backups, which have them. When the items are recovered or not needed, run "
+            f"`stator regions dismiss-loss --table {table.name}`",
+        )
+    if parted:
+        return Problem(parted, f"{PARTINGS[parted]}. The table keeps its data. {_CHOOSE}")
+    return None
+
+
+def _keep(region: str) -> str:
+    return (
+        f"Keep it. To join again with its items, run `stator regions merge {region}` in the Region "
+        "that lacks them"
+    )

@@ -1,0 +1,158 @@
+"""A source is lost during a fill: the loss is accepted and reported, and the full copy is kept."""
+
+import asyncio
+
+import pytest
+
+from support.global_tables.virtual_regions import (
+    in_regions,
+    linked,
+    merge,
+    refusal,
+    strongly_linked,
+    together,
+    until,
+    want,
+    wanting,
+)
+
+
+async def lose_during_fill(source, *replicas):
+    """The replicas lack the source's item `a`."""
+    await linked(source)
+    for each in replicas:
+        each.takes_items = False
+    group = [{"RegionName": each.name} for each in (source, *replicas)]
+    await source.call("CreateGlobalTable", ReplicationGroup=group)
+    await asyncio.sleep(1)
+    for each in replicas:
+        source.cut.add(each.name)
+        each.takes_items = True
+
+
+def give_up(asked, lost):
+    members = {"Action": "GIVE_UP", "RegionName": lost.name, "AcceptLoss": True}
+    return asked.call("StatorUpdateReplication", **members)
+
+
+async def status_text(region):
+    return str(await region.call("StatorDescribeReplication", TableName=None))
+
+
+@pytest.mark.parametrize("count", [1, 2])
+@in_regions
+async def test_the_loss_is_accepted_and_named_until_the_source_is_merged(count, west, east, south):
+    replicas = (east, south)[:count]
+    await lose_during_fill(west, *replicas)
+    assert "--accept-loss" in await refusal(east.steer("GIVE_UP", "west"))
+    assert east.table.shown_status == "CREATING"
+
+    await give_up(east, west)
+    await together(*replicas)
+    await east.put("b")
+    await east.crash()
+    for each in replicas:
+        assert "Incomplete" in await status_text(each)
+
+    west.cut = set()
+    await together(west)
+    await wanting(west, *replicas)
+    assert (await west.problems())["west"] == "OnlyFullCopy"
+    for each in (west, *replicas):
+        text = await status_text(each)
+        assert ("only full copy" in text, "delet" in text) == (True, False)
+
+    await merge(east, west)
+    await together(west, *replicas)
+    for each in (west, *replicas):
+        assert (await each.held(), await each.problems(), each.table.history) == ("ab", {}, ())
+
+
+@in_regions
+async def test_an_object_must_accept_the_loss_too(west, east):
+    await lose_during_fill(west, east)
+    assert want(east, east, GivenUp=["west"], AcceptLossOf=["south"])["State"] == "JOINING"
+    assert (await east.problems())["east"] == "LossNotAccepted"
+
+    table = want(east, east, GivenUp=["west"], AcceptLossOf=["west"])
+    assert (table["State"], table["Trouble"]["Reason"]) == ("PLAIN", "Incomplete")
+    assert want(west, east, GivenUp=["west"])["Trouble"]["Reason"] == "OnlyFullCopy"
+    await east.steer("DISMISS_LOSS")
+    assert await east.problems() == {}
+
+
+@in_regions
+async def test_a_new_replica_inherits_the_loss_until_it_is_dismissed(west, east, south):
+    await lose_during_fill(west, east)
+    await give_up(east, west)
+    await east.change("Create", "south")
+    await together(east, south)
+    assert await south.problems() == {"south": "Incomplete"}
+
+    await south.steer("DISMISS_LOSS")
+    await asyncio.sleep(2)
+    assert await east.problems() == await south.problems() == {}
+    assert "not marked" in await refusal(east.steer("DISMISS_LOSS"))
+
+
+@in_regions
+async def test_nothing_is_lost_while_a_full_replica_remains(west, east, south):
+    await linked(west, south)
+    east.takes_items = False
+    await west.change("Create", "east")
+    await asyncio.sleep(1)
+    west.cut = {"east", "south"}
+
+    await east.steer("GIVE_UP", "west")
+    assert "--accept-loss" in await refusal(east.steer("GIVE_UP", "south"))
+    east.takes_items = True
+    await together(east, south)
+    assert (await east.held(), await east.problems()) == ("a", {})
+
+
+@in_regions
+async def test_a_round_of_a_replica_that_was_still_empty_fills_nobody(west, east, south):
+    await lose_during_fill(west, east, south)
+    await asyncio.sleep(3)
+    south.takes_items, west.cut = False, {"south"}
+    await until(lambda: east.table.shown_status == "ACTIVE")
+    await east.steer("GIVE_UP", "west")
+    await asyncio.sleep(3)
+    assert south.table.shown_status == "CREATING"
+
+    south.takes_items = True
+    await together(east, south)
+    assert (await south.held(), await south.problems()) == ("a", {})
+
+
+@in_regions
+async def test_a_source_that_leaves_in_order_leaves_a_full_table(west, east):
+    await lose_during_fill(west, east)
+    want(west)
+    west.cut = set()
+    await together(west)
+    await together(east)
+    assert (await east.held(), await east.problems()) == ("a", {})
+
+
+@in_regions
+async def test_a_replica_that_is_given_up_during_its_fill_is_incomplete(west, east):
+    await lose_during_fill(west, east)
+    await west.steer("GIVE_UP", "east")
+    west.cut = set()
+    await together(east)
+    assert (await west.problems(), await east.problems()) == ({}, {"east": "Incomplete"})
+
+    await merge(west, east)
+    await together(west, east)
+    assert (await east.held(), await east.problems()) == ("a", {})
+
+
+@in_regions
+async def test_a_strong_table_that_goes_on_alone_is_incomplete(west, east, south):
+    await strongly_linked(west, east, south)
+    west.cut = {"east", "south"}
+    for each in (east, south):
+        await give_up(west, each)
+    await together(west)
+    assert await west.problems() == {"west": "Incomplete"}

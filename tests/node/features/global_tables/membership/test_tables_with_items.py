@@ -1,0 +1,137 @@
+"""A table with items joins a global table only if a person asks to merge it."""
+
+import asyncio
+
+import pytest
+
+from stator_core.errors import ServiceUnavailable
+from support.global_tables.virtual_regions import (
+    in_regions,
+    linked,
+    merge,
+    refusal,
+    together,
+    until,
+    want,
+    wanting,
+)
+from support.storage.slow_disk import SlowDisk
+
+
+def join(asked, *others):
+    group = [{"RegionName": each.name} for each in (asked, *others)]
+    return asked.call("CreateGlobalTable", ReplicationGroup=group)
+
+
+async def lose_and_restore(lost, survivor):
+    """The restored table has the item `a`, which the survivor has replaced by `b` since."""
+    await lost.crash(put_back=SlowDisk())
+    await survivor.steer("GIVE_UP", lost.name)
+    await survivor.delete("a")
+    await survivor.put("b")
+    await linked(lost)
+
+
+def reporting(region, **changes):
+    """Change what this Region reports about its table. None leaves a member out."""
+
+    async def answer(*message):
+        answered = await region.tables.receive(*message)
+        if look := answered["looks"].get("Music"):
+            answered["looks"]["Music"] = {
+                k: v for k, v in (look | changes).items() if v is not None
+            }
+        return answered
+
+    region.answers = answer
+
+
+@in_regions
+async def test_a_restored_table_is_refused_on_every_way_in(west, east):
+    await linked(west, east)
+    await lose_and_restore(east, west)
+
+    assert "has items" in await refusal(join(west, east))
+    assert "probably has the latest writes" in await refusal(join(east, west))
+    assert "already existed" in await refusal(west.change("Create", "east"))
+    assert "--accept-loss" in await refusal(west.steer("MERGE", "east"))
+    await wanting(west, east, MergeTableIds=["the TableId of an earlier merge"])
+    assert await west.problems() | await east.problems() == {"east": "HasItems", "west": "HasItems"}
+
+    await east.call("DeleteTable")
+    await until(lambda: east.table is None)
+    await wanting(west, east)
+    await together(west, east)
+    assert await west.held() == await east.held() == "b"
+
+
+@in_regions
+async def test_a_third_region_joins_with_its_items_only_by_a_merge(west, east, south):
+    await linked(west)
+    await join(west, east, south)
+    await together(west, east, south)
+    await lose_and_restore(east, west)
+    await together(west, south)
+
+    adding = [{"Create": {"RegionName": "east"}}]
+    assert "has items" in await refusal(south.call("UpdateGlobalTable", ReplicaUpdates=adding))
+    await wanting(west, east, south)
+    assert (await south.problems(), await south.held()) == ({"east": "HasItems"}, "b")
+
+    await merge(south, east)
+    await together(west, east, south)
+    assert [await each.held() for each in (west, east, south)] == ["ab"] * 3
+    assert "already has a replica" in await refusal(merge(south, east))
+
+
+@in_regions
+async def test_a_restored_table_does_not_fill_a_third_region(west, east, south):
+    await linked(west, east)
+    await lose_and_restore(east, west)
+    await south.create()
+    west.cut = {"south"}
+    await wanting(west, east, south)
+    assert await south.held() == ""
+
+    west.cut = set()
+    await together(west, south)
+
+
+@pytest.mark.parametrize("name", ["east", "west"])
+@in_regions
+async def test_the_only_table_with_items_fills_the_others(name, west, east, south):
+    await linked(west.world[name])
+    await wanting(west, east, south)
+    await together(west, east, south)
+    assert [await each.held() for each in (west, east, south)] == ["a"] * 3
+
+
+@in_regions
+async def test_the_invited_region_checks_for_itself(west, east):
+    await west.create()
+    await linked(east)
+    reporting(east, has_items=False)
+    await join(west, east)
+    await asyncio.sleep(2)
+    assert (await west.problems(), await west.held()) == ({"east": "HasItems"}, "")
+
+    await merge(west, east)
+    await together(west, east)
+    assert await west.held() == "a"
+
+
+@in_regions
+async def test_a_table_is_not_taken_for_empty_while_that_is_unknown(west, east):
+    async def unavailable(_):
+        raise ServiceUnavailable("no leader")
+
+    await linked(west)
+    assert "has no table" in await refusal(merge(west, east))
+    await east.create()
+    reporting(east, has_items=None, mark=None)
+    assert "Upgrade that Region" in await refusal(join(west, east))
+    east.answers = None
+    for east.plane.is_empty in (unavailable, lambda _: asyncio.sleep(60)):
+        assert "do not answer" in await refusal(join(west, east))
+    await wanting(west, east)
+    assert want(west, west, east)["State"] == "PLAIN"
