@@ -1,9 +1,12 @@
-# The project's one image: `stator node`, `stator local` and every other command of `stator`, and
+# The pool's image: `stator node`, `stator local` and every other command of `stator`, and
 # `stator-operator` (`--entrypoint`, or a container's `command`).
 #
 # BASE is any image with Python 3.11 or later as `python3`; BUILD_BASE is the same with pip, and
 # nothing of it but what it installs comes into the image. The process needs no user of its own, no
 # home, no writable root and no capability: give it a volume for --folder, and any user and group.
+#
+# `--target dynamodb-local` builds another image, which replaces amazon/dynamodb-local in Compose
+# files and Testcontainers (docs/develop/dynamodb-local.md). Its BASE must be Debian or Ubuntu.
 
 ARG BASE=python:3.13-slim
 ARG BUILD_BASE=${BASE}
@@ -40,6 +43,29 @@ RUN python3 -m pip --python /opt/stator/bin/python3 install --no-cache-dir --no-
 # Beside the bytecode, the compiled methods of dataclasses: a container cannot write them later.
 RUN PYTHONPATH=$(echo /project/opt/stator/lib/python3*/site-packages) /opt/stator/bin/python3 -c 'import pkgutil, stator_core; from stator_node import dataclass_code; dataclass_code.keep(); [__import__(each.name) for each in pkgutil.walk_packages(stator_core.__path__, "stator_core.")]; import stator_node.cli.commands, stator_node.processes.local, stator_node.processes.local_zones, stator_node.processes.storage; dataclass_code.save()'
 
+# This stage has what people's setups expect inside amazon/dynamodb-local: `java`, `curl`, a
+# /bin/sh that understands `==`, and the user dynamodblocal (1000), who owns their mounted folders.
+FROM ${BASE} AS dynamodb-local
+RUN apt-get update \
+    && apt-get install --yes --no-install-recommends curl \
+    && rm -rf /var/lib/apt/lists/* \
+    && ln -sf bash /bin/sh \
+    && ln -s /opt/stator/bin/stator /usr/bin/java \
+    && groupadd --non-unique --gid 1000 dynamodblocal \
+    && useradd --non-unique --uid 1000 --gid 1000 --no-create-home dynamodblocal \
+    && install -d -o 1000 -g 1000 -m 1777 /data /home/dynamodblocal /home/dynamodblocal/data
+COPY --from=dependencies /opt/stator /opt/stator
+COPY --from=build /project/opt/stator /opt/stator
+ENV PATH=/opt/stator/bin:$PATH PYTHONDONTWRITEBYTECODE=1 PYTHONUNBUFFERED=1
+ENV STATOR_JAR_HOST=0.0.0.0 STATOR_JAR_HOME=/home/dynamodblocal
+WORKDIR /home/dynamodblocal
+# Some tools wait until every exposed port is open, so gRPC's is not named.
+EXPOSE 8000
+USER 1000:1000
+ENTRYPOINT ["java"]
+CMD ["-jar", "DynamoDBLocal.jar", "-inMemory"]
+
+# The pool's image must stay the last stage, because a build without --target makes that one.
 FROM ${BASE}
 COPY --from=dependencies /opt/stator /opt/stator
 COPY --from=build /project/opt/stator /opt/stator

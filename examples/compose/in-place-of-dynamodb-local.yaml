@@ -1,13 +1,13 @@
-# The service of AWS's guide to DynamoDB Local, with another image:
+# The service of AWS's guide to DynamoDB Local, with another image and the usual healthcheck:
 #
-#   docker build -t stator .
+#   docker build --target dynamodb-local -t stator-local .
 #   docker compose -f examples/compose/in-place-of-dynamodb-local.yaml up
 #
-# On Linux, add `user:` with the owner of ./docker/dynamodb. Without it the server cannot write
-# there, keeps the data in the container, and says so.
+# On Linux, ./docker/dynamodb must belong to user 1000, or `user:` must name its owner. Otherwise the
+# server cannot write there, keeps the data in the container, and says so.
 services:
   dynamodb-local:
-    image: stator # was amazon/dynamodb-local
+    image: stator-local # was amazon/dynamodb-local
     container_name: dynamodb-local
     command: -jar DynamoDBLocal.jar -sharedDb -dbPath ./data
     working_dir: /home/dynamodblocal
@@ -15,3 +15,7 @@ services:
       - ./docker/dynamodb:/home/dynamodblocal/data
     ports:
       - 8000:8000
+    healthcheck:
+      test: '[ "$$(curl -sI -o /dev/null -w %{http_code} localhost:8000)" == 400 ]'
+      interval: 2s
+      start_period: 60s

@@ -18,14 +18,18 @@ from testbed.images import ROOT
 
 
 @pytest.fixture(scope="session")
-def engine() -> Iterator[Engine]:
+def engine(request: pytest.FixtureRequest) -> Iterator[Engine]:
     if given := machines_engine():
         yield given
         return
     check_machine()
     supplies = stand_in_images.fetch()
-    with own_engine(supplies.wheels) as own:
+    runs_kind = any(each.path.name == "test_make_kind.py" for each in request.session.items)
+    for_nodes = stand_in_images.fetch_for_nodes() if runs_kind else None
+    with own_engine(supplies.wheels, supplies.debs) as own:
         stand_in_images.build(own, supplies)
+        if for_nodes is not None:
+            stand_in_images.build_for_nodes(own, for_nodes)
         yield own
 
 

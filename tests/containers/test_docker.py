@@ -3,12 +3,20 @@
 from __future__ import annotations
 
 import contextlib
+import json
 import os
 import time
 import urllib.request
 
 import pytest
 from botocore.exceptions import BotoCoreError
+from testcontainers.core.config import ConnectionMode, testcontainers_config
+from testcontainers.core.container import DockerContainer
+from testcontainers.core.wait_strategies import (
+    HttpWaitStrategy,
+    LogMessageWaitStrategy,
+    PortWaitStrategy,
+)
 
 from support.blackbox import boto3_client, wait_for, wait_until_active
 
@@ -33,6 +41,13 @@ def image(engine, clone):
     engine("docker", "build", "-t", IMAGE, ".", at=clone)
     yield IMAGE
     engine("docker", "rmi", IMAGE)
+
+
+@pytest.fixture(scope="module")
+def local_image(engine, clone):
+    engine("docker", "build", "--target=dynamodb-local", "-t", f"{IMAGE}-local", ".", at=clone)
+    yield f"{IMAGE}-local"
+    engine("docker", "rmi", f"{IMAGE}-local")
 
 
 @pytest.fixture
@@ -120,11 +135,11 @@ def test_the_projects_compose_file_serves_its_application_and_keeps_the_data(eng
         assert is_there(client)
 
 
-@pytest.fixture
-def file_of_aws(clone, image, tmp_path):
+@pytest.fixture(params=["image", "local_image"])
+def file_of_aws(clone, request, tmp_path):
     """The container has another name too, since the machine may have one of that name."""
     text = (clone / "examples" / "compose" / "in-place-of-dynamodb-local.yaml").read_text()
-    text = text.replace("image: stator", f"image: {image}")
+    text = text.replace("image: stator-local", f"image: {request.getfixturevalue(request.param)}")
     file = tmp_path / "compose.yaml"
     file.write_text(text.replace("container_name: dynamodb-local", f"container_name: {NAME}"))
     return file
@@ -154,3 +169,60 @@ def test_with_the_folders_owner_as_user_the_data_outlives_the_container(
         compose("up", "--detach")
 
         assert is_there(client)
+
+
+def test_a_build_without_a_target_has_nothing_of_the_other_image(engine, image):
+    config = json.loads(engine("docker", "inspect", "--format={{json .Config}}", image))
+    looking = "command -v curl; command -v java; readlink /bin/sh"
+
+    assert (config["User"], config["Entrypoint"]) == ("65532:65532", ["stator"])
+    assert config["Cmd"] == ["-inMemory", "--grpc-port=8001"]
+    assert engine("docker", "run", "--rm", "--entrypoint=sh", image, "-c", looking) == "dash\n"
+
+
+@pytest.mark.parametrize("file_of_aws", ["local_image"], indirect=True)
+@pytest.mark.parametrize("line", ["entrypoint: java", "user: dynamodblocal"])
+def test_the_usual_healthcheck_passes_and_a_folder_of_user_1000_keeps_the_data(
+    engine, local_image, file_of_aws, client, line
+):
+    (folder := file_of_aws.parent / "docker" / "dynamodb").mkdir(parents=True)
+    file_of_aws.write_text(f"{file_of_aws.read_text()}    {line}\n")
+    as_root = "docker", "run", "--rm", "--user=0", f"--volume={folder}:/mounted"
+    chown = lambda user: engine(*as_root, "--entrypoint=chown", local_image, "-R", user, "/mounted")
+    chown("1000")
+    try:
+        with composed(engine, file_of_aws) as compose:
+            compose("up", "--wait")
+            write(client)
+            compose("down")
+            compose("up", "--wait")
+
+            assert is_there(client)
+    finally:
+        chown(str(os.getuid()))
+
+
+@pytest.mark.parametrize("module", [".NET", "Rust", "Go"])
+def test_testcontainers_starts_it_with_the_settings_of_each_dynamodb_module(
+    engine, local_image, monkeypatch, module
+):
+    if engine.is_own:
+        monkeypatch.setenv("DOCKER_HOST", engine.environment["DOCKER_HOST"])
+        monkeypatch.setattr(testcontainers_config, "tc_host_override", "127.0.0.1")
+        published = ConnectionMode.docker_host
+        monkeypatch.setattr(testcontainers_config, "connection_mode_override", published)
+    monkeypatch.setattr(testcontainers_config, "ryuk_disabled", True)  # It needs a registry.
+    container = DockerContainer(local_image).with_exposed_ports(8000)
+    if module == ".NET":
+        container.waiting_for(HttpWaitStrategy(8000).for_status_code_matching(lambda it: it == 400))
+    elif module == "Rust":
+        banner = "Initializing DynamoDB Local with the following configuration"
+        container.waiting_for(LogMessageWaitStrategy(banner))
+    else:
+        container.with_kwargs(entrypoint=["java", "-Djava.library.path=./DynamoDBLocal_lib"])
+        container.with_command("-jar DynamoDBLocal.jar").waiting_for(PortWaitStrategy(8000))
+
+    with container:
+        url = f"http://{container.get_container_host_ip()}:{container.get_exposed_port(8000)}"
+        with contextlib.closing(boto3_client(url)) as client:
+            write(client)

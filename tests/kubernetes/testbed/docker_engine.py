@@ -26,7 +26,7 @@ COMMAND_SECONDS = 1800.0
 PACKAGES = "docker.io docker-cli docker-buildx docker-compose containerd tini etcd-server"
 KEYRING = "/usr/share/keyrings/debian-archive-keyring.gpg"
 SOCKETS = ("/var/run/docker.sock", "~/.docker/run/docker.sock")
-BRIDGE, WHEELS_PORT = "172.17.0.1", 9200
+BRIDGE, WHEELS_PORT, DEBS_PORT = "172.17.0.1", 9200, 9201
 CGROUPS, CGROUP = Path("/sys/fs/cgroup"), "stator-containers"
 # containerd makes a folder in /opt.
 START = """
@@ -82,10 +82,10 @@ def debian_programs() -> Path:
 
 
 @contextlib.contextmanager
-def own_engine(wheels: Path) -> Iterator[Engine]:
+def own_engine(wheels: Path, debs: Path) -> Iterator[Engine]:
     """Meanwhile the calling thread is in the engine's network, where the ports are published.
 
-    Builds find `wheels` at BRIDGE and WHEELS_PORT. Raises Missing.
+    Builds find `wheels` at BRIDGE and WHEELS_PORT, and `debs` at DEBS_PORT. Raises Missing.
     """
     programs = debian_programs()
     with contextlib.ExitStack() as stack:
@@ -98,8 +98,8 @@ def own_engine(wheels: Path) -> Iterator[Engine]:
         stack.callback(_remove_cgroups)
         stack.callback(processes.kill_all)
         engine("bash", Path(__file__).with_name("cgroup.sh"), CGROUP)
-        serve = ["python3", "-m", "http.server", f"--directory={wheels}", str(WHEELS_PORT)]
-        processes.start("wheels", serve)
+        for name, served, port in (("wheels", wheels, WHEELS_PORT), ("debs", debs, DEBS_PORT)):
+            processes.start(name, ["python3", "-m", "http.server", "-d", str(served), str(port)])
         apart = ["unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"]
         start = [*apart, "bash", "-c", START, str(folder / "daemon.json")]
         processes.start("dockerd", start, engine.environment)
@@ -161,21 +161,25 @@ def _remove_cgroups() -> None:
 
 
 def _unpack(folder: Path) -> None:
-    """With lists of packages of its own: nothing is installed on the machine."""
     with tempfile.TemporaryDirectory() as made:
         place = Path(made)
-        (place / "lists" / "partial").mkdir(parents=True)
-        (source,) = mirror() or ["http://deb.debian.org/debian"]
-        (place / "sources.list").write_text(f"deb [signed-by={KEYRING}] {source} trixie main\n")
-        options = (
-            f"Dir::Etc::sourcelist={place}/sources.list",
-            "Dir::Etc::sourceparts=-",
-            f"Dir::State::lists={place}/lists",
-            f"Dir::Cache={place}",
-            "APT::Sandbox::User=root",
-        )
-        apt = ("apt-get", "-qq", *(f"--option={each}" for each in options))
-        run_at(place, *apt, "update")
-        run_at(place, *apt, "download", *PACKAGES.split())
+        run_at(place, *separate_apt(place, "trixie"), "download", *PACKAGES.split())
         for archive in place.glob("*.deb"):
             run_at(place, "dpkg-deb", "--extract", archive.name, str(folder))
+
+
+def separate_apt(place: Path, suite: str) -> tuple[str, ...]:
+    """Return an apt-get command whose lists and downloads are in `place`, not the machine's."""
+    (place / "lists" / "partial").mkdir(parents=True)
+    (source,) = mirror() or ["http://deb.debian.org/debian"]
+    (place / "sources.list").write_text(f"deb [signed-by={KEYRING}] {source} {suite} main\n")
+    options = (
+        f"Dir::Etc::sourcelist={place}/sources.list",
+        "Dir::Etc::sourceparts=-",
+        f"Dir::State::lists={place}/lists",
+        f"Dir::Cache={place}",
+        "APT::Sandbox::User=root",
+    )
+    apt = ("apt-get", "-qq", *(f"--option={each}" for each in options))
+    run_at(place, *apt, "update")
+    return apt

@@ -8,7 +8,9 @@ real; the pods' network (kind_node/routes.sh, network_policies.py) and the volum
 from __future__ import annotations
 
 import functools
+import hashlib
 import shutil
+import subprocess
 import sys
 import tempfile
 import tomllib
@@ -18,7 +20,14 @@ from pathlib import Path
 import yaml
 
 from testbed.cache import digest, keep_newest, kept
-from testbed.docker_engine import BRIDGE, WHEELS_PORT, Engine, debian_programs
+from testbed.docker_engine import (
+    BRIDGE,
+    DEBS_PORT,
+    WHEELS_PORT,
+    Engine,
+    debian_programs,
+    separate_apt,
+)
 from testbed.images import ROOT, SUITES, lay_out_debian, python_version
 from testbed.programs import KUBERNETES, program, run_at, unpack_conda
 
@@ -31,6 +40,11 @@ NODE_PACKAGES = (
 )
 PATH = "ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 PIP = f"PIP_NO_INDEX=1 PIP_FIND_LINKS=http://{BRIDGE}:{WHEELS_PORT}/ PIP_TRUSTED_HOST={BRIDGE}"
+WITH_APT = f"""\
+FROM {UNFINISHED}
+RUN mkdir -p /var/lib/apt/lists/partial /var/cache/apt/archives/partial \\
+    && echo 'deb [trusted=yes] http://{BRIDGE}:{DEBS_PORT}/ ./' > /etc/apt/sources.list
+"""
 AWS_CLI = """\
 FROM {python}
 RUN pip install --break-system-packages --no-cache-dir --no-compile awscli
@@ -48,37 +62,80 @@ class Supplies:
     """What must be fetched before the engine's network is entered."""
 
     wheels: Path
+    debs: Path
     python_root: Path
-    node_root: Path
+
+
+@dataclass(frozen=True, slots=True)
+class NodeSupplies:
+    """The same for the image of kind's nodes, which only the tests of `make kind` need."""
+
+    root: Path
     programs: dict[str, Path]
 
 
 def fetch() -> Supplies:
+    """Raises Missing."""
+    python = _debian(SUITES[python_version()], PYTHON_PACKAGES)
+    debs = kept("debs", f"curl {python.name}", functools.partial(_fetch_curl, python))
+    return Supplies(_wheels(), debs, python)
+
+
+def fetch_for_nodes() -> NodeSupplies:
     """Raises Missing."""
     parts = ("kube-apiserver", "kube-controller-manager", "kube-scheduler", "kube-proxy", "kubelet")
     programs = {name: program(name) for name in (*parts, "kubectl", "coredns", "weed")}
     for name in ("etcd", "containerd", "containerd-shim-runc-v2", "ctr"):
         programs[name] = debian_programs() / "usr" / "bin" / name
     programs["kubeadm"] = kept("kubeadm", KUBERNETES, _fetch_kubeadm) / "kubeadm"
-    python = _debian(SUITES[python_version()], PYTHON_PACKAGES)
-    return Supplies(_wheels(), python, _debian("bookworm", NODE_PACKAGES), programs)
+    return NodeSupplies(_debian("bookworm", NODE_PACKAGES), programs)
 
 
 def build(engine: Engine, supplies: Supplies) -> None:
-    """Give the engine all images, unless it has them from the same recipe."""
-    recipe = [each.read_text() for each in (Path(__file__), *sorted(FILES.iterdir()))]
+    """Give the engine the images of Python and the AWS CLI, unless it has them from this recipe."""
+    python = f"python:{python_version()}-slim"
+    mark = f"{python}-{digest(f'{Path(__file__).read_text()}{supplies}')}"
+    if engine.attempt("docker", "image", "inspect", mark).returncode == 0:
+        return
+    _remove_images(engine)
+    _import(engine, supplies.python_root, UNFINISHED, f"--change=ENV LANG=C.UTF-8 {PIP}")
+    engine("docker", "build", f"--tag={python}", "-", given=WITH_APT)
+    engine("docker", "build", "--tag=amazon/aws-cli", "-", given=AWS_CLI.format(python=python))
+    engine("docker", "tag", python, mark)
+
+
+def build_for_nodes(engine: Engine, supplies: NodeSupplies) -> None:
+    """Give the engine the image of kind's nodes, unless it has it from this recipe."""
+    recipe = [each.read_text() for each in sorted(FILES.iterdir())]
     mark = f"{NODE}-{digest(f'{recipe}{supplies}{_object_store()}')}"
     if engine.attempt("docker", "image", "inspect", mark).returncode == 0:
         return
-    if older := engine("docker", "images", "--format={{.Repository}}:{{.Tag}}").split():
-        engine.attempt("docker", "rmi", *older)
-    python = f"python:{python_version()}-slim"
-    _import(engine, supplies.python_root, python, f"--change=ENV LANG=C.UTF-8 {PIP}")
-    engine("docker", "build", "--tag=amazon/aws-cli", "-", given=AWS_CLI.format(python=python))
-    _import(engine, supplies.node_root, DEBIAN)
+    _remove_images(engine, "localhost/*")
+    _import(engine, supplies.root, DEBIAN)
     with tempfile.TemporaryDirectory() as made:
         _build_node(engine, supplies.programs, Path(made))
     engine("docker", "tag", NODE, mark)
+
+
+def _remove_images(engine: Engine, *pattern: str) -> None:
+    if older := engine("docker", "images", "--format={{.Repository}}:{{.Tag}}", *pattern).split():
+        engine.attempt("docker", "rmi", *older)
+
+
+def _fetch_curl(root: Path, folder: Path) -> None:
+    """Make a flat apt repository of curl and of the dependencies that `root` lacks."""
+    with tempfile.TemporaryDirectory() as made:
+        apt = separate_apt(Path(made), SUITES[python_version()])
+        places = f"Dir::State::status={root}/var/lib/dpkg/status", f"Dir::Cache::archives={folder}"
+        how = "--download-only", "--no-install-recommends", *(f"--option={it}" for it in places)
+        run_at(folder, *apt, "install", *how, "curl")
+    entries = []
+    for each in sorted(folder.glob("*.deb")):
+        file = each.rename(folder / f"{each.name.partition('_')[0]}.deb")  # Versions may have a %.
+        fields = subprocess.check_output(["dpkg-deb", "--field", file], text=True)
+        size, checksum = file.stat().st_size, hashlib.sha256(file.read_bytes()).hexdigest()
+        entries.append(f"{fields}Filename: {file.name}\nSize: {size}\nSHA256: {checksum}\n")
+    (folder / "Packages").write_text("\n".join(entries))
 
 
 def _debian(suite: str, packages: str) -> Path:

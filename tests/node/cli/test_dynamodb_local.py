@@ -95,10 +95,11 @@ def test_words_that_start_no_server_say_why(line, code, said, capsys):
 
 
 def test_the_image_serves_without_words_and_stator_local_is_as_it_was(home, monkeypatch):
-    (words,) = re.findall(r"^CMD (.*)", DOCKERFILE, re.MULTILINE)
+    with_jar, words = re.findall(r"^CMD (.*)", DOCKERFILE, re.MULTILINE)
+    assert commands.parse(json.loads(with_jar)).has_jar
     settings = commands.parse(json.loads(words))
     assert (settings.host, settings.port, settings.grpc_port) == ("0.0.0.0", 8000, 8001)
-    assert settings.in_memory
+    assert settings.in_memory and not settings.has_jar
     monkeypatch.chdir("/")
     assert "WORKDIR" not in DOCKERFILE.rpartition("\nFROM ")[2].replace("A WORKDIR", "")
     assert parse("-dbPath ./data").folder == home / "data" / "stator-data"
