@@ -165,7 +165,8 @@ def described_settings(table: Table, agreement: Agreement) -> Members:
             **_shown_units("Replica", wanted, ""),
         }
         for name in settings.index_names(wanted):
-            index = {"IndexName": name, **_shown_units("", wanted, name)}
+            status = here.status if (here := table.index(name)) else "CREATING"
+            index = {"IndexName": name, "IndexStatus": status, **_shown_units("", wanted, name)}
             shown.setdefault("ReplicaGlobalSecondaryIndexSettings", []).append(index)
         replicas.append(shown)
     return {NAME: table.name, "ReplicaSettings": replicas}

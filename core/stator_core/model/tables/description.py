@@ -189,8 +189,19 @@ def _add_replicas(shown: dict[str, Any], table: Table, members: dict[str, Any]) 
     units = effective_warm_throughput(table.billing_mode, table.throughput, table.warm_throughput)
     warm = {"WarmThroughput": _warm(*units, "ACTIVE")}
     shown.update(members, Replicas=[each | warm for each in members.get("Replicas", ())])
+    for replica in shown["Replicas"]:
+        if indexes := replica.get("GlobalSecondaryIndexes"):
+            replica["GlobalSecondaryIndexes"] = [_replica_index(table, each) for each in indexes]
     if table.billing_mode == "PROVISIONED":
         shown.pop("BillingModeSummary", None)
+
+
+def _replica_index(table: Table, members: dict[str, Any]) -> dict[str, Any]:
+    """Add the warm throughput to a replica's index, unless this Region lacks that index."""
+    if (index := table.index(members["IndexName"])) is None:
+        return members
+    units = effective_warm_throughput(table.billing_mode, index.throughput, index.warm_throughput)
+    return members | {"WarmThroughput": _warm(*units, "ACTIVE")}
 
 
 def _add_indexes(

@@ -16,7 +16,7 @@ from stator_core.model.keys.key_format import HASH_SPACE, hash_of
 from stator_core.model.tables.table import Table
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import NO_LEADER, PartitionCalls
-from stator_node.engine.cluster_client.view import ClusterView, NodeView
+from stator_node.engine.cluster_client.view import SUPPORTED_LEVEL, ClusterView, NodeView
 from stator_node.engine.object_store.bucket import StoreFailed
 from stator_node.features.backups.archive.partitions import (
     CONFIRM_SECONDS,
@@ -87,7 +87,7 @@ class ClusterPartitions:
         return _together(filter(None, told.values()))
 
     def all_confirm(self) -> bool:
-        return all("format_level" in node.report for node in self._view.fresh())
+        return all(SUPPORTED_LEVEL in node.report for node in self._view.fresh())
 
     async def stored_covers(self, timelines: Sequence[str], above: int) -> CoversByTimeline:
         code, seconds = OperationCode.ARCHIVE_CONFIRM, CONFIRM_SECONDS + ANSWER_SECONDS

@@ -69,8 +69,6 @@ def hold_bases(pool):
 @asynccontextmanager
 async def two_partitions(*, of_older_release=False):
     async with QuietCluster() as cluster:
-        for pod in cluster.pods:
-            pod.node.requests.reported["format_level"] = lambda: 2
         if of_older_release:
             cluster.archive_manager.shared.partitions.all_confirm = lambda: False
         await cluster.create_table()
