@@ -12,7 +12,7 @@ the answers. The file is read once to check it, and again each time its items ar
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from functools import partial
 from types import MappingProxyType
 from typing import Final, NamedTuple, Protocol
@@ -46,6 +46,7 @@ class Checked(NamedTuple):
     faults: list[WrongText]
     questions: list[tuple[Question, str | None]]
     notes: list[str]
+    warnings: Sequence[str] = ()
 
     @property
     def is_sound(self) -> bool:
@@ -68,10 +69,17 @@ class ItemFile:
         bytes_max: int,
         answers: Mapping[str, str] = MappingProxyType({}),
         numbers: Collection[str] = (),
+        *,
+        is_seed: bool = False,
     ) -> None:
         """`bytes_max` bounds what the content unpacks to. `answers` are by the names of questions.
         `numbers` are the columns of CSV that hold numbers.
+
+        A seed is read as other seeding tools read it: of items with one key the last wins, and
+        `JsonItems` accepts more.
         """
+        self._is_seed = is_seed
+        self._replaced: set[int] = set()  # the positions of items whose keys come again
         self._content, self._schema, self._bytes_max = content, schema, bytes_max
         self._numbers, self._dialogue = numbers, Dialogue(answers)
         self._sound: _Reader | None = None
@@ -79,30 +87,37 @@ class ItemFile:
     def check(self) -> Checked:
         """Reads the whole file, or up to `FAULTS_MAX` faults."""
         schema, dialogue = self._schema, self._dialogue
-        seen: set[tuple[str, ...]] = set()
+        seen: dict[tuple[str, ...], int] = {}  # the last position of each key
         faults, reader = [], None
         try:
-            for entry in (reader := self._reader()).entries():
+            for position, entry in enumerate((reader := self._reader()).entries()):
                 if isinstance(entry, WrongText):
                     faults.append(entry)
                 elif (key := tuple(texts_of(schema.keys, entry.item))) in seen:
                     twice = f"An earlier item has the key {schema.label_of(entry.item)} too."
-                    faults.append(WrongText(entry.line(), twice))
+                    if self._is_seed:
+                        dialogue.warn(entry.line, f"{twice} The last one is used.")
+                        self._replaced.add(seen[key])
+                        seen[key] = position
+                    else:
+                        faults.append(WrongText(entry.line(), twice))
                 else:
-                    seen.add(key)
+                    seen[key] = position
                 if len(faults) == FAULTS_MAX:
                     break
         except WrongText as wrong:
             faults.append(wrong)
         questions = [(each, dialogue.answer_to(each)) for each in dialogue.questions.values()]
-        checked = Checked(len(seen), [] if dialogue.is_open else faults, questions, dialogue.notes)
+        faults = [] if dialogue.is_open else faults
+        checked = Checked(len(seen), faults, questions, dialogue.notes, dialogue.warnings)
         self._sound = reader if checked.is_sound else None
         return checked
 
     def items(self) -> Iterator[Item]:
-        """Each is canonical, and fits the table."""
+        """Each is canonical, fits the table, and has a key of its own."""
         assert self._sound is not None, "Only a file that was checked and is sound has items."
-        return (entry.item for entry in self._sound.entries() if isinstance(entry, Entry))
+        kept = (it for at, it in enumerate(self._sound.entries()) if at not in self._replaced)
+        return (entry.item for entry in kept if isinstance(entry, Entry))
 
     @property
     def untyped(self) -> Collection[str]:
@@ -118,7 +133,7 @@ class ItemFile:
         if _ION.match(text):
             return _IonItems(text, self._schema)
         if _JSON.match(text):
-            return JsonItems(text, self._schema, self._dialogue)
+            return JsonItems(text, self._schema, self._dialogue, is_seed=self._is_seed)
         return CsvItems(text, self._schema, self._numbers, self._dialogue)
 
 

@@ -8,12 +8,14 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from functools import partial
 from typing import Any, Final, TypeGuard
 
 from stator_core.model.values.item import Item
 from stator_node.item_files import json_text
 from stator_node.item_files.json_text import Path, Repeating, WrongText, read_at, skip_blanks
+from stator_node.item_files.node_json import as_in_node
 from stator_node.item_files.plain_items import as_unsaid, item_from_plain
 from stator_node.item_files.questions import Dialogue, Entry, Question
 from stator_node.item_files.schemas import Schema
@@ -36,7 +38,11 @@ _LineOf = Callable[[Path], int]
 class JsonItems:
     untyped: Final[frozenset[str]] = frozenset()
 
-    def __init__(self, text: str, schema: Schema, dialogue: Dialogue) -> None:
+    def __init__(
+        self, text: str, schema: Schema, dialogue: Dialogue, *, is_seed: bool = False
+    ) -> None:
+        """A seed is read by `node_json.py`, and a model's invalid sample items are left out."""
+        self._is_seed, self._has_buffers = is_seed, is_seed and '"Buffer"' in text
         self._text = text if "\n" in text else text.replace("\r", "\n")
         self._schema, self._dialogue = schema, dialogue
         self._lines = json_text.Lines(self._text)
@@ -51,9 +57,21 @@ class JsonItems:
             for path, each in self._unwrapped(value, (), line_of):
                 line = partial(line_of, path)
                 try:
-                    yield Entry(self._item(each, line), line)
+                    yield Entry(
+                        (self._seed_item if self._is_seed else self._item)(each, line), line
+                    )
                 except WrongValue as wrong:
-                    yield WrongText(line_of(path + wrong.path), f"{wrong}.")
+                    line = partial(line_of, path + wrong.path)
+                    if self._is_seed and path[:1] == ("DataModel",):
+                        self._dialogue.warn(line, f"{wrong}. This sample item is left out.")
+                    else:
+                        yield WrongText(line(), f"{wrong}.")
+
+    def _seed_item(self, value: Any, line: Callable[[], int]) -> Item:
+        if not self._has_buffers:
+            with suppress(WrongValue):  # Most items need no copy.
+                return self._item(value, line)
+        return self._item(as_in_node(value, partial(self._dialogue.warn, line)), line)
 
     def _unwrapped(self, value: Any, path: Path, line_of: _LineOf) -> _Found:
         key = self._schema.keys[0].name

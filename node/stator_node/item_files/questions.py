@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from stator_core.model.values.item import Item
 from stator_node.item_files.values import quoted
+
+WARNINGS_MAX: Final = 10
 
 
 class Question(NamedTuple):
@@ -32,6 +34,19 @@ class Dialogue:
         self._answers = answers
         self.questions: dict[str, Question] = {}
         self.notes: list[str] = []
+        self._warnings: list[str] = []
+        self._warnings_not_shown = 0
+
+    @property
+    def warnings(self) -> list[str]:
+        more = self._warnings_not_shown
+        return self._warnings + ([f"Further warnings about this file: {more:,}."] if more else [])
+
+    def warn(self, line: Callable[[], int], sentence: str) -> None:
+        if len(self._warnings) < WARNINGS_MAX:
+            self._warnings.append(f"Line {line()}: {sentence}")
+        else:
+            self._warnings_not_shown += 1
 
     @property
     def is_open(self) -> bool:

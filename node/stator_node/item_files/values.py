@@ -31,6 +31,12 @@ _SURROGATE: Final = re.compile(r"[\ud800-\udfff]")
 _Reader = Callable[[Any, Path, int], AttributeValue]
 
 
+class Binary(str):
+    """The base64 of a value that the file has marked as binary."""
+
+    __slots__ = ()
+
+
 class WrongValue(Exception):
     """`path` leads to it in the JSON that was read."""
 
@@ -72,7 +78,7 @@ def from_plain(value: Any, path: Path = (), depth: int = -1) -> AttributeValue:
     if isinstance(value, list):
         return {"L": _elements(value, path, depth, from_plain)}
     if isinstance(value, str):
-        kind = "N" if isinstance(value, Number) else "S"
+        kind = "N" if isinstance(value, Number) else "B" if isinstance(value, Binary) else "S"
         return {kind: scalar(kind, value, path)}
     return {"NULL": True} if value is None else {"BOOL": value}
 
@@ -107,6 +113,10 @@ def from_typed(value: Any, path: Path = (), depth: int = 0) -> AttributeValue:
 
 def scalar(kind: str, content: Any, path: Path = ()) -> str:
     """The canonical content of an S, N or B. Raises WrongValue."""
+    if isinstance(content, Binary):
+        if kind != "B":
+            raise WrongValue(f"A Buffer is a binary, and cannot be a {TYPES[kind]}", path)
+        return str(content)
     if not isinstance(content, str) or (kind != "N" and isinstance(content, Number)):
         raise WrongValue(f"A {TYPES[kind]} is written in double quotes", path)
     if kind == "N":

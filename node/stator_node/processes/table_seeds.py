@@ -39,6 +39,13 @@ MARK_VERSION: Final = 1
 Items = Callable[[], Iterable[Item]]
 
 
+class _Unsound(CannotStart):
+    def __init__(self, table: str, objections: list[str]) -> None:
+        lines = [f"the seed of {table} cannot be used, so nothing is created.", *objections]
+        super().__init__("\n".join(map(printable, lines)))
+        self.objections = objections
+
+
 class Seeds:
     """The items for each table, and the step that puts them there."""
 
@@ -61,6 +68,23 @@ class Seeds:
                 )
             for file in _files_of(seed, Schema.of(dict(tables[seed.table]))):
                 self.add(seed.table, file.items)
+
+    def read_optional(
+        self, seed: SeedFile, tables: Mapping[str, Mapping[str, Any]], place: str
+    ) -> None:
+        """Read a seed that a template names at `place`. One that cannot be used is a warning."""
+        if seed.table not in tables:
+            reasons = [f"No template has this table. They have: {', '.join(sorted(tables))}."]
+        elif seed.path.suffix in (".js", ".cjs", ".mjs", ".ts"):
+            reasons = ["It is code, which is not run. Save its items as JSON."]
+        else:
+            try:
+                self.read([seed], tables)
+                return
+            except CannotStart as error:
+                reasons = error.objections if isinstance(error, _Unsound) else [str(error)]
+        lines = [f"{place}: {seed.path} is not written to {seed.table}.", *reasons]
+        logger.warning("%s", "\n".join(map(printable, lines)))
 
     def around(self, create: Step | None) -> Step:
         """A step that runs `create`, which leaves its tables ACTIVE, and fills the new ones."""
@@ -164,16 +188,17 @@ def _checked_file(seed: SeedFile, path: Path, schema: Schema) -> ItemFile:
         if name == "numbers"
         for column in columns.split(",")
     ]
-    file = ItemFile(content, schema, FILE_BYTES_MAX, answers, numbers)
+    file = ItemFile(content, schema, FILE_BYTES_MAX, answers, numbers, is_seed=True)
     checked = file.check()
     if not checked.is_sound:
-        lines = [f"the seed of {seed.table} cannot be used, so nothing is created."]
-        raise CannotStart("\n".join(map(printable, lines + _objections(path, checked))))
+        raise _Unsound(seed.table, _objections(path, checked))
     asked = {"numbers", *(question.name for question, _ in checked.questions)}
     for name in (name for name, _ in seed.options if name not in asked):
         logger.warning("%s: --seed-option %s has no effect on this file", path, name)
     for note in checked.notes:
         logger.info("%s: %s", path, printable(note))
+    for warning in checked.warnings:
+        logger.warning("%s: %s", path, printable(warning))
     return file
 
 

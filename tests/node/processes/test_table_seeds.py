@@ -200,3 +200,42 @@ def test_a_server_that_is_killed_amid_its_seed_finishes_it(tmp_path, seed, start
     with pytest.raises(blackbox.ServerFailed, match="Things has only a part of its seed"):
         start_stator(*place, data=tmp_path / "data")
     assert count_at(start_stator(*flags, data=tmp_path / "data").url) == 2_000
+
+
+LOOSE_MODEL = {"ModelName": "a", "DataModel": [{"TableData": [ITEM, {"pk": {"S": "b"}, "c": 1}]}]}
+
+
+@pytest.mark.parametrize(
+    "content, said",
+    [
+        ('{"pk": "a", "old": 1}\n{"pk": "a", "size": 1.5}', "Line 2: An earlier item has the key"),
+        ("pk,size\n" + "a,0\n" * 60 + "a,1.5\n", "Further warnings about this file: 50."),
+        ('{"pk": "a", "size": 0, "size": 1.5}', '"size" is there twice. The last value is used.'),
+        (LOOSE_MODEL, "This sample item is left out."),
+    ],
+    ids=["key", "many keys", "attribute", "model"],
+)
+def test_what_other_tools_accept_is_a_warning(server, seed, caplog, content, said):
+    assert server.start(seed(content, numbers="size")) == {"a": ITEM}
+    assert any(it.levelname == "WARNING" and said in it.message for it in caplog.records)
+    assert "filled with 1 item\n" in caplog.text  # A batch must not hold a key twice.
+
+
+def test_a_buffer_of_node_is_binary(server, seed):
+    items = server.start(seed([{"pk": "a", "photo": {"type": "Buffer", "data": [104, 105]}}]))
+    assert items["a"]["photo"] == {"B": "aGk="}
+
+
+@pytest.mark.parametrize(
+    "table, name, said",
+    [
+        ("Things", "seed", "Line 1: The key"),
+        ("Things", "absent.json", "cannot read"),
+        ("Things", "seed.js", "It is code"),
+        ("things", "seed", "They have: Things."),
+    ],
+)
+def test_a_wrong_seed_that_a_template_names_is_a_warning(tmp_path, seed, caplog, table, name, said):
+    path = seed({"pk": 1}).path.with_name(name)
+    Seeds(tmp_path).read_optional(SeedFile(table, path), TABLES, "serverless.yml, line 9")
+    assert f"line 9: {path} is not written to {table}" in caplog.text and said in caplog.text
