@@ -2,7 +2,8 @@
 
 A scalar stays the text that was written, or is None: `2012-10-17` is no date, and `0123` no
 number. Invariants: nesting and what aliases expand to are bounded; a key that is there twice is
-refused, since the first may have denied; no message quotes a value, which may be a secret.
+refused outside templates, since the first may have denied; no message quotes a value, which may be
+a secret.
 """
 
 from __future__ import annotations
@@ -10,7 +11,8 @@ from __future__ import annotations
 import codecs
 import json
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from functools import partial
 from typing import Any, Final
 
 import yaml
@@ -22,6 +24,7 @@ VALUES_MAX: Final = 200_000  # of a file, with its aliases expanded
 CHARACTERS_MAX: Final = 8 << 20  # likewise
 TEMPLATE_DEPTH_MAX: Final = 64  # The CDK nests functions deeply.
 TEMPLATE_ALIASES_MAX: Final = 1_000
+REPEATS_NAMED_MAX: Final = 10  # of a document
 
 _LOADER: Final = getattr(yaml, "CBaseLoader", yaml.BaseLoader)
 _NULLS: Final = ("", "~", "null", "Null", "NULL")
@@ -32,23 +35,29 @@ _JSON_TOKEN: Final = re.compile(r'"[^"\\]*(?:\\.[^"\\]*)*"|[\[\]{}\n]|[^\s"\[\]{
 _BLANKS: Final = re.compile("^[ \xa0]+|:\xa0+|(?<!\xa0)\xa0+:\xa0*", re.MULTILINE)
 
 
-def documents(data: bytes, file: str, *, is_template: bool = False) -> list[Any]:
+def documents(
+    data: bytes, file: str, *, is_template: bool = False, warnings: list[str] | None = None
+) -> list[Any]:
     """Those that hold something. Raises FileRefused.
 
     In a template, a tag is CloudFormation's short form of a function: `!Sub x` is `Fn::Sub: x`.
     Its scalars without quotes are `Unquoted`.
+
+    If `warnings` is given, the last of two equal keys wins, as in CloudFormation, and a warning is
+    appended. Kubernetes objects are still refused: there it means that a `---` is missing.
     """
+    reader = partial(_Reader, file=file, is_template=is_template, warnings=warnings)
     written = _text(data, file)
     text = re.sub(f"[{_INVISIBLE}]", "", written)
     if _is_json(text):
-        return _Reader(_json_events(written), file, is_template).documents()
+        return reader(_json_events(written)).documents()
     text = _BLANKS.sub(lambda blanks: blanks[0].replace("\xa0", " "), text)
     if not text.strip():
         raise FileRefused(Place(file), "is empty; to declare nothing, leave a comment in it")
     if text.lstrip().startswith(("{", "[")):  # JSON with comments may be indented by tabs.
         text = text.replace("\t", " ")
     try:
-        return _yaml_documents(text, file, is_template)
+        return _yaml_documents(text, file, reader)
     except yaml.MarkedYAMLError as error:
         raise _unreadable(error, text, file) from None
     except yaml.YAMLError:
@@ -94,15 +103,15 @@ def _json_events(text: str) -> Iterator[Any]:
             yield yaml.ScalarEvent(None, None, (True, False), token, mark)
 
 
-def _yaml_documents(text: str, file: str, is_template: bool) -> list[Any]:
+def _yaml_documents(text: str, file: str, reader: Callable[[Any], _Reader]) -> list[Any]:
     try:
-        return _Reader(yaml.parse(text, _LOADER), file, is_template).documents()
+        return reader(yaml.parse(text, _LOADER)).documents()
     except yaml.MarkedYAMLError as error:
         if "Unicode character escape" not in (error.problem or ""):
             raise
     # JSON that was pasted into YAML has surrogate pairs, which only the slower parser takes.
     try:
-        return _Reader(yaml.parse(text, yaml.BaseLoader), file, is_template).documents()
+        return reader(yaml.parse(text, yaml.BaseLoader)).documents()
     except (ValueError, OverflowError):
         raise FileRefused(Place(file), "an escape with \\U names no character") from None
 
@@ -139,10 +148,18 @@ def _function(name: str, argument: Any, place: Place) -> Members:
     return function
 
 
+def _listed(value: Any) -> list[Any]:
+    return value if isinstance(value, list) else [value]
+
+
 class _Reader:
     """Builds from the parser's events, so it can stop before anything large is made."""
 
-    def __init__(self, events: Iterator[Any], file: str, is_template: bool) -> None:
+    def __init__(
+        self, events: Iterator[Any], file: str, is_template: bool, warnings: list[str] | None
+    ) -> None:
+        self._warnings = warnings
+        self._repeats: list[tuple[Place, str]] = []  # the keys that this document has twice
         self._events = events
         self._file = file
         self._is_template = is_template
@@ -153,8 +170,22 @@ class _Reader:
 
     def documents(self) -> list[Any]:
         starts = (each for each in self._events if isinstance(each, yaml.DocumentStartEvent))
-        found = (self._value(next(self._events), 0) for _ in starts)
+        found = (self._document() for _ in starts)
         return [each for each in found if each is not None]
+
+    def _document(self) -> Any:
+        document = self._value(next(self._events), 0)
+        repeats, self._repeats = self._repeats, []
+        if not repeats:
+            return document
+        if self._warnings is None or (isinstance(document, dict) and "apiVersion" in document):
+            place, cause = repeats[0]
+            raise FileRefused(place, f"{cause}; is a --- missing?")
+        for place, cause in repeats[:REPEATS_NAMED_MAX]:
+            self._warnings.append(f"{place}: {cause}; the last one is used")
+        if more := len(repeats[REPEATS_NAMED_MAX:]):
+            self._warnings.append(f"{self._file}: {more} more keys are written twice")
+        return document
 
     def _place(self, event: Any) -> Place:
         return Place(self._file, event.start_mark.line + 1)
@@ -216,16 +247,20 @@ class _Reader:
             key, at = self._value(event, depth), self._place(event)
             if not isinstance(key, str):
                 raise FileRefused(at, "a name is expected before the colon")
-            if key in members:
-                before = members.places[key].line
-                raise FileRefused(at, f"{key} is in line {before} already; is a --- missing?")
-            members.put(key, self._value(next(self._events), depth), at)
-            merges |= key == _MERGE and not getattr(event, "style", None)
+            is_merge = key == _MERGE and not getattr(event, "style", None)
+            merges_again = is_merge and merges and self._is_template
+            if key in members and not merges_again:
+                self._repeats.append((at, f"{key} is in line {members.places[key].line} already"))
+            value = self._value(next(self._events), depth)
+            if merges_again:  # The parsers of SAM and Serverless merge both.
+                value = [*_listed(value), *_listed(members[key])]
+            members.put(key, value, at)
+            merges |= is_merge
         if not merges:
             return members
         merged = members.pop(_MERGE, [])
         merged_at = members.places.pop(_MERGE, place)
-        for other in merged if isinstance(merged, list) else [merged]:
+        for other in _listed(merged):
             if not isinstance(other, Members):
                 raise FileRefused(merged_at, f"{_MERGE} takes mappings")
             for key in [each for each in other if each not in members]:

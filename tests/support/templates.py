@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import json
+import textwrap
 from pathlib import Path
 
 import pytest
@@ -10,6 +12,8 @@ from stator_core.features.templates import kinds
 from stator_core.features.templates.template import FileMissing, Given, Template
 from stator_core.located import FileRefused, Place
 from stator_node.documents import documents
+from stator_node.features.templates.files import template_of
+from stator_node.features.templates.settings import TemplateSettings
 
 EXAMPLES = Path(__file__).resolve().parents[2] / "examples" / "templates"
 # One of each kind, and the tables that it makes.
@@ -71,6 +75,47 @@ def read(*texts: str, beside=None, **given) -> Template:
         return documents(files[path].encode(), path, is_template=True)
 
     return kinds.template_of(named, Given(documents_of, "us-east-1", "111122223333", **given))
+
+
+def service(head: str, *properties: str) -> str:
+    """A serverless.yml that begins with `head` and has the table Things."""
+    provider = "" if "provider:" in head else "provider: {name: aws}\n"
+    resources = textwrap.indent(table(*properties), "  ")
+    return f"{head}\nservice: shop\n{provider}resources:\n{resources}"
+
+
+def with_processor(*properties: str) -> str:
+    """A template whose function Processor gets the stream of Things."""
+    text = """\
+  Processor:
+    Type: AWS::Serverless::Function
+    Properties:
+      Runtime: python3.13
+      Handler: app.handler
+      Environment: {Variables: {TABLE: !Ref Things}}
+      Events:
+        Changes:
+          Type: DynamoDB
+          Properties: {Stream: !GetAtt Things.StreamArn, StartingPosition: TRIM_HORIZON}
+"""
+    more = "".join(f"      {each}\n" for each in properties)
+    return table("StreamSpecification: {StreamViewType: NEW_IMAGE}") + text + more
+
+
+def write(directory: Path, files: dict) -> None:
+    """Write texts as they are, and anything else as JSON."""
+    for name, content in files.items():
+        (directory / name).parent.mkdir(parents=True, exist_ok=True)
+        (directory / name).write_text(content if isinstance(content, str) else json.dumps(content))
+
+
+def load(*paths: Path, parameters=None, runs_functions=False) -> Template:
+    settings = TemplateSettings(paths, tuple((parameters or {}).items()), runs_functions)
+    return template_of(settings, "us-east-1", "111122223333")
+
+
+def table_names(template: Template) -> list[str]:
+    return [each.name for each in template.tables]
 
 
 def refusal(*texts: str, **given) -> str:

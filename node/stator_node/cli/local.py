@@ -10,11 +10,12 @@ import gc
 import os
 import sys
 from dataclasses import replace
+from pathlib import Path
 
 from stator_node.engine.storage.folder import UNFINISHED_SEEDS
 from stator_node.features.templates.settings import TemplateSettings
 from stator_node.roles.role import CannotStart
-from stator_node.roles.settings import LocalSettings
+from stator_node.roles.settings import LocalSettings, SeedFile
 
 
 def run(settings: LocalSettings) -> int:
@@ -58,5 +59,11 @@ def _with_steps(settings: LocalSettings, at_end: contextlib.ExitStack) -> LocalS
             requests[table.name] = table.desired().body
             if table.items:
                 seeds.add(table.name, table.items.__iter__)
+        flagged = {(each.table, os.path.abspath(each.path)) for each in settings.seed_files}
+        for seed in start.template.seeds:
+            if (seed.table, os.path.abspath(seed.path)) not in flagged:
+                seeds.read_optional(
+                    SeedFile(seed.table, Path(seed.path)), requests, str(seed.place)
+                )
     seeds.read(settings.seed_files, requests)
     return replace(settings, steps=(seeds.around(create), *settings.steps))

@@ -6,12 +6,12 @@ AWS: CloudFormation Template Reference, "Amazon DynamoDB"; SAM Developer Guide, 
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping
 from typing import Final
 
 from stator_core.features.operator_api.specs.desired_table import RECOVERY, TIME_TO_LIVE
 from stator_core.features.templates.stacks import TABLES, Stack
 from stator_core.features.templates.template import PROTECTION, Json, WantedTable
+from stator_core.features.templates.transforms import check_expanded
 from stator_core.features.templates.values import Unresolved, Value
 from stator_core.limits import RECOVERY_DAYS_MAX
 from stator_core.requests.members.shapes import BOOLEAN, INTEGER, STRING, Shape
@@ -60,11 +60,12 @@ _WRITES: Final = ("WriteProvisionedThroughputSettings", "WriteOnDemandThroughput
 _KEY_TYPES: Final = {"String": "S", "Number": "N", "Binary": "B"}
 
 
-def tables_of(stack: Stack, stack_tags: Mapping[str, str]) -> list[WantedTable]:
+def tables_of(stack: Stack) -> list[WantedTable]:
     """Raises FileRefused."""
-    tables = []
+    tables, stack_tags = [], stack.deployment.tags
     for name, resource in stack.of_type(*TABLES):
         kind, properties = stack.type_of(name), resource["Properties"]
+        check_expanded(properties)
         body: Json = {"TableName": stack.name_of(name)}
         regions, witnesses, is_strong = _replicas_beside(stack, body["TableName"]), [], False
         unsaid: tuple[str, ...] = (PROTECTION,)

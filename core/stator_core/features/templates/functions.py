@@ -10,14 +10,16 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
-from stator_core.features.templates.stacks import FUNCTIONS, Stack
+from stator_core.features.templates.stacks import FUNCTIONS, LAYERS, Stack
 from stator_core.features.templates.template import (
     Reading,
     WantedFunction,
+    WantedLayer,
     WantedMapping,
     beside,
     refusing,
 )
+from stator_core.features.templates.transforms import is_transform
 from stator_core.features.templates.values import Unresolved, Value
 from stator_core.features.triggers import mappings, members
 from stator_core.features.triggers.trigger import TIMEOUT_SECONDS_MAX
@@ -42,6 +44,7 @@ DEFAULTS: Final = {
 START: Final = ("StartingPosition", "StartingPositionTimestamp")
 _SHAPES: Final = {name: members.OPERATIONS[members.CREATE][0][name] for name in (*DEFAULTS, *START)}
 _STREAM: Final = re.compile(r"arn:[\w-]+:dynamodb:[^:]*:[^:]*:table/([^/]+)/stream/.*")
+_OTHER_SOURCE: Final = re.compile("AWS::(SQS|Kinesis|MSK|AmazonMQ|DocDB)::")
 _ANY_TIME: Final = 1e10
 
 
@@ -52,14 +55,15 @@ def read_functions(stacks: list[Stack], reading: Reading) -> None:
         return
     found: dict[str, bool] = {}  # by name: whether it can be called
     for stack in stacks:
-        for function, table, event in _events(stack):
-            if table not in {each.name for each in reading.template.tables}:
-                reading.note(event.place, f"{function} is not called: no template has {table}")
-                continue
-            if function not in found:
-                found[function] = _add_function(stacks, reading, function, event)
-            if found[function]:
-                _add_mapping(reading, function, table, event)
+        with stack.tolerating(f"not all functions of {stack.label} are called"):
+            for function, table, event in _events(stack):
+                if table not in {each.name for each in reading.template.tables}:
+                    reading.note(event.place, f"{function} is not called: no template has {table}")
+                    continue
+                if function not in found:
+                    found[function] = _add_function(stacks, reading, function, event)
+                if found[function]:
+                    _add_mapping(reading, function, table, event)
 
 
 def _note_not_run(stacks: list[Stack], reading: Reading) -> None:
@@ -76,7 +80,10 @@ def _events(stack: Stack) -> Iterator[tuple[str, str, Value]]:
     """The names of a function and of a table, and the properties of what connects them."""
     for name, resource in stack.of_type("AWS::Serverless::Function"):
         for event in resource["Properties"]["Events"].members().values():
-            if event["Type"].data == "DynamoDB":
+            if is_transform(event.name):  # It was not expanded, and resolving it says why.
+                with stack.reading.tolerating(f"these events of {name} are passed over"):
+                    _ = event.data
+            elif event["Type"].data == "DynamoDB":
                 stream = event["Properties"]["Stream"]
                 if not (table := _STREAM.fullmatch(stream.text())):
                     raise stream.refused("Stream must be the ARN of a table's stream")
@@ -86,13 +93,15 @@ def _events(stack: Stack) -> Iterator[tuple[str, str, Value]]:
         try:
             table = _STREAM.fullmatch(properties["EventSourceArn"].otherwise("").text())
         except Unresolved as unresolved:
-            if unresolved.of_resource:
-                continue  # a queue, or a stream of Kinesis
-            raise
+            if not unresolved.of_resource:
+                raise
+            if stack.reading.given.runs_functions and not _OTHER_SOURCE.search(str(unresolved)):
+                stack.reading.template.warnings.append(f"{unresolved} if it is a table's stream")
+            continue
         if table is not None:
             if not (function := members.FUNCTION.fullmatch(properties["FunctionName"].text())):
                 raise properties["FunctionName"].refused("FunctionName is no name or ARN")
-            yield function[1], table[1], properties
+            yield stack.function_aliases.get(function[1], function[1]), table[1], properties
 
 
 def _add_mapping(reading: Reading, function: str, table: str, event: Value) -> None:
@@ -107,6 +116,8 @@ def _add_mapping(reading: Reading, function: str, table: str, event: Value) -> N
     with refusing(event.place, f"the event of {function}"):
         request = given | {"EventSourceArn": source, "FunctionName": function}
         mappings.created(request, {table: created}, "", _ANY_TIME)
+    if (destination := event["DestinationConfig"]).written is not None:
+        reading.note(destination.place, f"the failure destination of {function} is passed over")
     reading.template.mappings.append(WantedMapping(event.place, function, table, given))
 
 
@@ -155,10 +166,9 @@ def _code(stack: Stack, resource: Value) -> tuple[str, str | None] | None:
     path = resource["Metadata"]["aws:asset:path"].otherwise(properties["Code"])
     inline = properties["InlineCode"]
     if isinstance(path.data, dict):
-        inline, key = path["ZipFile"], path["S3Key"].written
-        # The CDK copies the code beside the template, under the hash that names its archive.
-        asset = re.fullmatch(r"([0-9a-f]{64})\.zip", key) if isinstance(key, str) else None
-        path = Value(asset and f"asset.{asset[1]}", path.place)
+        inline = path["ZipFile"]
+        if not inline.is_given and (asset := stack.asset(path["S3Key"])):
+            return None if asset.endswith(".zip") else (asset, None)
     elif resource["Type"].text() == "AWS::Serverless::Function":
         path = path.otherwise(_setting(stack, resource, "CodeUri")).otherwise(".")
     if inline.is_given:
@@ -183,4 +193,38 @@ def _function(
             raise variables[key].refused(f"{key} cannot be a variable of the environment")
     handler = _setting(stack, resource, "Handler").text().removeprefix("./").replace("/", ".")
     seconds = timeout.whole_number()
-    return WantedFunction(resource.place, name, handler, folder, inline, seconds, environment)
+    layers = tuple(_layers(stack, resource, name))
+    return WantedFunction(
+        resource.place, name, handler, folder, inline, seconds, environment, layers
+    )
+
+
+def _layers(stack: Stack, resource: Value, function: str) -> list[WantedLayer]:
+    """A layer that is not local is only a warning, because its packages may be installed."""
+    layers = []
+    for properties in (_globals(stack, resource), resource["Properties"]):
+        with stack.reading.tolerating(f"{function} runs without these layers"):
+            for reference in properties["Layers"].items():
+                with stack.reading.tolerating(f"{function} runs without this layer"):
+                    if reference.is_given:
+                        layers.append(_layer(stack.peers, reference))
+    return layers
+
+
+def _layer(stacks: list[Stack], reference: Value) -> WantedLayer:
+    arn = reference.text()
+    for stack in stacks:
+        for name, resource in stack.resources.items():
+            if stack.type_of(name) not in LAYERS or stack.layer_arn(name) != arn:
+                continue
+            properties, metadata = resource["Properties"], resource["Metadata"]
+            content = metadata["aws:asset:path"].otherwise(properties["ContentUri"])
+            content = content.otherwise(properties["Content"])
+            if isinstance(content.data, str) and "://" not in content.data:
+                is_source = metadata["BuildMethod"].is_given
+                path = beside(stack.root.place.file, content.text())
+                return WantedLayer(resource.place, path, is_source)
+            if asset := stack.asset(content):
+                return WantedLayer(resource.place, asset, is_source=False)
+    why = f"the layer {arn} has no local code; install its packages in Stator's environment"
+    raise reference.refused(why)

@@ -2,20 +2,28 @@
 
 from __future__ import annotations
 
-import posixpath
 from collections.abc import Iterable, Iterator
+from contextlib import nullcontext
 from typing import Final
 
 from stator_core.features.templates import (
     cloudformation,
     descriptions,
     functions,
+    names,
     objects,
     serverless,
     workbench,
 )
-from stator_core.features.templates.stacks import FUNCTIONS, TABLES, Stack
-from stator_core.features.templates.template import Given, Reading, Template, WantedTable
+from stator_core.features.templates.stacks import FUNCTIONS, LAYERS, TABLES, Stack
+from stator_core.features.templates.template import (
+    Deployment,
+    Given,
+    Reading,
+    Template,
+    WantedTable,
+)
+from stator_core.features.templates.transforms import is_transform
 from stator_core.features.templates.values import Value
 from stator_core.located import FileRefused, Place
 
@@ -30,29 +38,30 @@ def template_of(files: Iterable[str], given: Given) -> Template:
     """Raises FileRefused."""
     reading = Reading(given)
     template = reading.template
-    stacks: list[tuple[Stack, dict[str, str]]] = []
+    roots: list[Stack] = []
     global_tables: list[Value] = []
     for document in _documents(files, given):
         data, place = document.data, document.place
         if "service" in data and "provider" in data:
-            stack, tags = serverless.stack_of(data, place, reading)
-            stacks += [(each, tags) for each in stack.with_nested()]
+            roots += serverless.stacks_of(data, place, reading)
         elif "Resources" in data or place.file.endswith(CDK_ENDING):  # Its stacks may be empty.
-            stack = Stack(data, place, reading, _stack_name(place))
-            stacks += [(each, {}) for each in stack.with_nested()]
+            roots.append(Stack(data, place, reading, _deployment(place, reading)))
         elif data.get("kind") == "GlobalTable":
             global_tables.append(document)
         else:
             template.tables += _plain_tables(document, reading)
-    for stack, _ in stacks:
-        _add_exports(stack, reading)
-    for stack, tags in stacks:
-        template.tables += cloudformation.tables_of(stack, tags)
     _check_names(template.tables)
+    stacks = _linked(roots, reading)
+    for stack in sorted(stacks, key=lambda each: each.is_optional):
+        with stack.tolerating(f"the tables of {stack.label} are not created"):
+            _check_transforms(stack, reading)
+            tables = cloudformation.tables_of(stack)
+            _check_names(template.tables + tables)
+            template.tables += tables
     for each in global_tables:
         template.endpoints |= objects.add_regions(each, reading)
-    functions.read_functions([stack for stack, _ in stacks], reading)
-    for stack, _ in stacks:
+    functions.read_functions(stacks, reading)
+    for stack in stacks:
         _count_others(stack, reading)
     _add_notes(reading)
     return template
@@ -74,7 +83,7 @@ def _documents(files: Iterable[str], given: Given) -> Iterator[Value]:
 def _plain_tables(document: Value, reading: Reading) -> list[WantedTable]:
     """Of the kinds that have no functions or variables."""
     if document["DataModel"].is_given:
-        return workbench.tables_of(document)
+        return workbench.tables_of(document, reading)
     if document["apiVersion"].is_given and document["kind"].is_given:
         if (document["apiVersion"].text(), document["kind"].text()) == (
             objects.API_VERSION,
@@ -93,26 +102,45 @@ def _plain_tables(document: Value, reading: Reading) -> list[WantedTable]:
     raise document.refused(f"this is not {KINDS}")
 
 
-def _stack_name(place: Place) -> dict[str, Value]:
-    """The CDK names a template's file after its stack."""
-    name = posixpath.basename(place.file)
-    if not name.endswith(CDK_ENDING):
-        return {}
-    return {"AWS::StackName": Value(name.removesuffix(CDK_ENDING), place)}
+def _deployment(place: Place, reading: Reading) -> Deployment:
+    with reading.tolerating("its settings are not used"):
+        return reading.given.deployment_of(place.file)
+    return Deployment()
 
 
-def _add_exports(stack: Stack, reading: Reading) -> None:
-    for output in stack.root["Outputs"].members().values():
-        if isinstance(output.written, dict) and "Export" in output.written:
-            reading.exports.append((output["Export"]["Name"], output["Value"]))
-    reading.asked |= set(stack.root["Parameters"].members())
+def _linked(roots: list[Stack], reading: Reading) -> list[Stack]:
+    """Return these stacks and their nested ones, with final names and able to find each other."""
+    names.label_stacks(roots, reading)
+    stacks = [each for root in roots for each in root.with_nested()]
+    for stack in stacks:
+        stack.peers = stacks
+        reading.asked |= set(stack.root["Parameters"].members())
+    names.separate_tables(stacks, reading)
+    names.separate_functions(stacks, reading)
+    return stacks
+
+
+def _check_transforms(stack: Stack, reading: Reading) -> None:
+    """Report the macros, loops and includes that were not expanded. A loop of tables is refused."""
+    members = (*stack.root.members().items(), *stack.resources.items())
+    for name, transform in (each for each in members if is_transform(each[0])):
+        has_tables = any(each in repr(transform.written) for each in TABLES)
+        with nullcontext() if has_tables else reading.tolerating(f"{name} is passed over"):
+            _ = transform.data
+    declared = stack.root["Transform"]
+    for macro in declared.written if isinstance(declared.written, list) else [declared.written]:
+        name = str(macro.get("Name") if isinstance(macro, dict) else macro)
+        if macro and (name == "AWS::Include" or not name.startswith("AWS::")):
+            reading.warn(
+                declared.place, f"the macro {name} is not run, so tables may differ at AWS"
+            )
 
 
 def _check_names(tables: list[WantedTable]) -> None:
     places: dict[str, Place] = {}
     for table in tables:
         if places.get(table.name) == table.place:
-            why = f"two stacks would make the table {table.name}"
+            why = f"two stacks, or two passes of a loop, would make the table {table.name}"
             raise FileRefused(table.place, f"{why}; give it a TableName that differs between them")
         if table.name in places:
             raise FileRefused(table.place, f"table {table.name} is in {places[table.name]} already")
@@ -122,15 +150,16 @@ def _check_names(tables: list[WantedTable]) -> None:
 def _count_others(stack: Stack, reading: Reading) -> None:
     called = {each.function for each in reading.template.mappings}
     places = {each.place for each in reading.template.mappings}
+    layers = {it.place for each in reading.template.functions for it in each.layers}
     for name, resource in stack.resources.items():
         kind = stack.type_of(name) or "::".join(name.split("::")[:2])
-        if kind == "Fn::ForEach" and any(each in repr(resource.written) for each in TABLES):
-            raise resource.refused("Fn::ForEach is not resolved here; write each table")
         is_used = kind in (*TABLES, cloudformation.REPLICA) or stack.nested(name) is not None
         if called and kind in FUNCTIONS:
             is_used = _name_or_none(stack, name) in called
         elif kind == functions.MAPPING:
             is_used = resource["Properties"].place in places
+        elif kind in LAYERS:
+            is_used = resource.place in layers
         if not is_used:
             reading.passed_over[kind] += 1
 
@@ -143,7 +172,9 @@ def _name_or_none(stack: Stack, resource: str) -> str | None:
 
 
 def _add_notes(reading: Reading) -> None:
-    notes = reading.template.notes
+    notes, warnings = reading.template.notes, reading.template.warnings
+    for lines in (notes, warnings):  # A value that is resolved twice is reported twice.
+        lines[:] = dict.fromkeys(lines)
     if others := reading.passed_over:
         counts = ", ".join(f"{number} {kind}" for kind, number in others.most_common())
         notes.insert(0, f"other resources are passed over: {counts}")

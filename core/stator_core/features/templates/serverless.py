@@ -6,10 +6,14 @@ reads both. Serverless Framework's documentation, "Resources" and "Kinesis & Dyn
 
 from __future__ import annotations
 
+from contextlib import suppress
+from dataclasses import replace
 from typing import Any, Final
 
+from stator_core.features.templates.dotenv import has_plugin
+from stator_core.features.templates.serverless_seeds import read_seeds
 from stator_core.features.templates.stacks import FUNCTION_NAME_CHARACTERS_MAX, Stack
-from stator_core.features.templates.template import Json, Reading
+from stator_core.features.templates.template import Deployment, Json, Reading
 from stator_core.features.templates.values import DEPTH_MAX, Value
 from stator_core.features.templates.variables import Variables
 from stator_core.located import FileRefused, Members, Place
@@ -21,6 +25,7 @@ _EVENT_MEMBERS: Final = {
     "batchSize": "BatchSize",
     "batchWindow": "MaximumBatchingWindowInSeconds",
     "bisectBatchOnFunctionError": "BisectBatchOnFunctionError",
+    "destinations": "DestinationConfig",
     "enabled": "Enabled",
     "maximumRecordAgeInSeconds": "MaximumRecordAgeInSeconds",
     "maximumRetryAttempts": "MaximumRetryAttempts",
@@ -33,8 +38,8 @@ _EVENT_DEFAULTS: Final = {"BatchSize": "10", "StartingPosition": "TRIM_HORIZON"}
 _TIMEOUT_SECONDS: Final = "6"
 
 
-def stack_of(document: Any, place: Place, reading: Reading) -> tuple[Stack, dict[str, str]]:
-    """The stack, and the tags that its tables get from it. Raises FileRefused."""
+def stacks_of(document: Any, place: Place, reading: Reading) -> list[Stack]:
+    """Return the service's stacks, and add its seeds to the template. Raises FileRefused."""
     variables = Variables(document, place, reading)
     service, provider = variables.root, variables.root["provider"]
     template = _sections(service["resources"], variables)
@@ -43,15 +48,43 @@ def stack_of(document: Any, place: Place, reading: Reading) -> tuple[Stack, dict
     except FileRefused:
         if reading.given.runs_functions:  # Otherwise no table needs them.
             raise
+    if reading.given.runs_functions:
+        with reading.tolerating("the functions run without their layers"):
+            _add_layers(template, service)
+        with reading.tolerating("the functions do not get the variables of .env"):
+            _add_dotenv(template, variables)
     usual = Value("${self:service}-${sls:stage}", place, variables.expand)
     known = {
         "AWS::StackName": provider["stackName"] if provider["stackName"].written else usual,
         "AWS::Region": Value("${aws:region}", place, variables.expand),
     }
-    stack = Stack(template, place, reading, known, variables.expand)
+    stack = Stack(template, place, reading, Deployment(), Value(known, place), variables.expand)
     given = Value(provider["stackTags"].data, provider["stackTags"].place, stack.resolve, "tags")
     tags = {str(key): value.text() for key, value in given.members().items() if value.is_given}
-    return stack, {"STAGE": variables.stage()} | tags
+    stack.deployment = Deployment(tags={"STAGE": variables.stage()} | tags)
+    with suppress(FileRefused):  # It is refused later, if a table needs the name.
+        stack.deployment = replace(stack.deployment, name=known["AWS::StackName"].text())
+    read_seeds(service, variables.stage(), reading)
+    return [stack, *_additional_stacks(stack, variables, known["AWS::Region"])]
+
+
+def _additional_stacks(main: Stack, variables: Variables, region: Value) -> list[Stack]:
+    """The DynamoDB plugins also create the tables of serverless-plugin-additional-stacks."""
+    stacks: list[Stack] = []
+    if not has_plugin(variables.root, "serverless-plugin-additional-stacks"):
+        return stacks
+    place, reading = main.root.place, main.reading
+    with reading.tolerating("not all of additionalStacks are read"):
+        for key, part in variables.root["custom"]["additionalStacks"].members().items():
+            name = part["StackName"].otherwise(f"{main.deployment.name}-{key}").text()
+            template, deployment = _sections(part, variables), replace(main.deployment, name=name)
+            known = Value({"AWS::Region": region}, place)
+            stack = Stack(template, place, reading, deployment, known, variables.expand)
+            stack.is_optional = True
+            for resource in stack.resources:  # Later steps rely on every resource having a type.
+                stack.type_of(resource)
+            stacks.append(stack)
+    return stacks
 
 
 def _sections(resources: Value, variables: Variables) -> Json:
@@ -106,24 +139,47 @@ def _add_functions(template: Json, service: Value) -> None:
     template["Globals"]["Function"].setdefault("Runtime", "nodejs")
     template["Globals"]["Function"]["Environment"] = _environment(provider)
     names = {"name": "FunctionName", "handler": "Handler", "runtime": "Runtime"}
-    names |= {"timeout": "Timeout", "module": "CodeUri"}
+    names |= {"timeout": "Timeout", "module": "CodeUri", "layers": "Layers"}
     for part in _parts(service["functions"]):
         for key, function in part.members().items():
             properties = _renamed(function, names)
             name = f"${{self:service}}-${{sls:stage}}-{key[:FUNCTION_NAME_CHARACTERS_MAX]}"
             properties.setdefault("FunctionName", name)
             properties["Environment"] = _environment(function)
+            if "Layers" not in properties:  # Unlike in SAM, a function's own replace the shared.
+                properties.put("Layers", provider["layers"].written, provider["layers"].place)
             if function["image"].written is not None:
                 properties["Runtime"] = "a container image"
             events = [each for each in function["events"].items() if isinstance(each.data, dict)]
             streams = [each["stream"] for each in events if _is_of_dynamodb(each["stream"])]
             properties["Events"] = {str(number): _event(it) for number, it in enumerate(streams)}
-            logical_id = key.replace("-", "Dash").replace("_", "Underscore")
             template["Resources"].put(
-                f"{logical_id[:1].upper()}{logical_id[1:]}LambdaFunction",
+                _logical_id(key, "LambdaFunction"),
                 {"Type": "AWS::Serverless::Function", "Properties": properties},
                 function.place,
             )
+
+
+def _add_layers(template: Json, service: Value) -> None:
+    for part in _parts(service["layers"]):
+        for key, layer in part.members().items():
+            content = layer["package"]["artifact"].otherwise(layer["path"])
+            resource = {"Type": "AWS::Lambda::LayerVersion", "Properties": {"Content": content}}
+            template["Resources"].put(_logical_id(key, "LambdaLayer"), resource, layer.place)
+
+
+def _add_dotenv(template: Json, variables: Variables) -> None:
+    if defined := variables.dotenv.of_functions():
+        shared = variables.root["provider"]["environment"]
+        merged = _renamed(shared, {name: name for name in shared.members()})
+        for name in filter(str.isidentifier, defined):  # Lambda accepts no other names.
+            merged[name] = Value(defined[name], shared.place)
+        template["Globals"]["Function"]["Environment"]["Variables"] = merged
+
+
+def _logical_id(key: str, suffix: str) -> str:
+    name = key.replace("-", "Dash").replace("_", "Underscore")
+    return f"{name[:1].upper()}{name[1:]}{suffix}"
 
 
 def _renamed(value: Value, names: dict[str, str]) -> Members:

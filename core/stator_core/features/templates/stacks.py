@@ -6,13 +6,17 @@ AWS: CloudFormation Template Reference, "Intrinsic function reference", "Pseudo 
 from __future__ import annotations
 
 import base64
+import hashlib
 import json
 import re
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager, nullcontext
+from dataclasses import replace
 from functools import cached_property
 from typing import Any, Final
 
-from stator_core.features.templates.template import Reading, beside
+from stator_core.features.templates.template import Deployment, Reading, beside
+from stator_core.features.templates.transforms import Transforms, check_expanded, is_transform
 from stator_core.features.templates.values import Resolve, Unresolved, Value, as_written
 from stator_core.located import Place
 from stator_core.model.tables.arn import stream_arn, table_arn
@@ -23,6 +27,7 @@ TABLES: Final = (
     "AWS::Serverless::SimpleTable",
 )
 FUNCTIONS: Final = ("AWS::Lambda::Function", "AWS::Serverless::Function")
+LAYERS: Final = ("AWS::Lambda::LayerVersion", "AWS::Serverless::LayerVersion")
 FUNCTION_NAME_CHARACTERS_MAX: Final = 64
 STACKS_DEPTH_MAX: Final = 5
 _QUALIFIED: Final = ("AWS::Lambda::Alias", "AWS::Lambda::Version")
@@ -30,6 +35,7 @@ _NESTED: Final = {
     "AWS::CloudFormation::Stack": "TemplateURL",
     "AWS::Serverless::Application": "Location",
 }
+_ASSET: Final = re.compile(r"([0-9a-f]{64})\.(?:zip|json)")
 _DYNAMIC: Final = re.compile(r"\{\{resolve:([^{}]+)\}\}")
 _SUBSTITUTED: Final = re.compile(r"\$\{([^${}]*)\}")
 
@@ -46,25 +52,37 @@ class Stack:
         document: Any,
         place: Place,
         reading: Reading,
-        known: Mapping[str, Value] | None = None,
+        deployment: Deployment,
+        known: Value | None = None,
         expand: Resolve = as_written,
-        depth: int = 0,
     ) -> None:
-        self.reading = reading
+        self.reading, self.deployment = reading, deployment
         self.root = Value(document, place, self.resolve)
-        self._known, self._expand, self._depth = known or {}, expand, depth
+        self.depth = 0  # of nesting
+        self.is_optional = False  # A mistake in it is a warning, and the other stacks still load.
+        self.peers: list[Stack] = []  # all stacks that are read, whose outputs this one may use
+        # `names.py` sets the next three.
+        self.label = deployment.name  # tells it from the other stacks
+        self.renamed: dict[str, str] = {}  # the names of resources, by their logical ids
+        self.function_aliases: dict[str, str] = {}  # the same for functions, by their old names
+        self._known, self._expand = known or Value(None, place), expand
+        self._transforms = Transforms(reading, self.resolve, expand)
+        self._types: dict[str, str] = {}
         self._conditions: dict[str, bool] = {}
         self._nested: dict[str, Stack | None] = {}
 
+    def tolerating(self, consequence: str) -> AbstractContextManager[None]:
+        return self.reading.tolerating(consequence) if self.is_optional else nullcontext()
+
     def resolve(self, written: Any, place: Place) -> Any:
         with self.reading.step(place):
-            data = self._expand(written, place)
+            data = self._transforms.applied(self._expand(written, place), place)
             if isinstance(data, str) and _DYNAMIC.search(data):
                 return self._replaced(_DYNAMIC, data, place, self._dynamic)
             if not isinstance(data, dict) or len(data) != 1:
                 return data
             (name,) = data
-            if name != "Ref" and not re.fullmatch(r"Fn::(?!ForEach|Transform).*", name):
+            if is_transform(name) or (name != "Ref" and not name.startswith("Fn::")):
                 return data
             at = getattr(data, "places", {}).get(name, place)
             return self._function(name, Value(data[name], at, self.resolve, name))
@@ -77,20 +95,36 @@ class Stack:
     def type_of(self, name: str) -> str:
         if name.startswith("Fn::") or name not in self.resources:
             return ""
-        return self.resources[name]["Type"].otherwise("").text()
+        if name not in self._types:
+            self._types[name] = self.resources[name]["Type"].otherwise("").text()
+        return self._types[name]
 
     def of_type(self, *types: str) -> Iterator[tuple[str, Value]]:
         """The resources whose conditions hold, by their logical ids."""
         for name, resource in self.resources.items():
-            if self.type_of(name) in types and self._is_made(resource):
+            if self.type_of(name) in types and self.is_made(resource):
                 yield name, resource
 
     def name_of(self, resource: str) -> str:
         """Of a table or a function. One without a name gets its logical id."""
+        if resource in self.renamed:
+            return self.renamed[resource]
         properties = self.resources[resource]["Properties"]
         if self.type_of(resource) in TABLES:
             return properties["TableName"].otherwise(resource).text()
         return properties["FunctionName"].otherwise(resource[:FUNCTION_NAME_CHARACTERS_MAX]).text()
+
+    def layer_arn(self, resource: str) -> str:
+        """Return an ARN by which a function of any stack finds this layer."""
+        owner = f"{self.reading.given.region}:{self.reading.given.account}"
+        return f"arn:aws:lambda:{owner}:layer:{self.label}-{resource}:1"
+
+    def asset(self, location: Value) -> str | None:
+        """Return the local copy of what the CDK would upload to this S3 key or URL."""
+        if not (found := _ASSET.search(repr(location.written))):
+            return None
+        usual = beside(self.root.place.file, f"asset.{found[1]}")
+        return self.deployment.assets.get(found[1], usual if found[0].endswith(".zip") else None)
 
     def with_nested(self) -> Iterator[Stack]:
         yield self
@@ -106,17 +140,25 @@ class Stack:
             path = path.otherwise(resource["Properties"][_NESTED[self.type_of(name)]])
             self._nested[name] = None
             if isinstance(path.written, str) and "://" not in path.written:
-                if self._depth == STACKS_DEPTH_MAX:
-                    raise path.refused(f"stacks are nested deeper than {STACKS_DEPTH_MAX} levels")
-                file = beside(path.place.file, path.text())
-                document = self.reading.included(file, path.place)
-                known = resource["Properties"]["Parameters"].members()
-                self._nested[name] = Stack(
-                    document, Place(file), self.reading, known, depth=self._depth + 1
-                )
+                self._nest(name, beside(path.place.file, path.text()), path, self.is_optional)
+            elif (file := self.asset(path)) is not None:
+                with self.reading.tolerating(f"the nested stack {name} is passed over"):
+                    self._nest(name, file, path, is_optional=True)
         return self._nested.get(name)
 
-    def _is_made(self, resource: Value) -> bool:
+    def _nest(self, name: str, file: str, path: Value, is_optional: bool) -> None:
+        if self.depth == STACKS_DEPTH_MAX:
+            raise path.refused(f"stacks are nested deeper than {STACKS_DEPTH_MAX} levels")
+        document = self.reading.included(file, path.place)
+        known = self.resources[name]["Properties"]["Parameters"]
+        # The CDK's logical id for a nested stack X is XNestedStackXNestedStackResource and a hash.
+        short = re.sub(r"NestedStack\w{0,255}NestedStackResource", "", name)
+        deployment = replace(self.deployment, name="", parameters={})
+        nested = self._nested[name] = Stack(document, Place(file), self.reading, deployment, known)
+        nested.label, nested.depth = f"{self.label}-{short}", self.depth + 1
+        nested.is_optional = is_optional
+
+    def is_made(self, resource: Value) -> bool:
         return not resource["Condition"].is_given or self._condition(resource["Condition"])
 
     def _function(self, name: str, argument: Value) -> Any:
@@ -132,6 +174,8 @@ class Stack:
                 return self._found_in_map(argument)
             case "ImportValue":
                 return self._imported(argument)
+            case "GetStackOutput":
+                return self._stack_output(argument)
             case "If":
                 condition, one, other = _arguments(argument, 3)
                 return (one if self._condition(condition) else other).data
@@ -166,22 +210,43 @@ class Stack:
             return self._parameter(name, declared)
         if (given := self._supplied(name)) is not None:
             return given
-        region, account = self.reading.given.region, self.reading.given.account
-        pseudo = {"Region": region, "AccountId": account, "Partition": "aws"}
-        pseudo["URLSuffix"] = "amazonaws.com"
         if name.startswith("AWS::"):
-            if name[5:] not in pseudo:
-                raise Unresolved(place, f"{name} is known only when a stack is deployed", name)
-            return pseudo[name[5:]]
+            return self._pseudo_parameter(name, place)
         resource = name.partition(".")[0]  # SAM has FUNCTION.Alias and FUNCTION.Version.
         kind = self._made_type(resource, place, name)
         if kind in (*TABLES, *FUNCTIONS):
             return self.name_of(resource)
+        if kind in LAYERS:
+            return self.layer_arn(resource)
         if kind in _QUALIFIED:
             properties = self.resources[resource]["Properties"]
             function = properties["FunctionName"].text().rpartition("function:")[2]
             return f"{self._function_arn(function)}:{properties['Name'].otherwise('1').text()}"
         raise Unresolved(place, f"{name} is an {kind}, which is not made", name, of_resource=True)
+
+    def _pseudo_parameter(self, name: str, place: Place) -> Any:
+        if name == "AWS::StackName":
+            if not self.deployment.name:
+                why = f"{name} is taken to be {self.label}; --parameter {name}=NAME sets it"
+                self.reading.note(Place(self.root.place.file), why)
+            return self.deployment.name or self.label
+        if name == "AWS::StackId":
+            # Templates cut suffixes for names out of its UUID, so that is the same in every run.
+            stack = self._reference("AWS::StackName", place)
+            digest = hashlib.sha256(stack.encode()).hexdigest()
+            uuid = "-".join((digest[:8], digest[8:12], digest[12:16], digest[16:20], digest[20:32]))
+            owner = ":".join(self._region_and_account())
+            return f"arn:aws:cloudformation:{owner}:stack/{stack}/{uuid}"
+        constants = {
+            "AWS::Region": self.reading.given.region,
+            "AWS::AccountId": self.reading.given.account,
+            "AWS::Partition": "aws",
+            "AWS::URLSuffix": "amazonaws.com",
+            "AWS::NotificationARNs": [],
+        }
+        if name not in constants:
+            raise Unresolved(place, f"{name} is not a pseudo parameter of CloudFormation", name)
+        return constants[name]
 
     def _attribute(self, name: str, place: Place) -> Any:
         if (given := self.reading.parameter(name)) is not None:
@@ -194,6 +259,8 @@ class Stack:
             return arn if attribute == "Arn" else stream_arn(arn, "latest")
         if kind in FUNCTIONS and attribute == "Arn":
             return self._function_arn(self.name_of(resource))
+        if kind in LAYERS and attribute == "LayerVersionArn":
+            return self.layer_arn(resource)
         if attribute.startswith("Outputs.") and (nested := self.nested(resource)):
             return nested.root["Outputs"][attribute.removeprefix("Outputs.")]["Value"].text()
         raise Unresolved(place, f"only AWS knows {name} of this {kind}", name, of_resource=True)
@@ -201,7 +268,7 @@ class Stack:
     def _made_type(self, resource: str, place: Place, name: str) -> str:
         if resource not in self.resources:
             raise Unresolved(place, f"the template has no parameter or resource {resource}", name)
-        if not self._is_made(self.resources[resource]):
+        if not self.is_made(self.resources[resource]):
             raise Unresolved(place, f"{resource} is not made, since its condition is false", name)
         return self.type_of(resource)
 
@@ -214,8 +281,8 @@ class Stack:
 
     def _supplied(self, name: str) -> Any:
         """A nested stack's parameters are its parent's to give, whatever a flag says."""
-        known, flag = self._known.get(name), self.reading.parameter(name)
-        if known is not None and (self._depth or flag is None) and known.is_given:
+        known, flag = self._known[name], self.reading.parameter(name)
+        if (self.depth or flag is None) and known.is_given:
             return known.text()
         return flag
 
@@ -224,9 +291,7 @@ class Stack:
         if text is None:
             if kind.startswith("AWS::SSM::Parameter::Value"):
                 raise Unresolved(declared.place, f"{name} is in AWS's Parameter Store", name)
-            if not declared["Default"].is_given:
-                raise Unresolved(declared.place, f"the parameter {name} has no default", name)
-            text = declared["Default"].text()
+            text = self._default(name, declared)
         is_list = "List" in kind
         values = [each.strip() for each in text.split(",")] if is_list else [text]
         allowed = [_compared(each) for each in declared["AllowedValues"].items()]
@@ -234,6 +299,19 @@ class Stack:
             why = f"the parameter {name} must be one of {', '.join(allowed)}"
             raise Unresolved(declared.place, why, name)
         return values if is_list else text
+
+    def _default(self, name: str, declared: Value) -> str:
+        """samconfig describes a deployment to AWS, so it does not replace a template's default."""
+        default, configured = declared["Default"], self.deployment.parameters.get(name)
+        if not default.is_given:
+            if configured is None:
+                raise Unresolved(declared.place, f"the parameter {name} has no default", name)
+            self.reading.note(declared.place, f"{name} is read from {configured.place}")
+            return configured.text()
+        if configured is not None and configured.text() != default.text():
+            why = f"{name} has its default, and not the value in {configured.place}"
+            self.reading.warn(declared.place, f"{why}; --parameter {name}=VALUE sets it")
+        return default.text()
 
     def _substituted(self, argument: Value) -> str:
         text, own = _arguments(argument, 2) if isinstance(argument.data, list) else (argument, None)
@@ -280,20 +358,51 @@ class Stack:
         name = argument.text()
         if (given := self.reading.parameter(name)) is not None:
             return given
-        for exported, value in self.reading.exports:
-            try:
-                is_it = exported.text() == name
-            except Unresolved:
-                continue  # The name of another export, which nothing may need.
-            if is_it:
-                return value.text()
+        for stack in self.peers:
+            for output in stack.root["Outputs"].members().values():
+                if not isinstance(output.written, dict) or "Export" not in output.written:
+                    continue
+                try:
+                    is_it = output["Export"]["Name"].text() == name
+                except Unresolved:
+                    continue  # The name of another export, which nothing may need.
+                if is_it and stack._may_be_made(output):
+                    return output["Value"].text()
         raise Unresolved(argument.place, f"none of the templates exports {name}", name)
+
+    def _may_be_made(self, output: Value) -> bool:
+        try:
+            return self.is_made(output)
+        except Unresolved:
+            return True
+
+    def _stack_output(self, argument: Value) -> str:
+        wanted, output = argument["StackName"].text(), argument["OutputName"].text()
+        name = f"{wanted}.{output}"
+        if (given := self.reading.parameter(name)) is not None:
+            return given
+        named = [each for each in self.peers if wanted == (each.deployment.name or each.label)]
+        if len(named) > 1:
+            region = argument["Region"].otherwise(self.deployment.region).text()
+            named = [each for each in named if each.deployment.region == region]
+        # A plain template does not say under which name it is deployed.
+        unnamed = [it for it in self.peers if not (it.deployment.name or it.depth or it is self)]
+        outputs = [(each, each.root["Outputs"][output]) for each in named or unnamed]
+        found = [it for stack, it in outputs if it.is_given and stack.is_made(it)]
+        if len(found) != 1:
+            which = "several templates could be" if found else "none of the templates is"
+            why = f"{which} the stack {wanted} with the output {output}"
+            raise Unresolved(argument.place, why, name)
+        if not named:
+            self.reading.note(argument.place, f"{name} is taken to be in {found[0].place}")
+        return found[0]["Value"].text()
 
     def _condition(self, named: Value) -> bool:
         name = named.text()
         if name not in self._conditions:
             condition = self.root["Conditions"][name]
             if condition.written is None:
+                check_expanded(self.root["Conditions"])
                 raise named.refused(f"Conditions has no {name}")
             with self.reading.step(named.place):
                 self._conditions[name] = self._is_true(condition)

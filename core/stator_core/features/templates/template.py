@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import copy
 import posixpath
+import shlex
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
@@ -66,6 +67,28 @@ class WantedMapping:
 
 
 @dataclass(frozen=True, slots=True)
+class WantedSeed:
+    """A file of items that a template names for a table."""
+
+    place: Place
+    table: str
+    path: str
+
+    @property
+    def flag(self) -> str:
+        return f"--seed {shlex.quote(f'{self.table}={self.path}')}"
+
+
+@dataclass(frozen=True, slots=True)
+class WantedLayer:
+    """A layer in a local directory or zip file."""
+
+    place: Place
+    path: str
+    is_source: bool  # `sam build` would move its content into `python/`
+
+
+@dataclass(frozen=True, slots=True)
 class WantedFunction:
     """A Python function. Its code is in `folder`, or else it is `inline`."""
 
@@ -76,17 +99,38 @@ class WantedFunction:
     inline: str | None
     timeout_seconds: int
     environment: dict[str, str] = field(repr=False)
+    layers: tuple[WantedLayer, ...] = ()
 
 
 @dataclass(slots=True)
 class Template:
-    """What all the files ask for. `notes` are for the user: what is left out, and why."""
+    """What all the files ask for.
+
+    `notes` tell the user what was chosen or left out, and `warnings` what is probably a mistake.
+    """
 
     tables: list[WantedTable] = field(default_factory=list)
     functions: list[WantedFunction] = field(default_factory=list)
     mappings: list[WantedMapping] = field(default_factory=list)
+    seeds: list[WantedSeed] = field(default_factory=list)
     notes: list[str] = field(default_factory=list)
+    warnings: list[str] = field(default_factory=list)
     endpoints: dict[str, str] = field(default_factory=dict)  # of GlobalTable objects, by Region
+
+
+@dataclass(frozen=True, slots=True)
+class Deployment:
+    """What the CDK, SAM or Serverless knows about a stack besides its template."""
+
+    name: str = ""
+    region: str = ""
+    tags: Mapping[str, str] = field(default_factory=dict)
+    parameters: Mapping[str, Value] = field(default_factory=dict, repr=False)
+    assets: Mapping[str, str] = field(default_factory=dict)  # local paths, by the CDK's hashes
+
+
+def _no_text(file: str) -> str:
+    raise FileMissing(Place(file), "there is no such file")
 
 
 @dataclass(frozen=True, slots=True)
@@ -100,6 +144,9 @@ class Given:
     environment: Mapping[str, str] = field(default_factory=dict, repr=False)
     runs_functions: bool = False
     bound: frozenset[str] = frozenset()  # the functions of --function
+    read_text: Callable[[str], str] = _no_text
+    deployment_of: Callable[[str], Deployment] = lambda _template_path: Deployment()
+    directory: str = "/"  # where relative paths begin
 
 
 class Reading:
@@ -109,7 +156,6 @@ class Reading:
         self.given = given
         self.template = Template()
         self.passed_over: Counter[str] = Counter()  # resources, by their types
-        self.exports: list[tuple[Value, Value]] = []  # names and values of stacks' outputs
         self.asked: set[str] = set()  # the parameters that were looked for
         self._files: dict[str, Any] = {}
         self._steps = self._nesting = self._characters = 0
@@ -121,6 +167,17 @@ class Reading:
     def note(self, place: Place, text: str) -> None:
         self.template.notes.append(f"{place}: {text}")
 
+    def warn(self, place: Place, text: str) -> None:
+        self.template.warnings.append(f"{place}: {text}")
+
+    @contextmanager
+    def tolerating(self, consequence: str) -> Iterator[None]:
+        """Turn a refusal into a warning, for a part that the rest of the template can lack."""
+        try:
+            yield
+        except FileRefused as refused:
+            self.template.warnings.append(f"{refused} ({consequence})")
+
     def included(self, path: str, place: Place) -> Any:
         """The document of a file that is named at this place. Raises FileRefused."""
         if path not in self._files:
@@ -130,12 +187,15 @@ class Reading:
                 raise type(refused)(place, str(refused)) from None
         return self._files[path]
 
-    @contextmanager
-    def step(self, place: Place) -> Iterator[None]:
-        """Around each resolution: references may form a circle, or double at each level."""
+    def count_step(self, place: Place) -> None:
         self._steps += 1
         if self._steps > STEPS_MAX:
             raise FileRefused(place, f"resolving takes more than {STEPS_MAX} steps")
+
+    @contextmanager
+    def step(self, place: Place) -> Iterator[None]:
+        """Around each resolution: references may form a circle, or double at each level."""
+        self.count_step(place)
         if self._nesting == NESTING_MAX:
             raise FileRefused(place, f"refers to itself, or through more than {NESTING_MAX} others")
         self._nesting += 1

@@ -81,6 +81,11 @@ class Value:
             raise self.refused(f"{self.name} {'must be a text' if self.is_given else 'is missing'}")
         return str(self.data)
 
+    def texts(self) -> list[str]:
+        """Return the texts of a list. A single text counts as a list of one."""
+        listed = [self] if isinstance(self.data, str) else self.given_items()
+        return [each.text() for each in listed]
+
     def number(self) -> float:
         if not _NUMBER.fullmatch(self.text().strip()):
             raise self.refused(f"{self.name} must be a number")

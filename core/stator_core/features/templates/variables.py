@@ -10,6 +10,7 @@ import re
 from collections.abc import Iterator
 from typing import Any, Final
 
+from stator_core.features.templates.dotenv import Dotenv
 from stator_core.features.templates.template import FileMissing, Reading, beside
 from stator_core.features.templates.values import Unresolved, Value
 from stator_core.located import FileRefused, Place, Unquoted
@@ -20,12 +21,17 @@ _LITERAL: Final = re.compile(r"-?[0-9.]+|true|false")
 _CLOSING: Final = {"{": "}", "(": ")", "'": "'", '"': '"'}
 
 
+class _Unreachable(Unresolved):
+    """The Framework might find this value, at AWS or by running code, and not use the fallback."""
+
+
 class Variables:
     """`root` is the service, whose values are expanded. Methods raise FileRefused."""
 
     def __init__(self, document: Any, place: Place, reading: Reading) -> None:
         self._reading = reading
         self.root = Value(document, place, self.expand)
+        self.dotenv = Dotenv(self.root, self.stage, reading)
 
     def stage(self) -> str:
         given = self._reading.parameter("stage")
@@ -60,8 +66,10 @@ class Variables:
         A value that exists and cannot be resolved is refused: a fallback would name another table.
         """
         commas = list(_outside(inside, 0, ","))
-        missing = []
+        missing: list[FileRefused] = []
         for begin, end in zip([-1, *commas], [*commas, len(inside)], strict=True):
+            if missing and isinstance(missing[-1], _Unreachable):
+                self._reading.template.notes.append(f"{missing[-1]}, or its fallback is used")
             text = inside[begin + 1 : end].strip()
             if text == "null":
                 return None
@@ -87,10 +95,11 @@ class Variables:
             value = self._value(source, argument.strip("'\""), address, place)
         if value is None and source == "file" and not _is_data(argument.strip("'\"")):
             why = "is code, which is not run (`serverless print` writes the service without it)"
-            return Unresolved(place, f"${{{text}}} {why}", name)
+            return _Unreachable(place, f"${{{text}}} {why}", name)
         if value is None:
             how = f", and the environment has no {address}" if source == "env" else ""
-            return Unresolved(place, f"${{{text}}} has no value{how}", name)
+            kind = Unresolved if source in ("opt", "env", "param", "self", "file") else _Unreachable
+            return kind(place, f"${{{text}}} has no value{how}", name)
         return value
 
     def _value(self, source: str, argument: str, address: str, place: Place) -> Any:
@@ -105,7 +114,7 @@ class Variables:
             case "self", _:
                 return _at(self.root, address)
             case "env", _:
-                return self._reading.given.environment.get(address)
+                return self.dotenv.get(address, place)
             case "sls", "stage":
                 return self.stage()
             case "aws", "region":

@@ -6,18 +6,22 @@ from dataclasses import replace
 from typing import Any, Final
 
 from stator_core.features.templates.cloudformation import UNSAID_BY_SIMPLE_KINDS, scaling_of
-from stator_core.features.templates.template import Json, WantedTable, refusing
+from stator_core.features.templates.template import Json, Reading, WantedTable, refusing
 from stator_core.features.templates.values import Value
+from stator_core.located import FileRefused
 from stator_core.requests.items import put_item
 from stator_core.requests.tables.members import PROJECTION, PROVISIONED_THROUGHPUT
 
+WARNINGS_MAX: Final = 10  # for each table
 _UNSAID: Final = (*UNSAID_BY_SIMPLE_KINDS, "Tags")
+_TYPES: Final = {"S", "N", "B", "BOOL", "NULL", "L", "M", "SS", "NS", "BS"}
 _UNITS: Final = {"ReadCapacityUnits": 5, "WriteCapacityUnits": 5}  # the Workbench's default
 
 
-def tables_of(model: Value) -> list[WantedTable]:
+def tables_of(model: Value, reading: Reading) -> list[WantedTable]:
     """Raises FileRefused."""
-    return [_with_items(_table(each), each) for each in model["DataModel"].given_items()]
+    tables = model["DataModel"].given_items()
+    return [_with_items(_table(each), each, reading) for each in tables]
 
 
 def _table(table: Value) -> WantedTable:
@@ -67,15 +71,29 @@ def _capacity(mode: str, settings: Value) -> Json:
     return found
 
 
-def _with_items(wanted: WantedTable, table: Value) -> WantedTable:
-    """Facets may show the same item. Of two with one key, the later one stays."""
-    created, items = wanted.as_created(), {}
+def _with_items(wanted: WantedTable, table: Value, reading: Reading) -> WantedTable:
+    """The Workbench saves sample items that DynamoDB would refuse. Those are left out.
+
+    Facets may show the same item. Of two with one key, the later one stays.
+    """
+    created, warnings = wanted.as_created(), []
+    items: dict[str, Json] = {}
     for owner in (table, *table["TableFacets"].given_items()):
         for row in owner["TableData"].given_items():
-            with refusing(row.place, f"an item of {wanted.name}"):
-                checked = put_item.parse({"TableName": wanted.name, "Item": _item(row)})
-                checked.check(created)
-            items[repr([checked.item[name] for name in created.key_names])] = _item(row)
+            try:
+                with refusing(row.place, f"an item of {wanted.name}"):
+                    checked = put_item.parse({"TableName": wanted.name, "Item": _item(row)})
+                    checked.check(created)
+            except FileRefused as refused:
+                warnings.append(f"{refused} (this sample item is left out of {wanted.name})")
+                continue
+            key, item = repr([checked.item[name] for name in created.key_names]), _item(row)
+            if items.get(key, item) != item:
+                warnings.append(f"{row.place}: this item replaces an earlier one with its key")
+            items[key] = item
+    reading.template.warnings += warnings[:WARNINGS_MAX]
+    if more := len(warnings[WARNINGS_MAX:]):
+        reading.warn(table.place, f"{more} more items of {wanted.name} are left out or replaced")
     return replace(wanted, items=tuple(items.values()))
 
 
@@ -84,6 +102,8 @@ def _item(row: Value) -> Json:
 
 
 def _attribute(value: Value) -> Json:
+    if not isinstance(value.data, dict) or not value.data.keys() & _TYPES:
+        raise value.refused(f'{value.name} lacks its type; write it like {{"S": "text"}}')
     return {str(kind): _content(kind, content) for kind, content in value.members().items()}
 
 

@@ -54,7 +54,10 @@ def run(settings: ApplySettings) -> int:
         if settings.endpoint is None:
             made = objects.manifests_of(template, settings.pool, settings.region_endpoints)
             print(manifests.text_of(made), end="")
-        for note in template.notes:
+        for seed in template.seeds:  # They are test data, and this server may be in production.
+            why = f"stator apply writes no seeds; stator local does, as with {seed.flag}"
+            template.notes.append(f"{seed.place}: {why}")
+        for note in (*template.notes, *(f"warning: {each}" for each in template.warnings)):
             print(printable(note), file=sys.stderr)
         if settings.endpoint is not None:
             environment = {**os.environ, "AWS_REGION": settings.region}

@@ -7,7 +7,7 @@ import textwrap
 
 import pytest
 
-from support.templates import EXAMPLES, read, refusal, table
+from support.templates import EXAMPLES, read, refusal, table, with_processor
 
 SAM = (EXAMPLES / "sam/template.yaml").read_text()
 STREAMING = table("StreamSpecification: {StreamViewType: NEW_IMAGE}")
@@ -110,3 +110,19 @@ resources:
     assert members["FunctionResponseTypes"] == ["ReportBatchItemFailures"]
     image = json.loads(members["FilterCriteria"]["Filters"][0]["Pattern"])["dynamodb"]["NewImage"]
     assert image == {"n": {"N": ["1"]}, "gone": [{"exists": False}]}
+
+
+def test_what_a_function_has_to_do_without_is_said():
+    text = with_processor("Layers: ['arn:aws:lambda:us-east-1:1:layer:tools:7', !Ref Unknown]")
+    text = text.replace("TRIM_HORIZON", "LATEST, DestinationConfig: {}")
+    text += """\
+  Lookup: {Type: Custom::Stream}
+  Other: {Type: AWS::Lambda::EventSourceMapping, Properties: {EventSourceArn: !GetAtt Lookup.Arn}}
+"""
+    found = read(text, runs_functions=True)
+
+    assert "the failure destination of Processor is passed over" in found.notes[-1]
+    remote, unknown, source = found.warnings
+    assert "layer:tools:7 has no local code" in remote
+    assert unknown.endswith("(Processor runs without this layer)")
+    assert source.endswith("give --parameter Lookup.Arn=VALUE if it is a table's stream")

@@ -19,7 +19,7 @@ from support.templates import GLOBAL_PROPERTIES, refusal, table
             "several Regions needs StreamSpecification",
         ),
         (table() + "---\n" + table(), "line 10: table Things is in app/0.yaml, line 2 already"),
-        ("Resources: {'Fn::ForEach::A': [a, [b], {c: {Type: AWS::DynamoDB::Table}}]}", "ForEach"),
+        ("Resources: {'Fn::ForEach::A': [a, {c: {Type: AWS::DynamoDB::Table}}]}", "ForEach"),
         ('{"Table": {"TableName": "abc"}}', "line 1: the description lacks KeySchema"),
         ('{"TableName": "abc", "KeySchemas": []}', "is it KeySchema?"),
         ("apiVersion: stator.dev/v1alpha1\nkind: Table\nspec: {tableName: abc}", "is missing"),
@@ -31,9 +31,15 @@ def test_what_aws_would_refuse_is_refused(text, said):
     assert said in refusal(text)
 
 
-def test_a_stack_that_is_nested_twice_is_told_to_name_its_table():
+def test_a_stack_that_is_nested_twice_cannot_give_both_tables_one_name():
     nested = "{Type: AWS::Serverless::Application, Properties: {Location: inner.yaml}}"
 
-    said = refusal(f"Resources: {{A: {nested}, B: {nested}}}", beside={"app/inner.yaml": table()})
+    said = refusal(
+        f"Resources: {{A: {nested}, B: {nested}}}",
+        beside={"app/inner.yaml": table("TableName: Things")},
+    )
 
-    assert "line 2: two stacks would make the table Things; give it a TableName" in said
+    assert (
+        "line 2: two stacks, or two passes of a loop, would make the table Things; give it a"
+        in said
+    )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from support.templates import read, refusal, table
+from support.templates import read, refusal, table, table_names
 
 AROUND = """\
   Queue: {Type: AWS::SQS::Queue, Properties: {QueueName: !GetAZs ""}}
@@ -51,7 +51,8 @@ def test_a_name_is_resolved_and_nothing_that_it_does_not_need(written, name):
     [
         ("!Ref Needed", 15, "Needed"),
         ("!Ref Stored", 16, "Stored"),
-        ("!Sub ${AWS::StackName}", 8, "AWS::StackName"),
+        ("!Sub ${AWS::StackNam}", 8, "AWS::StackNam"),
+        ("!GetStackOutput {StackName: data, OutputName: Name}", 8, "data.Name"),
         ("!GetAtt Queue.QueueName", 8, "Queue.QueueName"),
         ("!Ref Queue", 8, "Queue"),
         ("!ImportValue shared-name", 8, "shared-name"),
@@ -110,3 +111,37 @@ Outputs: {Name: {Value: !GetAtt Inner.Outputs.Name, Export: {Name: name}}}
     assert "nested deeper" in refusal(
         outer, beside={"app/data/inner.yaml": outer.replace("data", ".")}
     )
+
+
+def test_the_stack_has_the_name_that_sam_local_gives_it_unless_a_flag_sets_one():
+    text = table("TableName: !Sub ${AWS::StackName}-things")
+
+    assert table_names(read(text)) == ["local-things"]
+    assert "--parameter AWS::StackName=NAME sets it" in read(text).notes[0]
+    assert table_names(read(text, parameters={"AWS::StackName": "shop"})) == ["shop-things"]
+    assert table_names(read(text, text)) == ["0-things", "1-things"]
+
+
+def test_a_suffix_from_the_stack_id_is_the_same_in_every_run():
+    suffix = "!Select [0, !Split ['-', !Select [2, !Split [/, !Ref 'AWS::StackId']]]]"
+
+    assert table_names(read(table(f"TableName: {suffix}"))) == ["25bf8e1a"]
+
+
+def test_the_output_of_an_unnamed_stack_is_found_unless_several_have_it():
+    user = table("TableName: !GetStackOutput {StackName: data, OutputName: Name}")
+    other = "Resources: {}\nOutputs: {Name: {Value: shared}}"
+
+    assert table_names(read(user, other)) == ["shared"]
+    assert "several templates could be the stack data" in refusal(user, other, other)
+
+
+def test_an_export_whose_condition_is_false_is_not_imported():
+    other = """
+Resources: {}
+Conditions: {Never: !Equals [a, b]}
+Outputs:
+  First: {Condition: Never, Value: wrong, Export: {Name: name}}
+  Second: {Value: right, Export: {Name: name}}
+"""
+    assert table_names(read(table("TableName: !ImportValue name"), other)) == ["right"]

@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 
 from stator_core.located import FileRefused
-from stator_node.features.templates import files
+from stator_node.features.templates import files, texts
 from stator_node.features.templates.settings import TemplateSettings
-from support.templates import EVERY_KIND, EXAMPLES, table
+from support.templates import EVERY_KIND, EXAMPLES, load, table, table_names, write
 
 
 def tables_of(path):
@@ -31,7 +31,7 @@ def test_a_file_from_windows_means_the_same(tmp_path, example, encoding):
 @pytest.mark.parametrize(
     "text, said",
     [
-        ("#" * (files.FILE_BYTES_MAX + 1), "is larger than 4 MiB"),
+        ("#" * (texts.FILE_BYTES_MAX + 1), "is larger than 4 MiB"),
         ("[" * 66 + "]" * 66, "nested deeper than 64 levels"),
         ("a: &a x\nb: [" + "*a, " * 1001 + "]", "line 2: more than 1000 aliases"),
         (
@@ -78,3 +78,18 @@ def test_a_program_is_refused_with_the_command_that_makes_a_template_of_it(tmp_p
 
     with pytest.raises(FileRefused, match=r"is code, which is not run.*serverless print"):
         tables_of(tmp_path / "serverless.ts")
+
+
+def test_the_last_of_two_equal_keys_wins_except_in_kubernetes_objects(tmp_path):
+    merges = "<<: {TableClass: STANDARD}", "<<: {DeletionProtectionEnabled: true}"
+    twice = table("TableName: first", "TableName: last", *merges)
+    write(tmp_path, {"twice.yaml": twice, "objects.yaml": "apiVersion: v1\nkind: Table\n" * 2})
+
+    found = load(tmp_path / "twice.yaml")
+
+    assert table_names(found) == ["last"]
+    assert found.tables[0].body.keys() >= {"TableClass", "DeletionProtectionEnabled"}
+    (warning,) = found.warnings
+    assert warning.endswith("line 9: TableName is in line 8 already; the last one is used")
+    with pytest.raises(FileRefused, match="is a --- missing"):
+        load(tmp_path / "objects.yaml")

@@ -8,7 +8,7 @@ import time
 import pytest
 
 from support import blackbox
-from support.templates import EVERY_KIND, EXAMPLES
+from support.templates import EVERY_KIND, EXAMPLES, service, with_processor, write
 
 
 def wait_for(server, text):
@@ -75,3 +75,40 @@ def test_a_missing_handler_ends_the_start_before_anything_is_made(start_stator, 
         start_stator(f"--template={template}", "--run-functions")
 
     assert not (tmp_path / "data").exists()
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("zones", [1, pytest.param(3, marks=pytest.mark.thorough)])
+def test_seeds_reach_the_function_of_their_own_stack_with_its_layers(start_stator, tmp_path, zones):
+    layers = """\
+  Source:
+    Type: AWS::Serverless::LayerVersion
+    Metadata: {BuildMethod: python3.13}
+    Properties: {ContentUri: source}
+  Packed: {Type: AWS::Serverless::LayerVersion, Properties: {ContentUri: packed.zip}}
+  Absent: {Type: AWS::Serverless::LayerVersion, Properties: {ContentUri: absent}}
+Globals: {Function: {Layers: [!Ref Source]}}
+"""
+    for name in "ab":
+        files = {
+            "template.yaml": with_processor("Layers: [!Ref Packed, !Ref Absent]") + layers,
+            "app.py": "import keys, own\ndef handler(e, _): print(own.NAME, 'got', keys.of(e))",
+            "source/keys.py": "def of(e): return e['Records'][0]['dynamodb']['Keys']['id']['S']",
+            "source/own.py": "NAME = 'replaced by the later layer'",
+            "packed/python/own.py": f"NAME = '{name}'",
+            "seed.json": [{"id": f"item-{name}"}] * 2,
+        }
+        write(tmp_path / name, files)
+        shutil.make_archive(tmp_path / name / "packed", "zip", tmp_path / name / "packed")
+    sources = [{"table": f"{it}-Things", "sources": [f"{it}/seed.json"]} for it in "ab"]
+    custom = {"dynamodb": {"start": {"seed": True}, "seed": {"all": {"sources": sources}}}}
+    write(tmp_path, {"serverless.yml": service(f"custom: {custom}")})
+    templates = "a/template.yaml", "b/template.yaml", "serverless.yml"
+    flags = [f"--template={tmp_path / each}" for each in templates]
+
+    server = start_stator(*flags, "--run-functions", f"--zones={zones}")
+
+    wait_for(server, "a-Processor: a got item-a")
+    wait_for(server, "b-Processor: b got item-b")
+    assert server.written.count(" got item-") == 2
+    assert "absent/python is missing" in server.written
