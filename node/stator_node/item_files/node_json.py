@@ -12,7 +12,7 @@ from stator_node.item_files.json_text import Number, Repeating
 from stator_node.item_files.values import Binary, quoted
 
 _DEPTH_MAX: Final = 2 * NESTING_LEVELS_MAX + 2  # DynamoDB JSON has two levels for each of an item.
-_BYTE: Final = re.compile("1?[0-9]{1,2}|2[0-4][0-9]|25[0-5]")
+_BYTE: Final = re.compile(r"(1?[0-9]{1,2}|2[0-4][0-9]|25[0-5])(\.0+)?")
 
 
 def as_in_node(value: Any, warn: Callable[[str], None], depth: int = 0) -> Any:
@@ -32,5 +32,6 @@ def as_in_node(value: Any, warn: Callable[[str], None], depth: int = 0) -> Any:
 
 def _bytes(data: Any) -> bytes | None:
     if isinstance(data, list) and all(type(it) is Number and _BYTE.fullmatch(it) for it in data):
-        return bytes(map(int, data))
-    return None
+        return bytes(int(float(each)) for each in data)
+    # serverless-dynamodb-local also takes a string, which stands for its UTF-8.
+    return data.encode(errors="replace") if type(data) is str else None

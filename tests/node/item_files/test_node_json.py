@@ -27,7 +27,12 @@ def test_a_buffer_is_binary_as_a_key_at_any_depth_and_in_dynamodb_json():
     assert "cannot be a string" in str(read({"pk": {"S": BUFFER}})[1].faults[0])
 
 
-@pytest.mark.parametrize("data", [[256], [1.5], ["1"], "text", None])
+@pytest.mark.parametrize("data", [[104.0, 105], "hi"])
+def test_other_spellings_of_the_bytes_mean_what_they_mean_in_node(data):
+    assert read({"pk": "a", "value": BUFFER | {"data": data}})[0]["value"] == {"B": "aGk="}
+
+
+@pytest.mark.parametrize("data", [[256], [1.5], ["1"], 7, None])
 def test_a_buffer_without_bytes_stays_a_map_with_a_warning(data):
     item, checked = read({"pk": "a", "value": BUFFER | {"data": data}})
 

@@ -1,9 +1,8 @@
 """The `.env` files of a Serverless service: which of them are read, and what they define.
 
 Version 3 of the Framework needs `useDotenv: true`, reads `.env.STAGE` or else `.env`, and expands
-`$NAME`. Version 4 reads both files unless `useDotenv` is false, and expands nothing. The syntax is
-that of the npm packages `dotenv` and `dotenv-expand`. No message quotes a value from these files,
-because they hold secrets.
+`$NAME`. Version 4 reads both files unless `useDotenv` is false. The syntax is that of the npm
+packages `dotenv` and `dotenv-expand`. No message quotes a value, because these files hold secrets.
 """
 
 from __future__ import annotations
@@ -82,7 +81,9 @@ class Dotenv:
         paths, why_not = self._paths(usual, version)
         if name in (defined := self._merged(paths)):
             self._reading.note(place, f"${{env:{name}}} is read from {defined[name].place}")
-            return defined[name].text if (version or 0) >= 4 else self._expanded(name, defined)
+            # Version 4's loader expands nothing, but its manual promises to. `${` shows the intent.
+            is_literal = (version or 0) >= 4 and "${" not in defined[name].text
+            return defined[name].text if is_literal else self._expanded(name, defined)
         if unread := self._merged(usual).get(name):
             self._reading.warn(place, f"{name} in {unread.place} is not used, because {why_not}")
         return None
@@ -162,6 +163,9 @@ class Dotenv:
                 value = "$"
                 if other := found[1] or found[2]:
                     value = self._expanded(other, defined, (*outer, name))
+                    if found[3] is None and other not in defined and other not in environment:
+                        why = f"{name} refers to a variable that is not set, so that part is empty"
+                        self._reading.warn(place, f"{why}; write \\$ for a dollar sign")
                 parts += [text[position : found.start()], value or replaced(found[3] or "")]
                 position = found.end()
             return self._reading.joined([*parts, text[position:]], place)

@@ -24,7 +24,7 @@ from stator_core.features.templates.template import (
     WantedTable,
 )
 from stator_core.features.templates.transforms import is_transform
-from stator_core.features.templates.values import Value
+from stator_core.features.templates.values import Unresolved, Value
 from stator_core.located import FileRefused, Place
 
 CDK_ENDING: Final = ".template.json"
@@ -32,15 +32,27 @@ KINDS: Final = (
     "a template of CloudFormation, SAM or the CDK, a serverless.yml, a NoSQL Workbench model, "
     "the JSON of create-table or describe-table, or Table objects"
 )
+_CAUSES_MAX: Final = 3
 
 
 def template_of(files: Iterable[str], given: Given) -> Template:
     """Raises FileRefused."""
     reading = Reading(given)
+    try:
+        _read(files, reading)
+    except Unresolved as unresolved:
+        # The value may be in a file that was not used, and only a warning says why it was not.
+        causes = list(dict.fromkeys(reading.template.warnings))[-_CAUSES_MAX:]
+        unresolved.args = (". Warning: ".join([str(unresolved), *causes]),)
+        raise
+    return reading.template
+
+
+def _read(files: Iterable[str], reading: Reading) -> None:
     template = reading.template
     roots: list[Stack] = []
     global_tables: list[Value] = []
-    for document in _documents(files, given):
+    for document in _documents(files, reading.given):
         data, place = document.data, document.place
         if "service" in data and "provider" in data:
             roots += serverless.stacks_of(data, place, reading)
@@ -64,7 +76,6 @@ def template_of(files: Iterable[str], given: Given) -> Template:
     for stack in stacks:
         _count_others(stack, reading)
     _add_notes(reading)
-    return template
 
 
 def _documents(files: Iterable[str], given: Given) -> Iterator[Value]:

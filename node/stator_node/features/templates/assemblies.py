@@ -49,16 +49,17 @@ class Assemblies:
         stacks, stages = self._assembly(directory)
         for file in (each for each in _templates_in(directory) if each not in stacks):
             self._notes.append(f"{file} is passed over, because {MANIFEST} does not name it")
-        files = [each for each in stacks if os.path.exists(each)]
-        for file in (each for each in stacks if each not in files):
-            self._warnings.append(f"{file} is missing, though {MANIFEST} names it; run cdk synth")
+        for path in (*stacks, *map(str, stages)):
+            if not os.path.exists(path):
+                self._warnings.append(f"{path} is missing, but {MANIFEST} names it; run cdk synth")
+        stages = list(filter(os.path.exists, stages))
         others = [each for each in stages if os.path.realpath(each) not in self._named]
         if not stacks and others == stages:
             self._named.update(map(os.path.realpath, stages))  # so that a cycle ends
             return [file for stage in stages for file in self.templates(stage)]
         for stage in others:
             self._notes.append(f"{stage} is a stage, and is passed over; name it to get its tables")
-        return files
+        return list(filter(os.path.exists, stacks))
 
     def deployment(self, file: str) -> Deployment | None:
         """Return what the CDK would deploy a template with, or None if it is not the CDK's."""

@@ -81,6 +81,14 @@ def test_the_syntax_is_that_of_dotenv(loaded, text, value):
     assert function.environment == {"SHOP_A": value}
 
 
+def test_version_4_expands_only_with_braces_and_an_unset_variable_is_a_warning(loaded):
+    head = "frameworkVersion: 4" + FUNCTION
+    plain, braces = (loaded(head, {".env": f"SHOP_A=a${it}"}) for it in ("SHOP_B", "{SHOP_B}"))
+
+    assert [it.functions[0].environment["SHOP_A"] for it in (plain, braces)] == ["a$SHOP_B", "a"]
+    assert "line 1: SHOP_A refers to a variable that is not set" in braces.warnings[0]
+
+
 def test_a_wrong_line_is_named_and_not_quoted(loaded):
     (warning,) = loaded("useDotenv: true", {".env": "A='\n'\nSHOP_A hunter2"}).warnings
 

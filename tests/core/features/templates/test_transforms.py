@@ -56,6 +56,7 @@ def test_a_wrong_loop_of_tables_is_refused_with_its_line(text, said):
 
 
 @pytest.mark.long
+@pytest.mark.thorough
 def test_loops_that_multiply_without_bound_are_refused():
     text = f"{{Shelf: {SIMPLE}}}"
     for level in range(12):

@@ -80,6 +80,7 @@ Resources:
     "manifest, said",
     [
         ('{\n"artifacts"', "manifest.json, line 2: is not JSON"),
+        ({"artifacts": stack("Shop") | {"Dev": STAGE}}, "assembly-Dev is missing"),
         ({"artifacts": 1}, "artifacts must be a mapping"),
         ({"artifacts": stack("Shop") | stack("Gone")}, "Gone.template.json is missing"),
     ],

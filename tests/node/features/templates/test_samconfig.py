@@ -2,6 +2,7 @@
 
 import pytest
 
+from stator_core.located import FileRefused
 from support.templates import load, table, table_names, write
 
 TEMPLATE = (
@@ -41,3 +42,6 @@ def test_a_broken_file_is_a_warning(tmp_path):
     write(tmp_path, {"template.yaml": table(), "samconfig.toml": "[default"})
 
     assert "samconfig.toml: is not TOML" in load(tmp_path / "template.yaml").warnings[0]
+    write(tmp_path, {"template.yaml": TEMPLATE})
+    with pytest.raises(FileRefused, match=r"Stage has no default.*samconfig\.toml: is not TOML"):
+        load(tmp_path / "template.yaml")
