@@ -62,6 +62,7 @@ MACHINE_PATHS = re.compile(
 CITED_FILE = re.compile(r"(?<![\w/.{*<-])((?:[\w.-]+/)*[A-Za-z_][\w-]*\.(?:md|toml|proto))\b")
 # Files that are cited though they belong to somebody else's project.
 CITED_ELSEWHERE = {
+    "samconfig.toml",
     "SKILL.md",
     "opentelemetry.proto",  # a package
 }

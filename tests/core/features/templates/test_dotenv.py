@@ -58,9 +58,9 @@ def test_a_flag_and_the_environment_go_before_the_files(loaded, monkeypatch):
 
 
 def test_further_files_and_directories_may_be_named(loaded):
-    files = {"shared/.env.dev": "SHOP_A=first", "more": "SHOP_A=second\nSHOP_B=second"}
+    files = {"config/.env.dev": "SHOP_A=first", "more": "SHOP_A=second\nSHOP_B=second"}
 
-    assert table_names(loaded("useDotenv: [shared, more]", files)) == ["first.second"]
+    assert table_names(loaded("useDotenv: [config, more]", files)) == ["first.second"]
 
 
 @pytest.mark.parametrize(
