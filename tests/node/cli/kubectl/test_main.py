@@ -89,6 +89,12 @@ def test_a_pod_is_drained_by_its_name(told: ScriptedKubectl) -> None:
     assert "--cancel" in told.calls()[-1]
 
 
+def test_an_upgrade_is_finalized_in_the_supervisor(told: ScriptedKubectl) -> None:
+    told.tell(["exec", "finalize"], json.dumps({"FormatLevel": 2}))
+
+    assert say("finalize") == (0, "The upgrade is finalized: the format level is 2.\n")
+
+
 def test_a_partition_is_led_from_a_pod(told: ScriptedKubectl) -> None:
     answer = {"node_id": "node-c", "partition_id": 1}
     told.tell(["exec", "transfer", "1", "node-c"], json.dumps(answer))
