@@ -70,7 +70,13 @@ class BatchRefused(ValueError):
 
 
 def entries_of_change(table: Table, index: Index, change: Change) -> list[IndexEntry]:
-    """What one change of an item does to an index: nothing, or up to two entries."""
+    """What one change of an item does to an index: nothing, or up to two entries.
+
+    A missing image does not mean a missing item. Such a write was evaluated before the table had
+    the index, so it is left to the backfill.
+    """
+    if change.lacks_image:
+        return []
     before = orjson.loads(change.before) if change.before else None
     after = orjson.loads(change.after) if change.after else None
     return _entries(table, index, before, after, change.stamp)

@@ -54,6 +54,8 @@ class ChangeFlag(IntFlag):
     SILENT = 16  # only the item's version has changed, so no stream shows it
 
 
+_EXISTED: Final = ChangeFlag.EXISTED.value
+_EXISTS: Final = ChangeFlag.EXISTS.value
 _ARRIVED: Final = ChangeFlag.ARRIVED.value
 _flags_of: Final = cache(ChangeFlag)  # The enumeration's own look-up takes ten times as long.
 
@@ -67,6 +69,12 @@ class Change(NamedTuple):
     before: bytes
     after: bytes
     commit_time: int = 0  # 0: a single write
+
+    @property
+    def lacks_image(self) -> bool:
+        """Whether the item existed before or after the write, and that image was not recorded."""
+        recorded = (_EXISTED if self.before else 0) | (_EXISTS if self.after else 0)
+        return int(self.flags) & (_EXISTED | _EXISTS) & ~recorded != 0
 
 
 class ChangeDamaged(Exception):

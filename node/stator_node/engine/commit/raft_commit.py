@@ -200,6 +200,11 @@ class RaftCommit:
         self.collecting.waiters.append((pending, answer))
         return pending
 
+    def hold(self, size: int) -> Pending[bytes]:
+        """Count a request of `size` bytes as waiting, until the collected group ends either way."""
+        self.collecting_bytes += size
+        return self.answer_after(self.collecting, b"")
+
     def read_after(self, group: Group, read: Callable[[], bytes]) -> Pending[bytes]:
         """Run `read` once `group` is applied."""
         pending: Pending[bytes] = Pending()
@@ -291,7 +296,7 @@ class RaftCommit:
             each.answer(NotLeading())
 
     def refuse_all(self) -> None:
-        """Fail the groups that are not in the log yet, as their keys may have left the range."""
+        """Fail the groups that are not in the log yet, as range or description have changed."""
         for group in self._not_proposed():
             group.answer(NotLeading())
 

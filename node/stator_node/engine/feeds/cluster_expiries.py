@@ -105,7 +105,7 @@ class ClusterSweptPartition:
 
     def table(self) -> Table | None:
         """Return the table, or None unless it is served, expires and takes writes here."""
-        if self.cursor() is None:
+        if self.cursor() is None or self.hosted.awaits_description:
             return None
         assert self.hosted.state is not None
         table = self.hosted.state.table

@@ -206,6 +206,8 @@ class Applying(Generic[Hosted]):
         hosted.commit.applied_up_to(last, batch.term)
         if 0 < self._proposing.barrier <= last:
             self._proposing.pass_barrier()
+        if 0 < self._proposing.description <= last:
+            self._proposing.pass_description()
         for child in batch.children:
             self._context.lifecycle.child_stored(child)
         for child in batch.refused_children:

@@ -146,6 +146,11 @@ class HostedReplica:
         )
 
     @property
+    def awaits_description(self) -> bool:
+        """Whether this leader has proposed a table description that it has not applied yet."""
+        return self._proposing.description > 0
+
+    @property
     def has_proposed_merge(self) -> bool:
         """Whether this leader has proposed a merge that it has not applied yet."""
         return self._proposing.last_merge > self.log.applied

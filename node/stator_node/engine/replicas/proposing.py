@@ -1,7 +1,10 @@
 """Proposes a leader's log entries: groups of writes, changes of the partition, new learners.
 
 Invariants: timestamps grow with the index. No write is proposed behind a split or a freeze that is
-not applied yet, because its keys may belong to another partition by then.
+not applied yet, because its keys may belong to another partition by then. Nor is one proposed
+behind a description that is not applied yet: it was evaluated under the old description, so it may
+lack the images, index entries or version that the new one requires. Every write is therefore
+evaluated under the description that precedes it in the log.
 """
 
 from __future__ import annotations
@@ -31,6 +34,7 @@ class Proposing(Generic[Hosted]):
         self._context = replica_context
         self.term_start = 0  # index of the leader's first entry of its own term, or 0
         self.barrier = 0  # index of a split or freeze that this leader has proposed, until applied
+        self.description = 0  # index of a DESCRIBE that this leader has proposed, until applied
         self.last_merge = 0  # index of the last MERGE that this leader has proposed
         self._state_all_known: PartitionState | None = None  # Raft knows all of its replicas
 
@@ -40,11 +44,16 @@ class Proposing(Generic[Hosted]):
 
     def lead_no_more(self) -> None:
         """Note that the replica no longer leads. Its proposals are left to the next leader."""
-        self.term_start = self.barrier = self.last_merge = 0
+        self.term_start = self.barrier = self.description = self.last_merge = 0
 
     def pass_barrier(self) -> None:
         """Refuse the waiting writes, which were checked before the split or freeze applied."""
         self.barrier = 0
+        self._hosted.commit.refuse_all()
+
+    def pass_description(self) -> None:
+        """Refuse the waiting writes, which were evaluated under the previous description."""
+        self.description = 0
         self._hosted.commit.refuse_all()
 
     def propose_change(self, kind: EntryKind, body: bytes) -> int:
@@ -61,18 +70,20 @@ class Proposing(Generic[Hosted]):
         )
         if kind in WRITE_BARRIERS:
             self.barrier = index
+        elif kind is EntryKind.DESCRIBE:
+            self.description = index
         elif kind is EntryKind.MERGE:
             self.last_merge = index
         return index
 
     def propose_writes(self, *, all_of_it: bool = False) -> None:
-        """Propose the collected groups, a few at a time, and none during a split or a freeze.
+        """Propose the collected groups, a few at a time, but none behind a barrier or description.
 
         The caller must see to the Ready of the last one.
         """
         hosted, context = self._hosted, self._context
         commit = hosted.commit
-        while commit.has_more() and not self.barrier:
+        while commit.has_more() and not (self.barrier or self.description):
             if hosted.writing >= PROPOSED_MAX and not all_of_it:
                 return
             if not hosted.may_write:

@@ -18,11 +18,11 @@ from typing import Final
 
 import orjson
 
-from stator_core.clock import last_stamp_at
 from stator_core.errors import DynamoDBError, LimitExceededException
 from stator_core.features.triggers.batches import Event
 from stator_core.features.triggers.kinesis import RECORDS_MAX
 from stator_core.features.triggers.trigger import Definition, Json, Settings, Target, Trigger
+from stator_core.model.feeds.stream import STAMPS
 from stator_core.model.tables.table import Table, TableTrigger
 from stator_core.requests.tables import kinesis_destinations as requests
 from stator_core.requests.tables.kinesis_destinations import Destination
@@ -162,8 +162,9 @@ class Destinations:
         if trigger is None and (problem := await self._why_not_there(destination)):
             return replace(destination, status="ENABLE_FAILED", description=problem)
         now = self._clock.now()
-        start = last_stamp_at(int(now * 1000))
-        feed = trigger.feed if trigger else TableTrigger(destination.uuid, None, start)
+        # With the greatest start, each partition begins where it applies the new description. Its
+        # earlier records have only the images that the table's stream shows.
+        feed = trigger.feed if trigger else TableTrigger(destination.uuid, None, STAMPS - 1)
         is_fine = destination.precision == requests.MICROSECOND
         settings = Settings(batch_size=RECORDS_MAX, has_microseconds=is_fine)
         try:

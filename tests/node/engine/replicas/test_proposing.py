@@ -6,9 +6,11 @@ import pytest
 
 from stator_core.engine.partitions.changes import describe_body, learner_body, split_body
 from stator_core.model.formats.entry_format import EntryKind
+from stator_core.model.tables.table import TimeToLive
 from stator_core.raft.messages import RequestVoteResponse, TimeoutNow
 from stator_core.raft.refusals import NotLeader
 from stator_node.engine.cluster_client.operation_codes import OperationCode
+from stator_node.engine.commit.raft_commit import WAITING_BYTES_MAX, NotLeading
 from stator_node.engine.replicas.hosted_replica import HostedReplica
 from stator_node.engine.replicas.proposing import PROPOSED_MAX
 from stator_node.engine.storage.log_store import read_replica
@@ -185,3 +187,45 @@ async def test_the_leaders_own_sync_lets_a_write_be_answered_without_a_timer(pod
     assert not write.done
     await pod.release_syncs()
     assert status(write) is Status.RESULT
+
+
+def describe(pod, **changes):
+    """Propose a description that is not committed until the peer answers again."""
+    pod.is_answering = False
+    body = describe_body(TABLE.changed(**changes), pod.hosted.state.description_epoch)
+    assert status(pod.ask(OperationCode.DESCRIBE, body)) is Status.RESULT
+
+
+@on_lone_pod
+async def test_a_write_waits_for_a_proposed_description_and_is_evaluated_under_it(pod):
+    describe(pod, time_to_live=TimeToLive("ends", "ENABLED", 0))
+    last = pod.hosted.raft.last_index
+    describe(pod, time_to_live=TimeToLive("ends", "ENABLED", 0))  # The supervisor repeats itself.
+    write = pod.put(Item={"pk": {"S": "a"}, "ends": {"N": "4000000000"}})
+    assert status(pod.get()) is Status.RESULT
+    await settled()
+    assert (status(write), pod.hosted.raft.last_index) == (None, last)
+
+    await pod.answer_again()
+
+    assert status(write) is Status.RESULT and pod.store.cursor("expiries", b"", b"\xff").take(1)
+
+
+@on_lone_pod
+async def test_what_a_sweep_stages_behind_a_proposed_description_is_refused(pod):
+    describe(pod, deletion_protection=True)
+    commit = pod.hosted.commit
+    swept = commit.answer_after(commit.stage(stored_key(HIGH), None, ()), b"")
+    await pod.answer_again()
+    assert isinstance(swept.error, NotLeading)
+
+
+@on_lone_pod
+async def test_writes_that_wait_for_a_description_are_bounded_and_go_to_the_next_leader(pod):
+    describe(pod, deletion_protection=True)
+    body = bytes(WAITING_BYTES_MAX // 2 + 1)
+    writes = [pod.ask(OperationCode.PUT_ITEM, body) for _ in range(3)]
+    assert [*map(status, writes)] == [None, None, Status.REFUSED]
+    pod.depose()
+    await settled()
+    assert status(writes[0]) is Status.REDIRECT and not pod.hosted.awaits_description

@@ -280,3 +280,22 @@ async def disable_without_a_leader(music):
 test_disable_does_not_take_a_silent_partition_for_one_that_has_sent_all = pytest.mark.long(
     story_of(disable_without_a_leader, is_cluster=True)
 )
+
+
+@pytest.mark.parametrize("is_cluster", [False, True])
+def test_a_destination_that_begins_amid_writes_gets_no_record_without_its_images(is_cluster):
+    async def story(music):
+        stream = {"StreamEnabled": True, "StreamViewType": "NEW_IMAGE"}
+        await music.call("UpdateTable", TableName="Music", StreamSpecification=stream)
+        await music.until(lambda: music.table.status == "ACTIVE")
+        await music.put(0)
+        enabling, last = asyncio.create_task(music.enable()), 0
+        while not enabling.done():
+            await asyncio.sleep(0.002)
+            await music.put(last := last + 1)
+        await music.put(last := last + 1)
+        await music.until(lambda: last in music.function.numbers)
+        assert all("OldImage" in each["dynamodb"] for each in music.function.taken)
+        assert music.function.numbers == [*range(music.function.numbers[0], last + 1)]
+
+    story_of(story, is_cluster=is_cluster)()

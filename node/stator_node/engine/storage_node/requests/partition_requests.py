@@ -14,6 +14,7 @@ refused. A read takes the old item, which is linearizable: that item was the lat
 answered, or when a newer lock was taken.
 
 A request whose keys are not in memory is also set aside, and handled once more (`disk_reads/`).
+So is a write that arrives between the proposal of a table description and its application.
 """
 
 from __future__ import annotations
@@ -202,6 +203,9 @@ class PartitionRequests:
         if hosted.commit.is_full:
             request.answer(Status.REFUSED, refusal(ServiceUnavailable(TOO_MUCH_WAITS)))
             return
+        if hosted.awaits_description:
+            hosted.commit.hold(len(request.body)).listen(partial(self._described, request, asked))
+            return
         late = self.throttled(hosted)
         if late is not None and request.operation not in self._give_reasons:
             request.answer(Status.REFUSED, refusal(late))
@@ -302,6 +306,10 @@ class PartitionRequests:
             return None if is_free else LockCheck(commit.open.locks, commit.applied_record)
         is_free = asked and request.operation in self._give_reasons
         return None if is_free else LockCheck(commit.open.locks, commit.record)
+
+    def _described(self, request: Request, asked: bool, _held: Pending[bytes]) -> None:
+        # The replica is in the middle of applying entries or of stepping down, so let it finish.
+        self._host.loop.call_soon(self.handle, request, asked)
 
     def _heard(self, request: Request, settled: Pending[bool]) -> None:
         code = request.operation

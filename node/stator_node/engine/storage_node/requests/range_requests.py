@@ -57,8 +57,10 @@ def _describe(host: ReplicaHost, request: Request) -> None:
     if hosted.state.table != description:
         if epoch != present:
             raise ValueError(f"meant for description {epoch}, this is {present}")
-        body = partition_changes.describe_body(description, epoch)
-        hosted.propose_change(EntryKind.DESCRIBE, body)
+        # A second entry for this epoch would be ignored, and writes would wait for it in vain.
+        if not hosted.awaits_description:
+            body = partition_changes.describe_body(description, epoch)
+            hosted.propose_change(EntryKind.DESCRIBE, body)
     request.answer(Status.RESULT, OK)
 
 
