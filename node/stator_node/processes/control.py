@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
+from functools import partial
 from random import Random
 
 from stator_core.engine.placement.types import Configuration
 from stator_node.engine.cluster_client.operation_codes import OperationCode
 from stator_node.engine.cluster_client.partition_call import PartitionCalls
 from stator_node.engine.cluster_client.view import ClusterView
+from stator_node.engine.routing.leaderless_tables import NEWER_ACCESS, newer_access
 from stator_node.engine.supervisor.pool_problems import of_ended_nodes
 from stator_node.engine.supervisor.requests import SupervisorRequests
 from stator_node.engine.supervisor.supervisor import Supervisor
@@ -74,6 +76,7 @@ def cluster_control(
     role = ControlRole(
         settings, store, catalog, life, clock, view, leadership, view.problems, supervisor.level
     )
+    role.internal[NEWER_ACCESS] = partial(newer_access, catalog.tables)
     for feature in features.all:
         feature.cluster_control(role, data)
     of_clients, internal = (

@@ -21,6 +21,8 @@ class NewestDescriptions:
         # By table identifier and partition id: the description's epoch, and the description.
         self._newest: dict[int, dict[int, tuple[int, Table]]] = {}
         self._confirmed: set[int] = set()
+        # By table identifier: the supervisor's description, while no partition has its policies.
+        self.recorded: dict[int, Table] = {}
 
     def choose(
         self, identifier: int, replicas: Sequence[ReportedReplica], led: Iterable[int]
@@ -40,10 +42,20 @@ class NewestDescriptions:
             for partition_id, (_, table) in newest.items()
             if table.status != DELETED
         ]
-        return max(named, key=lambda each: (each[1].access_revision, each[0]), default=None)
+        chosen = max(named, key=lambda each: (each[1].access_revision, each[0]), default=None)
+        return chosen and (chosen[0], self._with_recorded_access(chosen[1]))
+
+    def _with_recorded_access(self, table: Table) -> Table:
+        newer = self.recorded.get(table.identifier)
+        if newer is None or newer.access_revision <= table.access_revision:
+            self.recorded.pop(table.identifier, None)
+            return table
+        revision = newer.access_revision
+        return table.changed(policies=newer.policies, tags=newer.tags, access_revision=revision)
 
     def forget(self, identifier: int) -> None:
         self._newest.pop(identifier, None)
+        self.recorded.pop(identifier, None)
         self._confirmed.discard(identifier)
 
     def is_confirmed(

@@ -264,6 +264,14 @@ class ClusterView:
         if leader is not None:
             self.hints.note(LeaderHint(descriptor.partition_id, leader, term))
 
+    def leaderless_tables(self) -> list[Table]:
+        return [table for has_leader, table in self._described.values() if not has_leader]
+
+    def learn_access(self, recorded: Table) -> None:
+        """Use this description's policies and tags from the next poll on, if they are newer."""
+        self._newest.recorded[recorded.identifier] = recorded
+        self._changed.add(recorded.identifier)
+
     def statistics(self, table: Table) -> TableStatistics:
         """Add up the counts and sizes that the table's partitions have reported."""
         own = self._counting(table.identifier)

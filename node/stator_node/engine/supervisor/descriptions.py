@@ -2,11 +2,14 @@
 
 Each round of `supervisor.py` sends the recorded descriptions. `table_work.py` sends a table's next
 description before it records it. Invariant: while a new description is on its way, the recorded one
-is not sent, because that would undo it.
+is not sent, because that would undo it. No partition waits for another: each node gets its requests
+from a task of its own, and a newer description replaces one that is still being sent.
 """
 
 from __future__ import annotations
 
+import logging
+from collections import defaultdict
 from collections.abc import Callable, Container
 from typing import Any
 
@@ -14,10 +17,17 @@ from stator_core.engine.partitions import state as partition_state
 from stator_core.model.feeds.index_entries import LAG_SECONDS_MAX
 from stator_core.model.tables.status import DELETED
 from stator_core.model.tables.table import Index, Table
-from stator_node.engine.cluster_client.reports import holds_everywhere, identifiers_of
+from stator_node.engine.cluster_client.reports import (
+    ReportedReplica,
+    holds_everywhere,
+    identifiers_of,
+)
 from stator_node.engine.cluster_client.view import ClusterView
 from stator_node.engine.supervisor.actions import ClusterActions
 from stator_node.engine.tables.catalog import Catalog
+from stator_node.pending import Tasks
+
+logger = logging.getLogger(__name__)
 
 
 class Descriptions:
@@ -32,14 +42,22 @@ class Descriptions:
         self._actions = actions
         self._ready = ready
         self._coming: dict[int, Table] = {}  # by identifier: descriptions on their way
+        # By table identifier and node: the description that is being sent there.
+        self._sending: dict[tuple[int, str], Table] = {}
+        self._tasks = Tasks()
+        self.are_missing = False  # whether the last round found a leader with another description
 
-    async def round(self) -> None:
-        """Send the recorded descriptions to the partitions that hold others."""
+    def stop(self) -> None:
+        self._tasks.cancel()
+
+    def round(self) -> None:
+        """Begin to send the recorded descriptions to the partitions that hold others."""
+        self.are_missing = False
         for table in (*self._catalog.tables.values(), *self._catalog.deleted.values()):
             if table.status in ("CREATING", "DELETING") and not self._defers_too_long(table):
                 continue
             if table.identifier not in self._coming:
-                await self._describe_as(table)
+                self.are_missing |= not self._describe_as(table)
 
     def _defers_too_long(self, table: Table) -> bool:
         """Return whether a partition still defers indexes that its table no longer defers."""
@@ -61,8 +79,10 @@ class Descriptions:
         """
         self._coming[table.identifier] = table
         # A partition that is between two leaders has not been told.
-        return await self._describe_as(table) and all(
-            map(self._every_partition, self._served(table))
+        return (
+            self._describe_as(table)
+            and table.identifier in self._ready
+            and all(map(self._every_partition, self._served(table)))
         )
 
     def saved(self, table: Table) -> None:
@@ -92,15 +112,33 @@ class Descriptions:
             if replica.node_id in fresh
         )
 
-    async def _describe_as(self, table: Table) -> bool:
-        everywhere = True
+    def _describe_as(self, table: Table) -> bool:
+        """Begin to send a description to the leaders that lack it. Return whether none does."""
+        lacking: dict[str, list[ReportedReplica]] = defaultdict(list)
         for identifier in identifiers_of(table):
             for replica in self._view.leaders_of(identifier):
                 if not replica.describes(table):
-                    everywhere = False
+                    lacking[replica.node_id].append(replica)
+        for node_id in self._view.nodes if self._sending else ():
+            if self._sending.get((table.identifier, node_id), table) is not table:
+                del self._sending[table.identifier, node_id]
+        for node_id, replicas in lacking.items():
+            if (table.identifier, node_id) not in self._sending:
+                self._sending[table.identifier, node_id] = table
+                self._tasks.start(self._send(table, node_id, replicas))
+        return not lacking
+
+    async def _send(self, table: Table, node_id: str, replicas: list[ReportedReplica]) -> None:
+        key = table.identifier, node_id
+        try:
+            for replica in replicas:
+                if self._sending.get(key) is table:
                     epoch = replica.said["description_epoch"]
                     await self._actions.describe(replica.descriptor, table, epoch)
-        return everywhere and table.identifier in self._ready
+        except Exception:
+            logger.exception("table %s could not be described to node %s", table.name, node_id)
+        if self._sending.get(key) is table:
+            del self._sending[key]
 
     def _served(self, table: Table) -> list[int]:
         """Return the identifiers of the table and its active indexes, which clients read.

@@ -141,6 +141,7 @@ class Supervisor:
 
     async def stop(self) -> None:
         """Cancel the actions under way. The next leader plans them again."""
+        self.descriptions.stop()
         for task in tuple(self._tasks):
             task.cancel()
             with contextlib.suppress(asyncio.CancelledError):
@@ -158,8 +159,8 @@ class Supervisor:
         await clear_empty(self._catalog, self._view, self.actions)
         facts = self._facts()
         is_idle = self._clock.monotonic() < self._idle_until and facts == self._idle_with
-        if not is_idle:
-            await self.descriptions.round()
+        if not is_idle or self.descriptions.are_missing:
+            self.descriptions.round()
         self.descriptions.let_deleted_go(self.gone)
         deleted_tables.announce_gone(self._view, self._catalog, self._record.leaving)
         self.membership.forget_emptied()

@@ -10,6 +10,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Callable
+from functools import partial
 
 from stator_core.model.tables import status as table_status
 from stator_core.model.tables.description import TableStatistics
@@ -100,39 +101,41 @@ class ClusterTableWork:
     async def _change(self, name: str, change: Callable[[Table], Table | None]) -> None:
         """Send the changed description to all partitions, then record it.
 
-        If the record has changed meanwhile, this starts over, so that it overwrites no client's
-        update. It does nothing more once `change` returns None.
+        As soon as the record changes, this starts over from the new one. So it overwrites no
+        client's update, and a partition without a leader keeps no new policy from the others.
+        It does nothing more once `change` returns None.
         """
-        while True:
-            before = self._catalog.tables[name]
-            after = change(before)
-            if after is None:
-                return
-            await self._described(after)
-            if is_current := self._catalog.tables[name] is before:
-                self._catalog.save(after)
-            self._supervisor.descriptions.saved(after)  # Let the recorded one be sent again.
-            if is_current:
-                return
+        while (after := change(before := self._catalog.tables[name])) is not None:
+            is_outdated = partial(self._is_outdated, before)
+            try:
+                await self._described(after, is_outdated)
+                if not is_outdated():
+                    self._catalog.save(after)
+                    return
+            finally:
+                self._supervisor.descriptions.saved(after)  # Let the recorded one be sent again.
 
-    async def _described(self, table: Table) -> None:
+    def _is_outdated(self, table: Table) -> bool:
+        return self._catalog.tables[table.name] is not table
+
+    async def _described(self, table: Table, is_outdated: Callable[[], bool]) -> None:
         """Wait until every partition's leader has this description, and this process sees that.
 
         Followers answer eventual reads, so they are awaited too, but briefly: one may be away.
         """
-        await self._tell_leaders(table)
-        await _until(lambda: self._view.tables.get(table.name) == table)
-        if self._other_gateways:
+        await self._tell_leaders(table, is_outdated)
+        await _until(lambda: is_outdated() or self._view.tables.get(table.name) == table)
+        if self._other_gateways and not is_outdated():
             # A client that sees ACTIVE may write through any gateway, so let each poll the pods.
             await asyncio.sleep(POLL_SECONDS)
         for _ in range(CONSUMER_LOOKS_MAX):
-            if self._supervisor.descriptions.is_described_by_all(table):
+            if is_outdated() or self._supervisor.descriptions.is_described_by_all(table):
                 return
             await asyncio.sleep(LOOK_SECONDS)
 
-    async def _tell_leaders(self, table: Table) -> None:
-        descriptions = self._supervisor.descriptions
-        while not await descriptions.describe(table):  # noqa: ASYNC110  # Each try sends it anew.
+    async def _tell_leaders(self, table: Table, is_outdated: Callable[[], bool] = bool) -> None:
+        describe = self._supervisor.descriptions.describe
+        while not (is_outdated() or await describe(table)):  # noqa: ASYNC110  # Each try sends it.
             await asyncio.sleep(LOOK_SECONDS)
 
     def statistics(self, table: Table) -> TableStatistics:

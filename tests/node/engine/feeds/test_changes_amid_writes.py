@@ -96,7 +96,7 @@ class Music(Triggering):
         while self.feed.table == before:
             assert len(writes) < 1000
             if self.table != before and not isinstance(self.process, Node):
-                await self.process.supervisor.descriptions.round()  # Fewer writes until then.
+                self.process.supervisor.descriptions.round()  # Fewer writes until then.
             await begin_writes(1)
         first = self.feed
         await begin_writes(10)
@@ -225,8 +225,8 @@ async def test_a_transaction_that_was_prepared_before_an_index_is_committed_into
         stamp = music.leader.node.host.stamps.next(int(cluster.clock.now() * 1000))
         attempt = Attempt(steps.attempt_id(stamp, 1), actions[0].key[:ANCHOR_BYTES])
         run = AttemptRun(cluster.partition_calls, attempt, actions, cluster.clock.monotonic() + 5)
-        verdict = await run.to_verdict()
-        assert verdict.outcome is Outcome.DONE
+        assert await run._prepare([1])
+        verdict = await run._decide([0]) if is_amid else None
 
         await music.call("UpdateTable", TableName="Other", **new_index("new", "genre"))
         hosted, changed = cluster.leader(2).partitions[2], cluster.catalog.tables["Other"]
@@ -236,6 +236,8 @@ async def test_a_transaction_that_was_prepared_before_an_index_is_committed_into
         )
         await asyncio.sleep(0 if is_amid else 0.004)
         assert hosted.commit.open.locks and (hosted.state is state) == is_amid
+        verdict = verdict or await run._decide([0])
+        assert verdict.outcome is Outcome.DONE
         await run.finish(verdict.stamp)
 
         await cluster.active("Other")

@@ -1,0 +1,48 @@
+"""Brings a gateway the policies and tags of tables that have no leader.
+
+A gateway normally learns them from the table's partitions, which need a leader to store a new
+description. Without one, the table's replicas still serve eventual reads, and its global indexes
+serve queries. So the gateway asks the supervisor about such tables, once a second.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+from typing import Any, Final
+
+import orjson
+
+from stator_core.errors import DynamoDBError
+from stator_core.model.tables.table import Table, from_json, to_json
+from stator_node.engine.cluster_client.view import ClusterView
+from stator_node.interfaces import ApiOperation, Caller
+from stator_node.pending import answer_to
+
+NEWER_ACCESS: Final = "StatorGetNewerAccess"
+ASK_SECONDS: Final = 1.0
+TABLES_MAX: Final = 100  # in one answer; the next request gets the rest
+_GATEWAY: Final = Caller("", "", "")
+
+
+def newer_access(tables: Mapping[str, Table], body: dict[str, Any], _caller: Caller) -> bytes:
+    """Answer `NEWER_ACCESS` with the tables whose access revision exceeds the gateway's."""
+    newer = [
+        table
+        for name, identifier, revision in body["Tables"]
+        if (table := tables.get(name)) is not None
+        if table.identifier == identifier and table.access_revision > revision
+    ]
+    return orjson.dumps([to_json(each) for each in newer[:TABLES_MAX]])
+
+
+async def follow_access(view: ClusterView, ask: ApiOperation, may_ask: Callable[[], bool]) -> None:
+    """Keep the view's policies and tags of leaderless tables current, until cancelled."""
+    while True:
+        await asyncio.sleep(ASK_SECONDS)
+        known = [(it.name, it.identifier, it.access_revision) for it in view.leaderless_tables()]
+        if known and may_ask():
+            with suppress(DynamoDBError):  # An unavailable supervisor accepts no new policy either.
+                for each in orjson.loads(await answer_to(ask({"Tables": known}, _GATEWAY))):
+                    view.learn_access(from_json(each))

@@ -1,0 +1,41 @@
+"""A policy reaches a gateway though no partition of its table can store it."""
+
+import asyncio
+
+from stator_core.errors import ServiceUnavailable
+from stator_node.engine.routing.leaderless_tables import follow_access, newer_access
+from support.engine.lost_leaders import deny_reads, lose_leader
+from support.small_cluster import QuietCluster
+from support.virtual_hosts import in_virtual_time
+
+
+@in_virtual_time
+async def test_a_policy_holds_for_the_eventual_reads_of_a_table_without_any_leader():
+    asked = []
+
+    def supervisor(body, caller):
+        asked.append(body)
+        if len(asked) == 1:
+            raise ServiceUnavailable("The supervisor is being replaced.")
+        return newer_access(cluster.catalog.tables, body, caller)
+
+    async with QuietCluster() as cluster:
+        await cluster.create_table()
+        heal = await lose_leader(cluster, 1)
+        arn = await deny_reads(cluster)
+        await asyncio.sleep(1)
+        assert await cluster.execute("GetItem", TableName="Music", Key={"pk": {"S": "a"}}) == {}
+        assert not cluster.view.with_policies, "the partitions' reports cannot bring it"
+
+        following = asyncio.create_task(follow_access(cluster.view, supervisor, lambda: True))
+        await asyncio.sleep(2.5)
+        assert cluster.view.with_policies == {"Music"}
+
+        heal()
+        await cluster.until(lambda: not cluster.view.leaderless_tables())
+        assert cluster.view.with_policies == {"Music"}
+        asked.clear()
+        await cluster.execute("DeleteResourcePolicy", ResourceArn=arn)
+        await asyncio.sleep(1.5)
+        assert not cluster.view.with_policies and not asked
+        following.cancel()
