@@ -27,7 +27,7 @@ from cluster.zones import ZONES
 from released import answers, features, migrations, releases, stores, story, surface, workloads
 from released.account_policies import recording as account_policies
 from released.deployments import DEPLOYMENTS, Pool, Replicated
-from released.known_faults import aged_directory, stuck_partition
+from released.known_faults import aged_directory, stuck_partition, wrong_index
 from stator_node.processes import cluster_file
 
 # Its ports lie below those that tests and kernels give out.
@@ -58,6 +58,7 @@ KNOWN_FAULTS = {
     "0c4d3587": [
         ("aged-directory", "one-process", aged_directory),
         ("stuck-partition", "three-zones", stuck_partition),
+        ("wrong-index", "three-zones", wrong_index),
     ]
 }
 HALF_DONE = ["table CREATING", "table UPDATING", "table DELETING"]
